@@ -48,6 +48,7 @@ package struct RuleLimits: Hashable, Sendable {
     package var answerBytes = Limits.batchAnswerBytes
     package var versionsPerQueryStep = Limits.versionsPerQueryStep
     package var keptIntentBytes = Limits.keptIntentBytes
+    package var keysPerUndo = Limits.keysPerUndo
 
     package init() {}
 

@@ -38,6 +38,7 @@ struct Run: ParsableCommand {
     var versionedClients: Int?
     @Option(help: "Clients that follow changes with watches and long polls.") var watchers: UInt8 =
         0
+    @Option(help: "Clients that run open transactions.") var open: UInt8 = 0
     @Flag(help: "Take backups, and restore them in a second world.") var backups = false
     @Flag(help: "Clients also read versioned keys on followers.") var replicaReads = false
     @Option(help: "The most keys that commit in one phase; by default 1 for most seeds.")
@@ -63,8 +64,8 @@ struct Run: ParsableCommand {
         guard stores == nil || nodes == 1 && !steady else {
             throw ValidationError("--stores excludes --nodes and --steady")
         }
-        guard watchers == 0 && !backups || !steady else {
-            throw ValidationError("--steady excludes --watchers and --backups")
+        guard watchers == 0 && open == 0 && !backups || !steady else {
+            throw ValidationError("--steady excludes --watchers, --open and --backups")
         }
         guard stores != nil || !heat else { throw ValidationError("--heat needs --stores") }
         guard stores != nil || !calm && !merges else {
@@ -90,7 +91,8 @@ struct Run: ParsableCommand {
             load.map { " --load \($0)" }, stores.map { " --stores \($0)" }, calm ? " --calm" : nil,
             backups ? " --backups" : nil, watchers > 0 ? " --watchers \(watchers)" : nil,
             heat ? " --heat" : nil, replicaReads ? " --replica-reads" : nil,
-            merges ? " --merges" : nil, bug.map { " --bug \($0)" },
+            merges ? " --merges" : nil, open > 0 ? " --open \(open)" : nil,
+            bug.map { " --bug \($0)" },
         ]
         let again: String = given.compactMap { $0 }.joined()
         CrashMessage.prepare()
@@ -108,7 +110,7 @@ struct Run: ParsableCommand {
             options.keysPerPart = partKeys
             options.versionedClients = versionedClients
             (options.watchers, options.takesBackups) = (Int(watchers), backups)
-            options.readsReplicas = replicaReads
+            (options.readsReplicas, options.openClients) = (replicaReads, Int(open))
             known?.switchOn(in: &options)
             let cluster = nodes > 1 ? " --nodes \(nodes)" : ""
             let kind = steady ? "--steady" : "--seconds \(seconds)"

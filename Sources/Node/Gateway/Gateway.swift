@@ -94,7 +94,7 @@ package struct Gateway {
         deliveries = Deliveries(address: address, mutations: mutations)
         oracleCalls = OracleCalls(mutations: mutations)
         watches = Watches(limits: feedLimits, cores: cores)
-        feed = ChangeFeed(limits: feedLimits, mutations: mutations)
+        feed = ChangeFeed(limits: rules.withRoomForCommits(feedLimits), mutations: mutations)
         health.note(.tokensConfirmed(tokens == nil))
     }
 

@@ -18,7 +18,8 @@ struct GatewayRules: Sendable {
 
     /// Only a write can have an unknown outcome.
     func canHaveUnknownOutcome(_ command: Command) -> Bool {
-        command.isWrite || mutations.has(.readsHaveUnknownOutcome)
+        if mutations.has(.lostStepIsRefusal), command.call?.kind == .step { return false }
+        return command.isWrite || mutations.has(.readsHaveUnknownOutcome)
     }
 
     /// A step whose reply was lost may have taken effect (docs/dev/bugs-of-other-systems.md

@@ -166,7 +166,7 @@ extension Mutation {
         case .conflictsAreIgnored: 97
         case .holdsAreForgotten: 98
         case .safePointIsNotRecorded, .commitPassesSafePoint: 99
-        default: nil
+        default: Self.ofOpenTransactions.firstIndex(of: self).map { 124 + $0 }
         }
     }
 }

@@ -321,4 +321,18 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case lateCallsJoinGrant
     /// The calls of one request for timestamps all begin at its first timestamp.
     case joinedCallsShareTimestamps
+    /// An open transaction does not check a key that it has read before it locked it.
+    case lockHidesEarlierRead
+    /// A commit does not check the keys that it has read with a lock.
+    case lockedReadsAreTrusted
+    /// A transaction commits although another one has its lock.
+    case commitNeedsNoLocks
+    /// A two-phase commit keeps its locks while it waits for an open transaction.
+    case prewritesWaitForKeyLocks
+    /// A commit waits for the locks of keys that it has only read.
+    case keyLocksStopReads
+    /// A step whose reply was lost is reported as not carried out.
+    case lostStepIsRefusal
+    /// A watch cannot pass a commit that is larger than one request.
+    case eventsHoldOneRequest
 }

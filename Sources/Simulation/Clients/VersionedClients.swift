@@ -32,7 +32,7 @@ struct VersionedClients {
         var given: (request: VersionedRequest, node: Int)?
     }
 
-    private static let keys = (0..<6).map { Key(utf8: "v/\($0)") }
+    static let keys = (0..<6).map { Key(utf8: "v/\($0)") }
     /// Keys that contain only numbers.
     private static let counters = [Key(utf8: "v/n"), Key(utf8: "v/1/n")]
 

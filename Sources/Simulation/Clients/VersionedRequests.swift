@@ -110,7 +110,7 @@ extension VersionedRequest {
         return Self.post("/v1/txn", json.bytes)
     }
 
-    private static func post(_ path: String, _ body: Bytes) -> Request {
+    static func post(_ path: String, _ body: Bytes) -> Request {
         var headers = RequestHeaders()
         headers.append(.contentType, Bytes("application/json".utf8))
         return Request(
@@ -132,7 +132,7 @@ extension VersionedRequest.Comparison {
 }
 
 extension VersionedRequest.Operation {
-    fileprivate func write(to json: inout JSONWriter) {
+    func write(to json: inout JSONWriter, isLocking: Bool = false) {
         func bounds(_ range: KeyRange) {
             if range == .all, case .deleteRange = self { json.member("all", true) }
             if range.start != .least { json.member("start", range.start.bytes) }
@@ -142,6 +142,7 @@ extension VersionedRequest.Operation {
         switch self {
         case .get(let key):
             json.member("op", "get")
+            if isLocking { json.member("lock", true) }
             json.member("key", key.bytes)
         case .scan(let range, let reverse, let limit):
             json.member("op", "scan")
@@ -184,7 +185,7 @@ extension VersionedRequest.Operation {
 
 extension VersionedReply {
     /// Codes after which the request has certainly changed nothing.
-    private static let refusals: Set<String> = [
+    static let refusals: Set<String> = [
         "no_leader", "overloaded", "deadline_exceeded", "disk_full", "not_ready", "internal",
         "replica_too_stale", "store_outdated", "snapshot_expired", "restoring", "no_follower",
     ]
@@ -256,7 +257,7 @@ extension VersionedReply {
 }
 
 extension VersionedResult {
-    fileprivate init(
+    init(
         _ object: Members, of operation: VersionedRequest.Operation
     ) throws(UnreadableResponse) {
         let isMissing = object.flags["found"] == false

@@ -76,6 +76,7 @@ extension World {
 
     func answered(_ exchange: ExchangeID, _ response: Response, _ node: SimNode) {
         if let steady { return steady.receive(response, to: exchange) }
+        guard exchange.slot < OpenClients.firstSlot else { return openAnswered(exchange, response) }
         guard exchange.slot < BackupClients.firstSlot else {
             return backupAnswered(exchange, response)
         }
@@ -179,6 +180,7 @@ extension World {
         versionedLoses(node)
         watchersLose(node)
         backupsLose(node)
+        openClientsLose(node)
         for client in clients.clients.indices {
             guard let waiting = clients.clients[client].waiting, waiting.node == node.id else {
                 continue

@@ -105,7 +105,8 @@ extension World {
     }
 
     func checkVersions() -> [Violation] {
-        let found = VersionedHistory(calls: versioned.calls, changes: versions.changes)
+        let calls = versioned.calls + open.clients.flatMap(\.session.calls)
+        let found = VersionedHistory(calls: calls, changes: versions.changes)
             .violations(historyKept: shape.historyKept * 2)
         // A backup of the same cluster brings values back, which looks like a repeated request.
         let repeatsValues = backups.restores.contains { !$0.isOfOtherCluster }

@@ -20,6 +20,12 @@ extension World {
             if case .request = envelope.body { failRequest(envelope, to: store, of: node) }
             return
         }
+        // No other store takes the place of a coordinator, so a caller must learn that it is down.
+        if case .request(let request) = envelope.body, request.commands[0].call != nil,
+            !nodes[target].isUp
+        {
+            return failRequest(envelope, to: store, of: node)
+        }
         let link = Link(from: node.id, to: target)
         if nodes[target].tokens != nil { checkPeerSecret(of: node, at: nodes[target]) }
         switch envelope.body {
@@ -56,7 +62,9 @@ extension World {
     /// With placement, gateways go on asking former members. No connection to a wiped store opens,
     /// so the request is refused without having left, as by `PeerHub.lose`.
     private func failRequest(_ envelope: Envelope, to store: StoreID, of node: SimNode) {
-        guard shape.placement != nil, case .request(let request) = envelope.body else {
+        guard case .request(let request) = envelope.body,
+            shape.placement != nil || request.commands[0].call != nil
+        else {
             return noteLoss(of: store, to: node, isAsker: true)
         }
         let outcomes = request.commands.map { _ in Outcome.refused(.noLeader) }

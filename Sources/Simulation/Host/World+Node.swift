@@ -56,7 +56,9 @@ extension World {
             (settings.cleanup.outcomeKept, settings.cleanup.outcomePause) = (kept, kept)
         }
         var commitLimits = CommitLimits(keys: shape.commits.keysPerPart)
-        commitLimits.stepTimeout = shape.commits.stepTimeout
+        (commitLimits.stepTimeout, commitLimits.open) = (
+            shape.commits.stepTimeout, shape.open.limits
+        )
         var raft = raftSettings
         steady?.shape.adjust(&settings, &raft)
         node.disk.engine.setCold(shape.coldOfTen, in: 10, seed: options.seed)
@@ -171,6 +173,11 @@ extension World {
             let delay = diskStream.next() % (shape.readMicroseconds * 1_000 + 1)
             events.schedule(.reads(place, read), after: delay)
         }
+        for planned in output.plans {
+            post(
+                .planned(planned), to: place, .gateway, from: 9_001,
+                delay: shape.readMicroseconds * 1_000)
+        }
         for (group, message) in output.fromLog {
             check(message, of: group)
             readLater(message, of: group, node)
@@ -247,7 +254,7 @@ extension World {
     func reads(_ place: CorePlace, _ read: SimCore.Read) {
         let node = nodes[place.node]
         guard let core = node.core(place) else { return }
-        let result = core.run(read, on: node.disk.engine)
+        let result = core.run(read, on: node.disk.engine, limits: shape.readerLimits)
         let delay = diskStream.next() % 100_000
         events.schedule(.arrives(place, .shard, .readFinished(read.token, result)), after: delay)
         node.count(read, by: -1)

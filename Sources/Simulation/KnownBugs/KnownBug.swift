@@ -108,14 +108,18 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         if case .node(let mutation) = self { mutation.isOfReplicaReads } else { false }
     }
 
+    /// Whether the bug needs open transactions.
+    package var isOfOpen: Bool { Mutation.ofOpenTransactions.contains { self == .node($0) } }
+
     /// Whether a world that shows the bug takes many times as long as others.
     package var hasSlowWorlds: Bool {
-        isOfPlacement || isOfWatches || isOfBackups || isOfTokens || isOfReplicaReads
+        isOfPlacement || isOfWatches || isOfBackups || isOfTokens || isOfReplicaReads || isOfOpen
     }
 
     /// The scenario files that may find the bug.
     package var scenarioNames: [String] {
         if isOfTokens { return ["tokens"] }
+        if isOfOpen { return ["open"] }
         if isOfMerges { return ["merges"] }
         if isOfBackups { return ["backups"] }
         if isOfReplicaReads { return ["followers"] }
@@ -147,7 +151,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// nodes.
     package func options(seed: UInt64) -> WorldOptions {
         guard !isOfMerges else { return optionsOfMerges(seed: seed) }
-        guard !isOfWatches, !isOfBackups, !isOfReplicaReads else {
+        guard !isOfWatches, !isOfBackups, !isOfReplicaReads, !isOfOpen else {
             return optionsOfServices(seed: seed)
         }
         var (isOfExpiry, isOfVersions) = (false, false)
@@ -185,6 +189,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         (options.watchers, options.versionedClients) = (isOfWatches ? 6 : 0, 6)
         options.takesBackups = isOfBackups
         options.readsReplicas = isOfReplicaReads
+        if isOfOpen { (options.openClients, options.versionedClients) = (6, 2) }
         (options.splits, options.versionedSplits) = (SplitShape.countMax, SplitShape.countMax)
         switchOn(in: &options)
         return options

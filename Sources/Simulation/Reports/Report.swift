@@ -22,6 +22,7 @@ package struct Report: Sendable {
     package var asyncCommits: Int
     package var coordinatorStops: Int
     package var watches: WatchCounts
+    package var openEnds: [String: Int]
     /// The complete backups, and the requests that have restored a file.
     package var backups: Int
     package var restores: Int
@@ -56,6 +57,7 @@ package struct Report: Sendable {
         asyncCommits = world.versions.asyncCommitCount
         coordinatorStops = world.coordinatorStops.count
         watches = world.watchers.counts
+        openEnds = world.tally.openEnds
         backups = world.backups.taken.count
         restores = world.backups.restores.count { $0.version != nil }
         partitions = world.network.partitionCount

@@ -16,6 +16,8 @@ struct Tally {
     /// Each fault with its instant, in ascending order.
     var faults: [(fault: Fault, at: Instant)] = []
     var failpointHits: [Failpoint: Int] = [:]
+    /// How the open transactions have ended for their clients.
+    var openEnds: [String: Int] = [:]
     /// How often each kind of change was requested and completed.
     private(set) var changes: [String: Int] = [:]
 

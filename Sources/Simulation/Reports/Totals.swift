@@ -13,6 +13,7 @@ package struct Totals: Sendable {
     private var asyncCommits = 0
     private var coordinatorStops = 0
     private var watches = WatchCounts()
+    private var openEnds: [String: Int] = [:]
     private var backups = 0
     private var restores = 0
     private var partitions = 0
@@ -38,6 +39,7 @@ package struct Totals: Sendable {
         asyncCommits += report.asyncCommits
         coordinatorStops += report.coordinatorStops
         watches.add(report.watches)
+        openEnds.merge(report.openEnds, uniquingKeysWith: +)
         backups += report.backups
         restores += report.restores
         partitions += report.partitions
@@ -57,14 +59,15 @@ package struct Totals: Sendable {
         return hash.value
     }
 
-    private var members: String {
-        changes.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
+    private func listed(_ counts: [String: Int]) -> String {
+        counts.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
     }
 
-    /// A line for watches and one for backups, if the worlds have them.
+    /// A line each for watches, backups and open transactions, if the worlds have them.
     private var services: String {
         (watches.calls > 0 ? "\n" + watches.shown : "")
             + (backups > 0 ? "\n\(backups) backups, \(restores) files restored" : "")
+            + (openEnds.isEmpty ? "" : "\nopen transactions: \(listed(openEnds))")
     }
 
     /// The trace hash is alone on the last line, so that two processes can be compared.
@@ -74,7 +77,7 @@ package struct Totals: Sendable {
             "\(worlds) worlds, \(bad) bad, \(calls) calls, \(crashes) crashes, \(events) events, "
                 + "\(undecided) undecided",
             "\(leaders) leaders, \(partitions) partitions, \(snapshots) snapshots, members: "
-                + (members.isEmpty ? "no changes" : members),
+                + (changes.isEmpty ? "no changes" : listed(changes)),
             "\(twoPhaseCommits) two-phase commits, \(asyncCommits) of them async, "
                 + "\(coordinatorStops) coordinators stopped" + services,
             "\(simulated) simulated in \(time) of one core: "

@@ -37,10 +37,11 @@
 ///     flush 1                its data is on disk, and its log may be cut
 ///     token grant a at 1     see `World+Tokens`
 ///     health 1               what that node says about the failures that are tolerated
+///     expect written         a violation unless the last line of the output ends with these words
 ///     status                 a line for each node
 ///
-/// `World+RegionScenario`, `World+PlacementScenario`, `World+WatchScenario` and
-/// `World+BackupScenario` have further commands.
+/// `World+RegionScenario`, `World+PlacementScenario`, `World+WatchScenario`, `World+OpenScenario`
+/// and `World+BackupScenario` have further commands.
 ///
 /// At the end of a scenario all faults heal, the members must converge, and all checkers run.
 /// Scenarios use the same `World` as seeds, without random faults. Nodes are numbered from 1.
@@ -78,7 +79,7 @@ package struct Scenario {
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
         "costs", "shortcuts",
         "regions", "distributed", "async", "placement", "merges", "watches", "backups", "tokens",
-        "followers",
+        "followers", "open",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
@@ -145,7 +146,8 @@ package struct Scenario {
             if ["txn", "past", "ahead", "commit", "outcome"].contains(verb) {
                 return world.submit(verb, words)
             }
-            return world.playBackups(verb, words) || world.playWatches(verb, words)
+            return world.playOpen(verb, words) || world.playBackups(verb, words)
+                || world.playWatches(verb, words)
                 || world.playPlacement(verb, words)
                 || world.playRegions(verb, words) || play(verb, words, in: world)
         default: return false
@@ -164,6 +166,7 @@ package struct Scenario {
         case "apply": shape.applyMicroseconds = UInt64(value)
         case "targeted-faults": shape.targetedFaultsOfTen = UInt64(value)
         case "part-keys": shape.commits.keysPerPart = value
+        case "open-keys": shape.limitOpenTransactions(toKeys: value)
         case "replicas":
             shape.placement = PlacementShape()
             shape.placement?.replicas = value
@@ -244,6 +247,11 @@ package struct Scenario {
         case "partition": world.partition(words)
         case "cut": world.cutLinks(words)
         case "hold": world.stallLinks(words)
+        case "expect":
+            let (wanted, line) = (words.joined(separator: " "), world.recorder.lastLine)
+            if !line.hasSuffix(wanted) {
+                world.violate(.expectation, "\(line); expected: \(wanted)")
+            }
         case "heal": world.healAll()
         case "status": for node in world.nodes { world.record(ScenarioSyntax.status(node)) }
         default: return false

@@ -21,7 +21,6 @@
 ///     compact 2             its engine drops the values that have expired
 ///     abandon               the operator repeats none of its requests
 ///     members / members a   a line for each region, or for that one
-///     expect written        a violation unless the last line of the output ends with these words
 internal import Base
 internal import Node
 internal import Placement
@@ -69,9 +68,6 @@ extension World {
                 record(shownMembers(of: region))
             }
         case ("members", _): for region in regions.current { record(shownMembers(of: region)) }
-        case ("expect", _):
-            let (wanted, line) = (words.joined(separator: " "), recorder.lastLine)
-            if !line.hasSuffix(wanted) { violate(.expectation, "\(line); expected: \(wanted)") }
         default: return false
         }
         return true

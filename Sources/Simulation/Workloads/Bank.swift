@@ -106,14 +106,36 @@ struct Bank {
         case 1:
             guard !views.isEmpty else { return .audit(at: nil) }
             return .audit(at: views[Int(generator.next() % UInt64(views.count))].version)
-        default:
-            let from = Int(generator.next() % UInt64(Self.accounts))
-            let to = (from + 1 + Int(generator.next() % UInt64(Self.accounts - 1))) % Self.accounts
-            let transfer = Transfer(
-                from: from, to: to, amount: 1 + Int(generator.next() % 9), version: nil)
-            transfers[transfers.count] = transfer
-            return .transfer(id: transfers.count - 1)
+        default: return .transfer(id: drawTransfer().id)
         }
+    }
+
+    private mutating func drawTransfer() -> (id: Int, Transfer) {
+        let from = Int(generator.next() % UInt64(Self.accounts))
+        let to = (from + 1 + Int(generator.next() % UInt64(Self.accounts - 1))) % Self.accounts
+        let transfer = Transfer(
+            from: from, to: to, amount: 1 + Int(generator.next() % 9), version: nil)
+        transfers[transfers.count] = transfer
+        return (transfers.count - 1, transfer)
+    }
+
+    /// A transfer that an open transaction carries out; nil before the accounts exist.
+    mutating func beginOpenTransfer() -> (id: Int, writes: [VersionedRequest.Operation])? {
+        guard opened != nil else { return nil }
+        let (id, transfer) = drawTransfer()
+        let writes: [VersionedRequest.Operation] = [
+            .increment(Key(utf8: Self.account(transfer.from)), Int64(-transfer.amount)),
+            .increment(Key(utf8: Self.account(transfer.to)), Int64(transfer.amount)),
+            .put(Key(utf8: "bank/line/\(id)"), Bytes("line\(id)".utf8), seconds: nil),
+        ]
+        return (id, writes)
+    }
+
+    /// - Parameter version: nil if it has not committed.
+    mutating func endOpenTransfer(_ id: Int, at version: UInt64?) {
+        transfers[id]?.version = version
+        transfers[id]?.isRefused = version == nil
+        told = max(told, version ?? 0)
     }
 
     private func open() -> Request {

@@ -35,6 +35,8 @@ enum WorldEvent: Sendable {
     case clientActs(Int)
     case bankActs(Int)
     case versionedActs(Int)
+    case openActs(Int)
+    case openLeaves(ExchangeID)
     /// A client reads the next step of its streamed response.
     case readsStream(ExchangeID, node: Int)
     case watcherActs(Int)

@@ -4,6 +4,7 @@
 /// because a fault that is always present hides the bugs that need its absence.
 package import Base
 package import Failpoints
+internal import Transactions
 
 package enum Fault: String, CaseIterable, Hashable, Sendable {
     case crash
@@ -143,6 +144,8 @@ package struct Shape: Sendable {
     package var commits = CommitShape()
     package var splits = SplitShape()
     package var watches = WatchShape()
+    var open = OpenShape()
+    var readerLimits = RuleLimits()
     /// Short enough that versions in use reach this age during a simulation.
     var historyKept = Duration.milliseconds(400)
     var cleanupPause = Duration.milliseconds(100)
@@ -302,7 +305,7 @@ package struct Shape: Sendable {
             \(commits.keysPerPart) keys per part, locks \(commits.lockTimeToLive), \
             stops [\(commits.stops.map { "\($0)" }.joined(separator: " "))], \
             \(splits.keys.count) raw and \(splits.versionedKeys.count) versioned splits, \
-            \(watches.summary)history \(historyKept.wholeMilliseconds) ms, \
+            \(open.summary)\(watches.summary)history \(historyKept.wholeMilliseconds) ms, \
             faults [\(faults.joined(separator: " "))], \
             failpoints [\(FailpointSetting.text(failpoints))], \
             operations [\(kinds.joined(separator: " "))]

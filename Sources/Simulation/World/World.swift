@@ -48,6 +48,7 @@ package final class World {
     var versioned: VersionedClients
     var watchers: Watchers
     var backups: BackupClients
+    var open: OpenClients
 
     // The faults and the operator.
     var faults: FaultSchedule
@@ -110,6 +111,9 @@ package final class World {
         streams = SimStreams(generator: root.split())
         watchers = Watchers(count: shape.watches.clients, generator: root.split())
         backups = BackupClients(options, generator: root.split())
+        open = OpenClients(
+            workload: OpenWorkload(
+                generator: root.split(), allowsTimeouts: shape.placement?.isCalm != true))
         splits = SplitSchedule(shape: shape, generator: splitStream)
         time = TimeObserver(nodeCount: shape.nodeCount)
         locks = LockObserver(timeToLive: shape.commits.lockTimeToLive)
@@ -155,6 +159,7 @@ package final class World {
         }
         beginWatches()
         beginBackups()
+        beginOpenClients()
         for (fault, _) in shape.faults { scheduleNext(fault) }
         events.schedule(.heals, at: healsAt)
     }
@@ -176,6 +181,7 @@ package final class World {
             drain()
         }
         checkRestoredIsOpen()
+        passKeyLease()
         checkCleanup()
         checkPlacementRests()
         drain()
@@ -212,6 +218,7 @@ package final class World {
             && nodes.allSatisfy { $0.isUp && $0.isIdle } && hasConverged
             && operation.asked == nil && areSplitsDone && regions.closedRangeCount == 0
             && locks.count == 0 && admin.isIdle && watchers.areClosed && backups.isIdle
+            && open.areIdle
     }
 
     /// Printed with the hash: equal at the end of two runs that drew equally often.
@@ -262,6 +269,8 @@ package final class World {
         case .clientActs(let client): clientActs(client)
         case .bankActs(let teller): bankActs(teller)
         case .versionedActs(let client): versionedActs(client)
+        case .openActs(let client): openActs(client)
+        case .openLeaves(let exchange): openLeaves(exchange)
         case .readsStream(let exchange, let node): readsStream(exchange, nodes[node])
         case .watcherActs(let client): watcherActs(client)
         case .watcherLeaves(let exchange): watcherLeaves(exchange)

@@ -33,6 +33,8 @@ package struct WorldOptions: Sendable {
     package var versionedClients: Int?
     /// How many clients follow changes.
     package var watchers = 0
+    /// How many clients run open transactions.
+    package var openClients = 0
     /// Whether clients take backups, which another world then restores.
     package var takesBackups = false
     /// Whether the clients of versioned keys also send reads that any replica may serve.
@@ -100,9 +102,12 @@ package struct WorldOptions: Sendable {
         // Not a stream of the world, so that the other parts keep their draws.
         var ofServices = SeededGenerator(seed: ~seed)
         if watchers > 0 { drawn.drawWatches(clients: watchers, from: &ofServices) }
-        if shape == nil, watchers > 0 || takesBackups || readsReplicas || !inheritedFiles.isEmpty {
+        if shape == nil,
+            watchers + openClients > 0 || takesBackups || readsReplicas || !inheritedFiles.isEmpty
+        {
             drawn.favourCommits(from: &ofServices)
         }
+        if openClients > 0 { drawn.drawOpen(clients: openClients, from: &ofServices) }
         return (drawn, ofStops, ofSplits)
     }
 }

@@ -69,9 +69,9 @@ package struct FeedLimits: Hashable, Sendable {
     package var pageBytes = 1 << 20
     /// Bytes of changes that a round keeps while it waits for other regions.
     package var roundBytes = 8 << 20
-    /// Maximum size of the changes of one commit: four times the largest request. Only range
-    /// deletes can exceed it.
-    package var commitBytes = 4 * Limits.bodyBytes
+    /// Maximum size of the changes of one commit: those of the largest open transaction. Only
+    /// range deletes and previous values can exceed it.
+    package var commitBytes = OpenLimits().changeBytes
     /// Bytes of changes from which on a response of `GET /v1/changes` is complete.
     package var answerBytes = Limits.bytesPerPage
     /// Number of entries in a snapshot event.

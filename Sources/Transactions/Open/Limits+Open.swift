@@ -36,4 +36,7 @@ package struct OpenLimits: Hashable, Sendable {
     package var bytes = Limits.openBytes
 
     package init() {}
+
+    /// The size of the largest commit in the change feed.
+    package var changeBytes: Int { bytes + keys * ChangePosition(.zero).byteCount }
 }

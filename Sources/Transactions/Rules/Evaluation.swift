@@ -170,7 +170,9 @@ struct Evaluation {
             if let block = undo.source?.block {
                 finding = try block.compare(undo, with: reader)
             } else {
-                finding = try UndoRule(undo, to: version).compare(with: reader)
+                var limit = UndoRule.Limit()
+                limit.keys = reader.limits.keysPerUndo
+                finding = try UndoRule(undo, to: version, limit: limit).compare(with: reader)
             }
         } catch {
             throw .storage(error)

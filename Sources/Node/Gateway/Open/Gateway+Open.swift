@@ -195,13 +195,15 @@ extension Gateway {
         into effects: inout Effects
     ) {
         let isLarge = draft.isLarge(commitLimits)
-        let command: Command = isLarge ? .open(.planned) : .transaction(draft.transaction)
+        let command: Command =
+            isLarge ? .open(.planned) : .transaction(draft.transaction(by: rules))
         let exchange = addRun(command, of: handle, until: deadline, at: now)
         if isLarge {
             effects.append(
                 .plan(
                     LargeCommit(
-                        exchange: exchange, draft: draft, routing: routing, limits: commitLimits)))
+                        exchange: exchange, draft: draft, routing: routing, limits: commitLimits,
+                        rules: rules)))
         } else if let plan = commitLimits.plan(of: [command], in: routing.regions) {
             beginCommit(plan, of: exchange, at: now, into: &effects)
         } else {

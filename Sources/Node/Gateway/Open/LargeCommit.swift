@@ -9,8 +9,10 @@ struct CommitDraft: Sendable {
     var buffer: OpenBuffer
     var call: OpenCall
 
-    var transaction: Transaction {
-        guard call.kind == .adopt else { return buffer.commit(of: call.id, with: call.work) }
+    func transaction(by rules: GatewayRules) -> Transaction {
+        guard call.kind == .adopt else {
+            return rules.checkingAllReads(buffer.commit(of: call.id, with: call.work))
+        }
         var adopted = call.work
         adopted.hold = KeyHold(.pass, [], by: call.id)
         return adopted
@@ -36,10 +38,11 @@ package struct LargeCommit: Sendable {
     let draft: CommitDraft
     let routing: RoutingTable
     let limits: CommitLimits
+    let rules: GatewayRules
 
     /// Can be called on any thread.
     package func plan() -> Planned {
-        let transaction = draft.transaction
+        let transaction = draft.transaction(by: rules)
         let ofRegions = routing.regions.versionedBorders(in: .transaction(transaction))
         let borders = Set(ofRegions + transaction.bordersOfParts(limits)).sorted()
         return Planned(

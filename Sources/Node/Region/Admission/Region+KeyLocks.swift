@@ -25,7 +25,8 @@ extension Region {
             guard hold.wait > .zero else { return .answered(.commitStep(.held(busy))) }
             (key, end) = (busy, now.instant + hold.wait)
         } else {
-            let keys = work.keysThatLocksStop
+            guard !work.isExpiry, work.restoringUndo == nil else { return nil }
+            let keys = rules.keysThatLocksStop(work)
             guard let busy = admission.keyLocks.obstacle(to: keys, of: work.hold?.holder) else {
                 return nil
             }
@@ -33,7 +34,7 @@ extension Region {
             let isStarved =
                 admission.keyLocks.hasWaited(write)
                 && shard.requests[task.place.request]?.commands.count == 1
-            guard command.kind == .transaction, work.hold == nil, !isStarved else {
+            guard rules.waitsWithoutCoordinator(command), !isStarved else {
                 return .answered(.commitStep(.held(busy)))
             }
             if let refusal = refusalToLock(write, command, at: now) { return .refused(refusal) }
@@ -97,16 +98,5 @@ extension KeyLocks: RegionPart {
             region.answer(overdue.write, outcome ?? .refused(.noLeader), at: now, on: &shard)
         }
         for id in holders { shard.work.admitAgain(region.admission.keyLocks.release(id)) }
-    }
-}
-
-extension Transaction {
-    /// The keys that it may write, and those whose locks its commit needs. Expiries and restores
-    /// pass all locks.
-    fileprivate var keysThatLocksStop: Footprint {
-        guard !isExpiry, restoringUndo == nil else { return Footprint() }
-        var writes = Transaction(then: (then + otherwise).filter(\.isWrite))
-        writes.hold = hold
-        return writes.footprint
     }
 }

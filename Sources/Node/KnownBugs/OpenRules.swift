@@ -1,0 +1,49 @@
+/// The rules of open transactions that a known bug breaks, each named after the correct rule.
+internal import Base
+internal import Commands
+internal import Transactions
+
+extension RegionRules {
+    /// The keys that a transaction may write, and those whose locks its commit needs.
+    func keysThatLocksStop(_ work: Transaction) -> Transaction.Footprint {
+        guard !mutations.has(.keyLocksStopReads) else { return work.footprint }
+        var writes = Transaction(then: (work.then + work.otherwise).filter(\.isWrite))
+        if !mutations.has(.commitNeedsNoLocks) { writes.hold = work.hold }
+        return writes.footprint
+    }
+
+    /// A write waits at the leader only if its transaction has no other locks.
+    func waitsWithoutCoordinator(_ command: Command) -> Bool {
+        guard command.work?.hold == nil else { return mutations.has(.keyLocksStopReads) }
+        return command.kind == .transaction || mutations.has(.prewritesWaitForKeyLocks)
+    }
+}
+
+extension GatewayRules {
+    /// A commit checks each key from its first read, whether it has a lock or not.
+    func checkingAllReads(_ commit: consuming Transaction) -> Transaction {
+        guard let hold = commit.hold else { return commit }
+        if mutations.has(.lockHidesEarlierRead) {
+            commit.readSet?.keys.removeAll { key in hold.keys.contains { $0.key == key } }
+        }
+        if mutations.has(.lockedReadsAreTrusted) {
+            commit.hold = KeyHold(
+                hold.purpose, hold.keys.map { LockedKey($0.key) }, by: hold.holder)
+        }
+        return commit
+    }
+
+    /// An event has room for the largest commit, which is four times the largest request.
+    func withRoomForCommits(_ limits: consuming FeedLimits) -> FeedLimits {
+        if mutations.has(.eventsHoldOneRequest) { limits.commitBytes /= 4 }
+        return limits
+    }
+}
+
+extension Mutation {
+    /// The bugs that need open transactions, in the order of their rows.
+    package static let ofOpenTransactions: [Mutation] = [
+        .lockHidesEarlierRead, .lockedReadsAreTrusted, .commitNeedsNoLocks,
+        .prewritesWaitForKeyLocks, .keyLocksStopReads, .lostStepIsRefusal, .eventsHoldOneRequest,
+    ]
+}

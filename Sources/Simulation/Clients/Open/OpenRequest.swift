@@ -1,0 +1,76 @@
+/// One request of an open transaction, as HTTP and in the words of scenarios.
+internal import API
+internal import Base
+
+struct OpenRequest {
+    enum Kind: String {
+        case begin, step, commit, rollback, keepalive, status
+        /// Independent writes outside of a transaction.
+        case batch
+    }
+
+    var kind: Kind
+    /// An increment stands for a put of the sum with the value that the client has read.
+    var operations: [VersionedRequest.Operation] = []
+    /// Whether its gets lock their keys.
+    var isLocking = false
+    var waitSeconds: UInt64?
+    var hasShortTimeout = false
+    var idleSeconds: UInt64 = 10
+    /// nil: any node.
+    var node: Int?
+
+    init(_ kind: Kind, _ operations: [VersionedRequest.Operation] = [], isLocking: Bool = false) {
+        (self.kind, self.operations, self.isLocking) = (kind, operations, isLocking)
+    }
+
+    /// `commit`, `begin for 2`, or `lock get a, b=1 nowait` with operations of `VersionedWords`.
+    init?(words: some Sequence<String>) {
+        var rest = Array(words)[...]
+        self.init(rest.first.flatMap(Kind.init) ?? .step)
+        if kind != .step { rest.removeFirst() }
+        if rest.first == "for", let seconds = rest.last.flatMap({ UInt64($0) }) {
+            (idleSeconds, rest) = (seconds, [])
+        }
+        if rest.first == "lock" { (isLocking, rest) = (true, rest.dropFirst()) }
+        if rest.last == "nowait" { (waitSeconds, rest) = (0, rest.dropLast()) }
+        guard !rest.isEmpty else { return }
+        guard let request = VersionedWords.request(rest.joined(separator: " ")) else { return nil }
+        operations = request.then
+    }
+
+    var shown: String {
+        let work = operations.isEmpty ? nil : VersionedRequest(then: operations).shown
+        return [kind == .step ? nil : kind.rawValue, isLocking ? "lock" : nil, work]
+            .compactMap(\.self).joined(separator: " ")
+    }
+
+    /// - Parameter numbers: the values that the increments add to.
+    func http(in id: String, numbers: [Key: Int64]) -> Request {
+        var json = JSONWriter()
+        json.beginObject()
+        if kind == .begin { json.member("ttl_seconds", idleSeconds) }
+        json.name("ops")
+        json.beginArray()
+        for var operation in operations {
+            if case .increment(let key, let delta) = operation {
+                operation = .put(key, Bytes("\((numbers[key] ?? 0) + delta)".utf8), seconds: nil)
+            }
+            operation.write(to: &json, isLocking: isLocking)
+        }
+        json.endArray()
+        json.endObject()
+        let query =
+            "?timeout_ms=\(hasShortTimeout ? 5 : 30_000)"
+            + (waitSeconds.map { "&wait_seconds=\($0)" } ?? "")
+        return switch kind {
+        case .begin: VersionedRequest.post("/v1/txns\(query)", json.bytes)
+        case .step: VersionedRequest.post("/v1/batch\(query)&txn=\(id)", json.bytes)
+        case .batch: VersionedRequest.post("/v1/batch", json.bytes)
+        case .status: Request(method: .get, target: Bytes("/v1/txns/\(id)".utf8))
+        case .commit, .rollback, .keepalive:
+            VersionedRequest.post(
+                "/v1/txns/\(id)/\(kind)\(query)", operations.isEmpty ? [] : json.bytes)
+        }
+    }
+}

@@ -1,0 +1,150 @@
+/// Connects the clients of open transactions to the nodes. Each request goes to any node and core.
+internal import API
+internal import Base
+internal import Node
+internal import Transactions
+
+struct OpenClients {
+    /// Clients of backups have lower slots.
+    static let firstSlot: UInt32 = 50_000
+
+    struct Client {
+        var session: OpenSession
+        var connection: (exchange: ExchangeID, place: CorePlace)?
+        /// Set if it locks all its reads: the number of leaders so far, at its beginning.
+        var leaderCount: Int?
+        /// Set if it is one of many in a scenario, which have no output.
+        var planOfCrowd: [OpenRequest]?
+    }
+
+    var workload: OpenWorkload
+    /// One for each transaction. In a random world, the end of one begins the next.
+    var clients: [Client] = []
+    var requestCount: Int32 = 0
+    var crowdEndsAt = Instant.origin
+    /// The response to a request that a scenario has written itself.
+    var otherResponse: Response?
+
+    var areIdle: Bool { clients.reversed().allSatisfy(\.session.plan.isEmpty) }
+
+    func client(awaiting exchange: ExchangeID) -> Int? {
+        clients.lastIndex { $0.connection?.exchange == exchange }
+    }
+}
+
+extension World {
+    /// The longest pause between two requests of a client.
+    private static let thinkNanoseconds: UInt64 = 5_000_000
+
+    func beginOpenClients() {
+        if shape.open.clients > 0 { beginServices() }
+        for _ in 0..<shape.open.clients { addOpenClient() }
+    }
+
+    private func addOpenClient() {
+        var client = OpenClients.Client(
+            session: open.workload.draw("t\(open.clients.count)", in: &bank))
+        if client.session.transfer != nil, client.session.plan.contains(where: \.isLocking),
+            shape.splits.borders.allSatisfy(regions.isBorder), areSplitsDone
+        {
+            client.leaderCount = groups.leaderCount
+        }
+        open.clients.append(client)
+        let pause = open.workload.generator.next() % (8 * Self.thinkNanoseconds)
+        events.schedule(.openActs(open.clients.count - 1), after: pause)
+    }
+
+    func openActs(_ client: Int) {
+        guard open.clients[client].connection == nil,
+            let request = open.clients[client].session.plan.first
+        else { return }
+        let node = request.node.map { nodes[$0] } ?? open.workload.generator.pick(nodes)
+        guard node.isListening else { return events.schedule(.openActs(client), after: 5_000_000) }
+        let connection = send(open.clients[client].session.send(at: events.now), to: node)
+        open.clients[client].connection = connection
+        guard options.script == nil, open.workload.generator.chance(1, in: 40),
+            request.kind != .begin
+        else { return }
+        let patience = open.workload.generator.next() % Self.thinkNanoseconds
+        events.schedule(.openLeaves(connection.exchange), after: patience)
+    }
+
+    func send(_ request: Request, to node: SimNode) -> (exchange: ExchangeID, place: CorePlace) {
+        open.requestCount += 1
+        let exchange = ExchangeID(
+            slot: OpenClients.firstSlot, generation: UInt32(node.incarnation),
+            stream: open.requestCount)
+        let place = node.place(open.workload.generator.pick(node.cores).index)
+        post(.request(exchange, request), to: place, .gateway, from: 9_000, delay: 50_000)
+        return (exchange, place)
+    }
+
+    func openLeaves(_ exchange: ExchangeID) {
+        guard let client = open.client(awaiting: exchange),
+            let place = open.clients[client].connection?.place
+        else { return }
+        post(.cancelled(exchange), to: place, .gateway, from: 9_000, delay: 50_000)
+        openAnswered(exchange, nil)
+    }
+
+    func openClientsLose(_ node: SimNode) {
+        for (exchange, place) in open.clients.compactMap(\.connection) where place.node == node.id {
+            openAnswered(exchange, nil)
+        }
+    }
+
+    /// - Parameter response: nil if the connection has ended.
+    func openAnswered(_ exchange: ExchangeID, _ response: Response?) {
+        guard let number = open.client(awaiting: exchange) else {
+            return open.otherResponse = response
+        }
+        var client = open.clients[number]
+        let request = client.session.plan[0]
+        do throws(UnreadableResponse) {
+            let (effect, shown) = try client.session.receive(
+                response, at: events.now,
+                hasClockJumped: tally.faults.contains { $0.fault == .wallJump })
+            let line = "\(client.session.name), \(request.shown): \(shown)"
+            note(-1, .named("open"), "\(exchange.shown) \(line)")
+            if client.planOfCrowd == nil { record(line) }
+            if options.script == nil {
+                open.workload.react(to: effect, of: request, in: &client.session)
+            }
+            if shape.open.isFaultless, shown == "lock_timeout", request.waitSeconds == nil {
+                violate(.progress, "without a fault, \(line)")
+            }
+        } catch {
+            client.session.plan = []
+            violate(.answers, error.reason)
+        }
+        client.connection = nil
+        open.clients[number] = client
+        guard client.session.plan.isEmpty else {
+            let pause = open.workload.generator.next() % Self.thinkNanoseconds
+            return events.schedule(.openActs(number), after: pause)
+        }
+        if options.script == nil { conclude(client) }
+        if let plan = client.planOfCrowd, events.now < open.crowdEndsAt, violations.isEmpty {
+            joinCrowd(with: plan, after: 0)
+        }
+    }
+
+    private func conclude(_ client: OpenClients.Client) {
+        let session = client.session
+        tally.openEnds[session.end ?? "left", default: 0] += 1
+        if let transfer = session.transfer, session.end != nil {
+            bank.endOpenTransfer(transfer, at: session.version)
+        }
+        if shape.open.isFaultless, client.leaderCount == groups.leaderCount,
+            let end = session.end, end == "txn_conflict" || end == "txn_expired"
+        {
+            violate(.isolation, "\(session.name) has locked its reads, and got \(end)")
+        }
+        if events.now < endsAt { addOpenClient() }
+    }
+
+    /// The locks of a coordinator that has failed end with their lease, by the slowest clock.
+    func passKeyLease() {
+        if !open.clients.isEmpty { advance((Limits.keyLease * 5 / 4).wholeNanoseconds) }
+    }
+}
