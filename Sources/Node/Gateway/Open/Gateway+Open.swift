@@ -31,6 +31,9 @@ extension Gateway {
             return Problem(
                 .notReady, "This node is stopping. Begin the transaction on another one.")
         }
+        // History: (1) a node that has just started dates an id in 1970, (2) it fails, (3) the
+        // outcome is reported as forgotten.
+        guard time.isKnown else { return Problem(Refusal.noLeader) }
         guard let begun = begin(call, context, at: now) else { return .noRoomForOpen }
         request.commands = [begun]
         return nil
