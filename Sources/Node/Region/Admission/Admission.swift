@@ -141,6 +141,7 @@ package struct Admission: Sendable {
             return wait(write, ticket, for: blocker, at: now, on: &work)
         }
         gate.start(ticket)
+        if let hold = transaction.hold, hold.purpose == .take { keyLocks.close(hold) }
         // The outcome record is latched too, so that a duplicate request waits for the first.
         let keys = gate.isWide(ticket) ? [] : gate.keys(of: ticket) + transaction.names
         let slots = Set(keys.lazy.map { [latches = work.latches] in latches.slot(ofVersioned: $0) })

@@ -2,7 +2,9 @@
 ///
 /// Only the leader's memory has them. Each key has one holder, and a queue in the order of arrival.
 /// A released lock passes directly to the next transaction in the queue. The ordinary writes before
-/// that one are woken first, and go ahead while it has not continued.
+/// that one are woken first, and go ahead until it begins to read. History otherwise: (1) a write
+/// is woken, and waits for the two-phase commit of the last holder, (2) it finds the next holder,
+/// and goes to the end of the queue, again and again.
 ///
 /// A transaction has a lease for its locks and also for its place in a queue. History otherwise:
 /// (1) a node with 100 waiters dies, (2) each of them gets the key, and keeps it for a whole lease.
@@ -12,7 +14,8 @@ internal import Transactions
 struct KeyLocks: Sendable {
     private struct Lock: Sendable {
         var holder: OpenID
-        var isHandedOver = false
+        /// The writes that were before the holder in the queue.
+        var ahead: Set<WriteTask.Handle> = []
         var queue: [WriteTask.Handle] = []
     }
 
@@ -58,7 +61,6 @@ struct KeyLocks: Sendable {
         for key in hold.keys.lazy.map(\.key) {
             if let holder = locks[key]?.holder {
                 guard holder == hold.holder else { return key }
-                locks[key]?.isHandedOver = false
             } else {
                 locks[key] = Lock(holder: hold.holder)
                 holders[hold.holder]?.keys.append(key)
@@ -68,10 +70,17 @@ struct KeyLocks: Sendable {
         return nil
     }
 
+    /// The holder reads the keys now, so no write may pass its locks any more.
+    mutating func close(_ hold: KeyHold) {
+        for lock in hold.keys { locks[lock.key]?.ahead = [] }
+    }
+
     /// One of these keys that another transaction has.
-    func obstacle(to keys: Transaction.Footprint, of own: OpenID?) -> Key? {
+    func obstacle(to write: WriteTask.Handle, among keys: Transaction.Footprint, of own: OpenID?)
+        -> Key?
+    {
         func stops(_ lock: Lock?) -> Bool {
-            lock.map { $0.holder != own && !$0.isHandedOver } ?? false
+            lock.map { $0.holder != own && !$0.ahead.contains(write) } ?? false
         }
         if let key = keys.keys.first(where: { stops(locks[$0]) }) { return key }
         guard !keys.ranges.isEmpty else { return nil }
@@ -135,7 +144,7 @@ struct KeyLocks: Sendable {
                 lock.queue.removeAll { $0 == copy }
                 woken.append(copy)
             }
-            (lock.holder, lock.isHandedOver) = (next, true)
+            (lock.holder, lock.ahead) = (next, Set(woken[..<place]))
             locks[key] = lock
             holders[next]?.keys.append(key)
         } else {

@@ -27,7 +27,10 @@ extension Region {
         } else {
             guard !work.isExpiry, work.restoringUndo == nil else { return nil }
             let keys = rules.keysThatLocksStop(work)
-            guard let busy = admission.keyLocks.obstacle(to: keys, of: work.hold?.holder) else {
+            guard
+                let busy = admission.keyLocks.obstacle(
+                    to: write, among: keys, of: work.hold?.holder)
+            else {
                 return nil
             }
             // Whoever has other locks, or would never find all its keys free, needs a coordinator.
