@@ -72,10 +72,10 @@ package struct StepRun: Sendable {
         wanted = keys.sorted().map { buffer.lock(of: $0) ?? LockedKey($0) }[...]
     }
 
-    /// A run that only takes the lock that has stopped a commit.
-    package init(locking key: Key, for id: OpenID, until waitEnd: Instant) {
+    /// A run that only takes the locks that have stopped a commit. The keys ascend.
+    package init(locking keys: [Key], for id: OpenID, until waitEnd: Instant) {
         (call, limits, self.waitEnd) = (OpenCall(.step, id), OpenLimits(), waitEnd)
-        wanted = [LockedKey(key)]
+        wanted = keys.map { LockedKey($0) }[...]
     }
 
     package mutating func next(in buffer: inout OpenBuffer, by regions: RegionMap, at now: Instant)

@@ -263,8 +263,12 @@ struct OpenTransaction: Sendable {
         let isAdopted = call.content.kind == .adopt
         switch outcome {
         case .commitStep(.held(let key)) where isAdopted || buffer.lock(of: key) == nil:
-            if isAdopted { buffer.forgetLocks([key]) }
-            run = StepRun(locking: key, for: id, until: call.waitEnd(at: turn.now))
+            // In ascending order it has no deadlock with clients that keep this order too.
+            let higher = isAdopted ? buffer.locks.filter { $0.key > key } : []
+            let keys = [key] + higher.map(\.key)
+            release(higher, isEnd: false, &turn)
+            buffer.forgetLocks(Set(keys))
+            run = StepRun(locking: keys, for: id, until: call.waitEnd(at: turn.now))
             advance(&turn)
         case .commitStep(.held(let key)):
             finish(OpenReport(.conflict, uses: [KeyUse(id, key)]), &turn)
