@@ -2,6 +2,7 @@
 internal import Base
 internal import Commands
 internal import Coordination
+internal import Replication
 internal import Transactions
 
 /// Why the coordinator of an open transaction has sent commands.
@@ -54,6 +55,17 @@ extension OpenTransaction {
         var locks = locks.sorted { $0.key < $1.key }[...]
         while let piece = locks.takePiece(by: turn.regions) {
             send([.open(.release(id, piece.range, isEnd ? [] : piece.map(\.key)))], .release, &turn)
+        }
+    }
+
+    /// Cuts a release whose region has split. The parent would keep its locks for a whole lease.
+    mutating func releaseAgain(_ command: Command, _ turn: inout Turn) {
+        guard case .open(.release(_, var rest, let keys)) = command else { return }
+        while !rest.isEmpty {
+            let piece = turn.regions.firstPiece(of: rest, in: .versioned)
+            send([.open(.release(id, piece, keys))], .release, &turn)
+            guard let end = piece.end else { return }
+            rest.start = end
         }
     }
 

@@ -64,7 +64,7 @@ struct OpenTransaction: Sendable {
     private var lifeEnd: Instant
     /// How it has ended. The replies wait until the locks are free, because a client may try them.
     private(set) var end: OpenReport?
-    private var lastReplies: [Action] = []
+    private var lastReplies: [(caller: RequestName, outcome: Outcome)] = []
 
     var search: DeadlockSearch?
     var renewalAt: Instant
@@ -79,7 +79,7 @@ struct OpenTransaction: Sendable {
     }
 
     var isCommitting: Bool { current != nil && run == nil }
-    var isDone: Bool { end != nil && lastReplies.isEmpty }
+    var isDone: Bool { end != nil && errandCounts[.release, default: 0] == 0 }
     var byteCount: Int {
         Limits.bytesPerOpenCall + buffer.byteCount + queuedBytes + (current?.byteCount ?? 0)
     }
@@ -95,9 +95,15 @@ struct OpenTransaction: Sendable {
     mutating func step(_ event: Event, _ turn: inout Turn) {
         switch event {
         case .called(let call): accept(call, &turn)
-        case .cancelled(let caller): cancel(caller, &turn)
+        case .cancelled(let caller):
+            cancel(caller, &turn)
+            // Its time is over, and a release may have to wait for a leader.
+            if let place = lastReplies.firstIndex(where: { $0.caller == caller }) {
+                turn.actions.append(.reply(caller, lastReplies.remove(at: place).outcome))
+            }
         case .answered(let errand, let commands, let outcomes):
             errandCounts[errand]? -= 1
+            if outcomes == nil { releaseAgain(commands[0], &turn) }
             guard end == nil else { break }
             guard errand == .lock else {
                 follow(outcomes?.first, of: commands[0], errand, &turn)
@@ -117,7 +123,7 @@ struct OpenTransaction: Sendable {
         }
         while current == nil, !queue.isEmpty { beginNext(&turn) }
         if errandCounts[.release, default: 0] == 0 {
-            turn.actions += exchange(&lastReplies, with: [])
+            turn.actions += exchange(&lastReplies, with: []).map(Action.reply)
         }
     }
 
@@ -180,7 +186,7 @@ struct OpenTransaction: Sendable {
             report.expiresAt = WallTime(milliseconds: turn.now.wall.milliseconds + left)
         }
         let outcome = call.content.kind == .adopt ? report.ofAdopted : .open(report)
-        lastReplies.append(.reply(caller, outcome))
+        lastReplies.append((caller, outcome))
     }
 
     // MARK: Steps
