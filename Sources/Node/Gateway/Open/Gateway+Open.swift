@@ -220,8 +220,11 @@ extension Gateway {
                 [.open(.planned)], of: planned.exchange, seeking: planned.soughtKeys, at: now,
                 into: &effects)
         }
-        guard let plan = planned.plan else { return invariant(false, "a large commit has keys") }
-        beginCommit(plan, of: planned.exchange, at: now, into: &effects)
+        if let plan = planned.plan {
+            beginCommit(plan, of: planned.exchange, at: now, into: &effects)
+        } else if let whole = planned.whole {
+            send([.transaction(whole)], of: planned.exchange, at: now, into: &effects)
+        }
     }
 
     // MARK: Early ends

@@ -30,6 +30,8 @@ package struct LargeCommit: Sendable {
     package struct Planned: Sendable {
         let exchange: CommandExchange.Handle
         let plan: CommitPlan?
+        /// Set instead of the plan if it has only empty ranges, which need no parts.
+        let whole: Transaction?
         /// Stored keys whose regions have to be looked up first.
         let soughtKeys: [Key]
     }
@@ -45,9 +47,10 @@ package struct LargeCommit: Sendable {
         let transaction = draft.transaction(by: rules)
         let ofRegions = routing.regions.versionedBorders(in: .transaction(transaction))
         let borders = Set(ofRegions + transaction.bordersOfParts(limits)).sorted()
+        let plan = CommitPlan(transaction, limits: limits, borders: borders, needsLocks: true)
         return Planned(
             exchange: exchange,
-            plan: CommitPlan(transaction, limits: limits, borders: borders, needsLocks: true),
+            plan: plan, whole: plan == nil ? transaction : nil,
             soughtKeys: routing.isActive ? routing.keysToLookUp(for: transaction) : [])
     }
 }

@@ -50,6 +50,11 @@ struct OpenTransaction: Sendable {
         var actions: [Action] = []
     }
 
+    private static let unknown = Outcome.refused(
+        .outcomeUnknown("the commit has not ended in time"))
+    /// The repeated commits that may wait. One that fails at once begins the next, recursively.
+    private static let endingsMax = 8
+
     let id: OpenID
     private let limits: OpenLimits
     private let idleSeconds: UInt64
@@ -146,6 +151,8 @@ struct OpenTransaction: Sendable {
             reply(to: call, OpenReport(.open, uses: wait ?? []), &turn)
         case .step where (queue.last ?? current).map({ !$0.isStep }) == true:
             reply(to: call, OpenReport(.committing), &turn)
+        case _ where queue.suffix(Self.endingsMax).count { !$0.isStep } == Self.endingsMax:
+            if let caller = call.caller { turn.actions.append(.reply(caller, Self.unknown)) }
         case .begin, .step, .commit, .adopt, .rollback:
             queue.append(call)
             queuedBytes += call.byteCount
@@ -163,16 +170,15 @@ struct OpenTransaction: Sendable {
     }
 
     private mutating func cancel(_ caller: RequestName, _ turn: inout Turn) {
-        let unknown = Outcome.refused(.outcomeUnknown("the commit has not ended in time"))
         if let place = queue.firstIndex(where: { $0.caller == caller }) {
             let call = queue.remove(at: place)
             queuedBytes -= call.byteCount
             turn.actions.append(
-                .reply(caller, call.isStep ? .open(.init(.deadlineExceeded)) : unknown))
+                .reply(caller, call.isStep ? .open(.init(.deadlineExceeded)) : Self.unknown))
         } else if current?.caller == caller {
             guard isCommitting else { return fail(OpenReport(.deadlineExceeded), &turn) }
             current?.caller = nil
-            turn.actions.append(.reply(caller, unknown))
+            turn.actions.append(.reply(caller, Self.unknown))
         }
     }
 
