@@ -145,6 +145,19 @@ extension Fields {
 }
 
 extension Request {
+    /// Whether it begins, continues or commits an open transaction.
+    // Hot path: every request over HTTP/1.
+    package var mayWaitForLock: Bool {
+        if method == .post, target.starts(with: VersionedRoute.begin.rawValue.utf8) {
+            return [.begin, .commitOpen].contains(Route(target: target))
+        }
+        guard let query = target.firstIndex(of: UInt8(ascii: "?")) else { return false }
+        return (query..<target.endIndex).contains {
+            ($0 == query || target[$0] == UInt8(ascii: "&"))
+                && target[($0 + 1)...].starts(with: "txn=".utf8)
+        }
+    }
+
     fileprivate func refuseIdempotencyKeyOfStep() throws(Problem) {
         guard headers[.idempotencyKey] != nil else { return }
         throw .mistake(

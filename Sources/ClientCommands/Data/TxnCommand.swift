@@ -20,8 +20,9 @@ struct TxnListCommand: AsyncParsableCommand {
         commandName: "list",
         abstract: "List the transactions that hold locks, the oldest first.",
         discussion: """
-            Only transactions of more than 1,000 keys or 1 MiB take locks. If the node that
-            runs one fails, the leader releases its locks within seconds.
+            Commits that are large or span regions take locks, and so do open transactions, which
+            have a table of their own. If the node that runs one fails, the leader releases its
+            locks within seconds. POST /v1/txns/ID/rollback ends an open one.
 
               martlet txn list
               martlet txn list --json    # every lock, with its first key
@@ -47,9 +48,13 @@ struct TxnListCommand: AsyncParsableCommand {
         if output.isDocument { return try output.emitDocument(body) }
         let answer = try AnswerObject(body, of: server.origin)
         let locks = answer.objects("locks")
+        let open = answer.objects("open_transactions")
         if !locks.isEmpty {
             emit(Bytes(table(of: locks).text(aligned: output.isAligned).utf8))
-        } else if output.isAligned {
+        }
+        if !open.isEmpty {
+            emit(Bytes(table(ofOpen: open).text(aligned: output.isAligned).utf8))
+        } else if locks.isEmpty, output.isAligned {
             writeLine("no transaction holds locks", to: STDERR_FILENO)
         }
         guard answer.flag("truncated") == true else { return }
@@ -59,6 +64,20 @@ struct TxnListCommand: AsyncParsableCommand {
                 "there are more locks than \(limit); the table counts only the oldest",
                 advice: "the metric martlet_txn_locks of the leader counts all of them"),
             format: .text)
+    }
+
+    private func table(ofOpen holders: [AnswerObject]) -> TextTable {
+        var table = TextTable("store", "age", "keys", "waiters", "first key", "waits for", "txn id")
+        for holder in holders {
+            let keys = [holder.bytes("first_key"), holder.object("waits_for")?.bytes("key")]
+                .map { $0.map { TextTable.printable(form.text($0)) } ?? "-" }
+            table.addPrintable(
+                TextTable.printable(holder.text("store_id") ?? "-"),
+                "\(holder.number("age_seconds") ?? 0)s", "\(holder.number("key_count") ?? 0)",
+                "\(holder.number("waiter_count") ?? 0)", keys[0], keys[1],
+                TextTable.printable(holder.text("txn_id") ?? "-"))
+        }
+        return table
     }
 
     /// - Parameter locks: sorted by the start version, which identifies a transaction.

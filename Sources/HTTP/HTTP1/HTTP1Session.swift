@@ -26,7 +26,7 @@ package final class HTTP1Session {
         var request: Request?
         /// Whether the request changes nothing on the server (RFC 9110 §9.2.1).
         var isSafe = true
-        var isLongPoll = false
+        var mayWaitLong = false
         /// Whether the client accepts gzip.
         var takesGzip = false
         /// The origin of the web page that sent the request and may read the response.
@@ -210,7 +210,7 @@ package final class HTTP1Session {
         if !exchanges[last].persists { acceptsInput = false }
         exchanges[last].takesGzip = AcceptEncoding.takesGzip(request.headers)
         exchanges[last].isSafe = request.method.isSafe
-        exchanges[last].isLongPoll = request.isLongPoll
+        exchanges[last].mayWaitLong = request.isLongPoll || request.mayWaitForLock
         if let problem = state.finishUndoing(
             &request, by: decoder, held: &exchanges[last].held)
         {
@@ -278,8 +278,8 @@ package final class HTTP1Session {
     package func inputEnded() {
         hasInputEnded = true
         cancelStreams()
-        // It would keep its connection for minutes.
-        if exchanges.first?.isLongPoll == true, exchanges[0].isServed { closing = .byClient }
+        // It would keep its connection, or its place in a queue, for minutes.
+        if exchanges.first?.mayWaitLong == true, exchanges[0].isServed { closing = .byClient }
         guard acceptsInput else { return }
         if upload != nil { return endUpload(with: .failed(RequestStream.cutOff)) }
         acceptsInput = false
