@@ -485,6 +485,9 @@ paths:
         - { $ref: '#/components/parameters/VersionMatch' }
         - { $ref: '#/components/parameters/VersionNoneMatch' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/OpenTxn' }
+        - { $ref: '#/components/parameters/Lock' }
+        - { $ref: '#/components/parameters/LockWaitSeconds' }
       responses:
         '200':
           description: The stored bytes.
@@ -518,6 +521,9 @@ paths:
         - { $ref: '#/components/parameters/VersionMatch' }
         - { $ref: '#/components/parameters/VersionNoneMatch' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/OpenTxn' }
+        - { $ref: '#/components/parameters/Lock' }
+        - { $ref: '#/components/parameters/LockWaitSeconds' }
       responses:
         '200':
           description: There is a value; Content-Length is its size.
@@ -548,6 +554,8 @@ paths:
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
         - { $ref: '#/components/parameters/IdempotencyKey' }
+        - { $ref: '#/components/parameters/OpenTxn' }
+        - { $ref: '#/components/parameters/LockWaitSeconds' }
       requestBody:
         required: true
         content:
@@ -557,6 +565,7 @@ paths:
       responses:
         '200': { $ref: '#/components/responses/Written' }
         '201': { $ref: '#/components/responses/Written' }
+        '202': { $ref: '#/components/responses/TxnState' }
         '412': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
     delete:
@@ -573,8 +582,11 @@ paths:
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
         - { $ref: '#/components/parameters/IdempotencyKey' }
+        - { $ref: '#/components/parameters/OpenTxn' }
+        - { $ref: '#/components/parameters/LockWaitSeconds' }
       responses:
         '200': { $ref: '#/components/responses/Written' }
+        '202': { $ref: '#/components/responses/TxnState' }
         '412': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/entry:
@@ -593,6 +605,9 @@ paths:
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/OpenTxn' }
+        - { $ref: '#/components/parameters/Lock' }
+        - { $ref: '#/components/parameters/LockWaitSeconds' }
       responses:
         '200':
           description: The entry.
@@ -686,6 +701,7 @@ paths:
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
         - { $ref: '#/components/parameters/Stream' }
+        - { $ref: '#/components/parameters/OpenTxn' }
       responses:
         '200':
           description: One page, or the lines of a stream.
@@ -787,6 +803,7 @@ paths:
         - { $ref: '#/components/parameters/MinVersion' }
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/OpenTxn' }
       responses:
         '200':
           description: How many keys have a value.
@@ -964,12 +981,19 @@ paths:
         Each operation sees the writes of the earlier ones. If one fails, its result has `ok: false`
         and an `error`, and the others are still carried out. For an atomic batch use runTxn. With
         `at` all operations read that version, and none may write.
+
+        With `txn` the batch is one step of `get`, `put`, `delete`, `scan` and `count`. It takes its
+        locks in the order of their keys, and fails as a whole. With `wait_seconds=0`, only the
+        operations on keys that others have locked fail, with `lock_timeout`.
       parameters:
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
         - { $ref: '#/components/parameters/At' }
         - { $ref: '#/components/parameters/BatchReplica' }
+        - { $ref: '#/components/parameters/OpenTxn' }
+        - { $ref: '#/components/parameters/Lock' }
+        - { $ref: '#/components/parameters/LockWaitSeconds' }
       requestBody:
         required: true
         content:
@@ -1056,6 +1080,38 @@ paths:
         '410': { $ref: '#/components/responses/Problem' }
         '413': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
+  /v1/txns:
+    post:
+      operationId: beginTxn
+      tags: [Transactions]
+      summary: Begin an open transaction
+      description: |
+        Requests with its `txn_id` in `txn` are its steps, and may go to any node. They need the
+        token that began it. Writes, and reads with `lock`, lock their key until commitTxn or
+        rollbackTxn. Other reads use one snapshot. The transaction is serializable.
+
+        After 409 `lock_timeout`, 413 `request_too_large` or `overloaded` the step had no effect,
+        and the transaction continues. After 409 `txn_deadlock`, 409 `txn_conflict` or 410
+        `txn_expired` it has ended without a write. A step after the commit or the rollback gets 409
+        `txn_ended`. If a write gets no response or 504 `outcome_unknown`, roll back: it may still
+        arrive. If this request fails, no transaction remains. It is refused with `store_outdated`
+        until all stores are upgraded.
+
+        Generated clients write with runBatch, because some cannot read the 202 of putValue.
+      parameters:
+        - { $ref: '#/components/parameters/LockWaitSeconds' }
+        - { $ref: '#/components/parameters/Encoding' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      requestBody:
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/TxnOptions' }
+            example: { key: acct/ada, ttl_seconds: 60 }
+      responses:
+        '201': { $ref: '#/components/responses/TxnState' }
+        '409': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/txns/{txn_id}:
     get:
       operationId: getTxn
@@ -1063,14 +1119,15 @@ paths:
       summary: Ask whether a request took effect whose response was lost
       description: |
         The same as `resolveTxn`. Prefer that: this GET may cancel the request, so a program that
-        merely follows the address has an effect.
+        merely follows the address has an effect. Neither ends a transaction of beginTxn while its
+        node answers: its state is `open`.
       parameters:
         - { $ref: '#/components/parameters/TxnId' }
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
       responses:
         '200':
-          description: The outcome, which does not change any more.
+          description: The outcome. Only the state `open` can still change.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
           content:
@@ -1098,7 +1155,7 @@ paths:
         - { $ref: '#/components/parameters/TimeoutMs' }
       responses:
         '200':
-          description: The outcome, which does not change any more.
+          description: The outcome. Only the state `open` can still change.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
           content:
@@ -1108,6 +1165,65 @@ paths:
         '410': { $ref: '#/components/responses/Problem' }
         '422': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
+  /v1/txns/{txn_id}/commit:
+    post:
+      operationId: commitTxn
+      tags: [Transactions]
+      summary: Commit an open transaction
+      description: |
+        All its writes take effect at one `version`. If something that it has read has changed, the
+        response is 409 `txn_conflict`. After 504 `outcome_unknown`, or without a response, send
+        the request again to any node: a commit takes effect once. A transaction without writes and
+        locks leaves no record, so its repeated commit may get 410 `txn_expired`.
+      parameters:
+        - { $ref: '#/components/parameters/TxnId' }
+        - { $ref: '#/components/parameters/LockWaitSeconds' }
+        - { $ref: '#/components/parameters/Encoding' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      requestBody:
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/TxnCompletion' }
+            example: { ops: [{ op: put, key: acct/ada, value: '90' }] }
+      responses:
+        '200': { $ref: '#/components/responses/TxnState' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '410': { $ref: '#/components/responses/Problem' }
+        '413': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/txns/{txn_id}/rollback:
+    post:
+      operationId: rollbackTxn
+      tags: [Transactions]
+      summary: End an open transaction without its writes
+      description: |
+        It can be repeated. After a commit the response is 409 `txn_ended`. A token with the role
+        `operator` may roll back any transaction; listLocks shows their ids.
+      parameters:
+        - { $ref: '#/components/parameters/TxnId' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      responses:
+        '200': { $ref: '#/components/responses/TxnState' }
+        '409': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/txns/{txn_id}/keepalive:
+    post:
+      operationId: keepTxnAlive
+      tags: [Transactions]
+      summary: Restart the idle time of an open transaction
+      description: |
+        Every step does that too. A transaction still ends 600 seconds after it began.
+      parameters:
+        - { $ref: '#/components/parameters/TxnId' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      responses:
+        '200': { $ref: '#/components/responses/TxnState' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '410': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/locks:
     get:
       operationId: listLocks
@@ -1115,7 +1231,8 @@ paths:
       summary: List the locks of running transactions
       description: |
         A transaction of more than 1000 keys or 1 MiB is divided into parts, and holds a lock for
-        each part until it ends. This request never waits for a lock.
+        each part until it ends. Open transactions are listed while they hold or wait for a key.
+        This request never waits for a lock.
       parameters:
         - { $ref: '#/components/parameters/RecordLimit' }
         - { $ref: '#/components/parameters/Encoding' }
@@ -2271,9 +2388,31 @@ components:
       name: txn_id
       in: path
       required: true
-      description: From a response with `outcome_unknown`.
+      description: From beginTxn, or from a response with `outcome_unknown`.
       schema: { type: string, minLength: 1 }
       example: B2JhbGFuY2UJcGF5bWVudC0xJAshSZa2cSU
+    OpenTxn:
+      name: txn
+      in: query
+      description: |
+        The `txn_id` from beginTxn. The request becomes a step of that transaction, and sees its
+        writes. Not with `at`, `stream`, `return_previous`, consistency options, conditions or an
+        Idempotency-Key.
+      schema: { type: string, minLength: 1 }
+    Lock:
+      name: lock
+      in: query
+      description: |
+        With `txn`, locks the key and reads its newest value; in a batch, that of each `get`. A key
+        without a value is locked too. It needs the rights to read and to write.
+      schema: { type: boolean }
+    LockWaitSeconds:
+      name: wait_seconds
+      in: query
+      description: |
+        How long an open transaction waits for locks, in addition to the request timeout; 20 by
+        default. Then the response is 409 `lock_timeout`.
+      schema: { type: integer, format: int32, minimum: 0, maximum: 300 }
     TtlSeconds:
       name: ttl_seconds
       in: query
@@ -2520,7 +2659,7 @@ components:
       description: A hash of the value, as 32 hexadecimal digits in quotes.
       schema: { type: string }
     VersionTag:
-      description: The version of the value, in quotes.
+      description: The version of the value, in quotes. Absent for an open transaction's own write.
       schema: { type: string }
     ExpiresAt:
       description: When the key expires. Absent if it never does.
@@ -2612,6 +2751,15 @@ components:
         application/json:
           schema: { $ref: '#/components/schemas/WriteResult' }
           example: { version: '464200000000000007' }
+    TxnState:
+      description: The state of the open transaction.
+      headers:
+        Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+        Martlet-Replayed: { $ref: '#/components/headers/Replayed' }
+      content:
+        application/json:
+          schema: { $ref: '#/components/schemas/TxnOutcome' }
+          example: { txn_id: CGFjY3QvYWRhKQIAAAGi, state: open, expires_at: '2027-01-15T08:00:30.000Z' }
     RawWritten:
       description: The write is durable. 201 only with `If-None-Match` or `if_absent`.
       headers:
@@ -2675,7 +2823,7 @@ components:
         key_base64: { type: string }
         value: { type: string }
         value_base64: { type: string }
-        version: { type: string, description: The version of the write. }
+        version: { type: string, description: The version of the write. An open transaction's own writes have neither version nor expiry yet. }
         expires_at: { type: string, format: date-time, description: Absent if the value never expires. }
       example: { key: users/42, value: ada, version: '464200000000000000' }
     KvWrite:
@@ -3084,6 +3232,7 @@ components:
         delimiter_base64: { type: string, minLength: 1 }
         all: { type: boolean }
         dry_run: { type: boolean }
+        lock: { type: boolean, description: Only for a `get` in an open transaction. It locks the key. }
       additionalProperties: false
       example: { op: put, key: a, value: '1' }
     KvOpResult:
@@ -3092,7 +3241,7 @@ components:
         The fields of each result. `get`: found, entry. `put` and `delete`: previous. `scan`:
         entries, common_prefixes, next_cursor. `count`: count. `delete_range`: count, dry_run.
         `increment`: value, expires_at. `touch`: expires_at, or found if the key has no value. In a
-        batch each result has its version.
+        batch each result has its version; with `txn`, only the reads of the snapshot have one.
       required: [ok]
       properties:
         ok: { type: boolean, description: False with an `error`. }
@@ -3201,8 +3350,60 @@ components:
           type: array
           description: Sorted by `start_version` and `part`.
           items: { $ref: '#/components/schemas/TxnLock' }
-        truncated: { type: boolean, description: Whether there are more locks than `limit`. }
-      example: { locks: [], truncated: false }
+        truncated: { type: boolean, description: Whether a list has more elements than `limit`. }
+        open_transactions:
+          type: array
+          description: The oldest first.
+          items: { $ref: '#/components/schemas/LockHolder' }
+      example: { locks: [], open_transactions: [], truncated: false }
+    LockHolder:
+      type: object
+      description: An open transaction that holds a lock or waits for one.
+      required: [txn_id, store_id, age_seconds, key_count, waiter_count]
+      properties:
+        txn_id: { type: string }
+        store_id: { type: string, description: The store on which it began. }
+        age_seconds: { type: integer, format: int64 }
+        key_count: { type: integer, format: int32, description: The number of its locks. }
+        first_key: { type: string, description: One of the keys that it has locked. }
+        first_key_base64: { type: string }
+        waiter_count: { type: integer, format: int32, description: The requests that wait for its keys. }
+        waits_for: { $ref: '#/components/schemas/TxnKey' }
+      example: { txn_id: CGFjY3QvYWRhKQIAAAGi, store_id: '1', age_seconds: 4, key_count: 1, first_key: acct/ada, waiter_count: 2 }
+    TxnKey:
+      type: object
+      description: |
+        In `waits_for`, a key and its holder. In `chain`, a transaction and the key that it waits
+        for; there a key that the token may not read is absent, and so is an id that contains one.
+      properties:
+        txn_id: { type: string }
+        key: { type: string }
+        key_base64: { type: string }
+      example: { txn_id: CGFjY3QvYWRhKQIAAAGi, key: acct/ada }
+    TxnOptions:
+      type: object
+      properties:
+        key: { type: string, minLength: 1, description: 'A key that it will use, which makes the commit faster. By default the first of `ops`.' }
+        key_base64: { type: string, minLength: 1 }
+        ttl_seconds: { type: integer, format: int32, minimum: 1, maximum: 600, description: It is rolled back after this time without a step; 10 by default. }
+        ends_with_connection: { type: boolean, description: Roll back when the connection of this request closes. }
+        ops:
+          type: array
+          maxItems: 10000
+          description: 'The first step, as in runBatch with `txn`.'
+          items: { $ref: '#/components/schemas/KvOp' }
+      additionalProperties: false
+      example: { ops: [{ op: get, key: acct/ada, lock: true }] }
+    TxnCompletion:
+      type: object
+      description: Further writes and reads of an open transaction, with the fields of Commit.
+      properties:
+        read_version: { type: string, description: Required with `read_keys` or `read_ranges`. }
+        ops: { type: array, maxItems: 10000, items: { $ref: '#/components/schemas/KvOp' } }
+        read_keys: { type: array, maxItems: 10000, items: { $ref: '#/components/schemas/KvKey' } }
+        read_ranges: { type: array, maxItems: 10000, items: { $ref: '#/components/schemas/KvRange' } }
+      additionalProperties: false
+      example: { ops: [{ op: put, key: acct/ada, value: '90' }] }
     StoredVersion:
       type: object
       required: [version, time, change]
@@ -3237,9 +3438,12 @@ components:
       required: [txn_id, state]
       properties:
         txn_id: { type: string }
-        state: { type: string, description: '`committed` or `not_committed`.' }
-        version: { type: string, description: With `committed`. }
+        state: { type: string, description: '`committed` or `not_committed`; for a transaction of beginTxn also `open`.' }
+        version: { type: string, description: 'With `committed`, unless the transaction was empty.' }
         hint: { type: string, description: 'With `not_committed`, if the id does not tell the age of its request.' }
+        expires_at: { type: string, format: date-time, description: 'With `open`, when it ends without a further step.' }
+        results: { type: array, description: For the `ops` of beginTxn., items: { $ref: '#/components/schemas/KvOpResult' } }
+        failed: { type: integer, format: int32, description: The number of results with an error. }
       example: { txn_id: B2JhbGFuY2UJcGF5bWVudC0xJAshSZa2cSU, state: not_committed }
     Commit:
       type: object
@@ -3607,6 +3811,12 @@ components:
         history_seconds_max: { type: integer, format: int64 }
         watches: { type: integer, format: int64, description: 'The watches and waiting requests for changes of a node.' }
         changes_wait_seconds: { type: integer, format: int64 }
+        open_txn_seconds: { type: integer, format: int64, description: The longest life of an open transaction. }
+        open_txn_keys: { type: integer, format: int64, description: The keys that it writes. It reads as many keys and ranges. }
+        open_txn_bytes: { type: integer, format: int64, description: The keys and values that it writes. }
+        open_txn_locks: { type: integer, format: int64, description: The keys that it locks. }
+        open_txn_bytes_per_node: { type: integer, format: int64, description: The memory of all open transactions of a node. A token gets half. }
+        lock_wait_seconds: { type: integer, format: int64, description: The largest `wait_seconds` of a step. }
         idempotency_key_bytes: { type: integer, format: int64 }
         idempotency_answer_bytes: { type: integer, format: int64, description: 'The results of a request with an Idempotency-Key.' }
         idempotency_seconds: { type: integer, format: int64, description: 'How long the outcome of such a request is kept.' }
@@ -3646,6 +3856,12 @@ components:
         history_seconds_max: 2592000
         watches: 20000
         changes_wait_seconds: 600
+        open_txn_seconds: 600
+        open_txn_keys: 100000
+        open_txn_bytes: 67108864
+        open_txn_locks: 10000
+        open_txn_bytes_per_node: 268435456
+        lock_wait_seconds: 300
         idempotency_key_bytes: 255
         idempotency_answer_bytes: 65536
         idempotency_seconds: 86400
@@ -4243,8 +4459,8 @@ components:
         actual_etag: { type: string, description: 'With `precondition_failed`, the etag of the current value.' }
         actual_version: { type: string, description: 'With `precondition_failed`, the version of the current value.' }
         oldest_version: { type: string, description: 'With `snapshot_expired` and `history_lost`, the oldest readable version.' }
-        txn_id: { type: string, description: 'With `outcome_unknown` and an Idempotency-Key; see resolveTxn.' }
-        key: { type: string, description: 'With `not_a_number`, `number_overflow` and `type_mismatch`, the versioned key.' }
+        txn_id: { type: string, description: 'With `outcome_unknown` and an Idempotency-Key or an open transaction; see resolveTxn.' }
+        key: { type: string, description: 'With `not_a_number`, `number_overflow`, `type_mismatch` and `lock_timeout`, the versioned key. With `txn_conflict`, a key whose lock was lost.' }
         key_base64: { type: string }
         conflicts:
           type: array
@@ -4255,6 +4471,10 @@ components:
         leader: { type: string, description: 'With `not_leader`, the URL of the leader.' }
         request_id: { type: string }
         errors: { type: array, items: { $ref: '#/components/schemas/FieldError' } }
+        chain:
+          type: array
+          description: 'With `txn_deadlock`, the transactions of the cycle, beginning with this one.'
+          items: { $ref: '#/components/schemas/TxnKey' }
       example:
         type: /problems/key_not_found
         title: Key not found
