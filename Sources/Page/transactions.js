@@ -1,16 +1,19 @@
 // Transactions: their rates, the locks of those that are running, and the readable history.
 import { addressOfKey } from "./address.js";
-import { messageOf, read } from "./api.js";
+import { messageOf, read, request } from "./api.js";
 import { field, shown } from "./bytes.js";
 import { charts } from "./charts.js";
+import { openDialog, showResult } from "./dialog.js";
 import { html } from "./dom.js";
 import { clock, duration, whole } from "./format.js";
 import { valuesOf } from "./metrics.js";
-import { card, empty, facts, note, notice, state, table } from "./parts.js";
+import { button, card, empty, facts, note, notice, state, table } from "./parts.js";
 
 /**
  * @typedef {{start_version: string, age_seconds: number, part: number, key_count: number,
  *   range_count: number, write_count: number}} Lock
+ * @typedef {{txn_id: string, store_id: string, age_seconds: number, key_count: number,
+ *   waiter_count: number, waits_for?: {txn_id: string}}} Holder
  * @typedef {{history_seconds: number, oldest_version?: string, oldest_time?: string}} Settings
  */
 
@@ -33,15 +36,56 @@ const CHARTS = [
     { name: "keyWaits", label: "key waits", tone: "first" }] },
 ];
 
-/** @param {Lock} lock @param {string} name */
+/** @param {object} lock @param {string} name */
 function keyLink(lock, name) {
   const key = field(lock, name);
   if (!key) return "–";
   return html("a", { class: "bound", href: addressOfKey("kv", key) }, html("code", {}, shown(key)));
 }
 
+/**
+ * An id begins with a key that many transactions share. Its end tells them apart.
+ * @param {string} id
+ */
+function shortId(id) {
+  return html("code", { title: id }, `…${id.slice(-8)}`);
+}
+
+/** @param {Holder} holder */
+function openRollback({ txn_id: id }) {
+  openDialog({
+    title: "Roll this transaction back?", action: "Roll back", isDestructive: true,
+    content: [
+      html("p", {}, shortId(id)),
+      note("Its writes are discarded, and its keys pass to the requests that wait for them. " +
+        "Its client gets an error at its next step."),
+    ],
+    submit: async () => {
+      await request("POST", `v1/txns/${id}/rollback`);
+      showResult("Rolled the transaction back");
+    },
+  });
+}
+
+/** @param {Holder[]} holders */
+function openTransactions(holders) {
+  if (!holders.length) return empty("No open transaction holds a key or waits for one.");
+  const titles = ["Transaction", "#Store", "Age", "First key", "#Keys", "#Waiters", "Waits for"];
+  const rows = holders.map((holder) => [
+    shortId(holder.txn_id), holder.store_id, duration(holder.age_seconds),
+    keyLink(holder, "first_key"), whole(holder.key_count), whole(holder.waiter_count),
+    holder.waits_for ? keyLink(holder.waits_for, "key") : "–",
+    holder.waits_for ? shortId(holder.waits_for.txn_id) : "–",
+    button("Roll back", () => openRollback(holder), { class: "risky" }),
+  ]);
+  return [
+    table([...titles, "Held by", "#"], rows),
+    holders.length === LOCKS_LISTED_MAX && note(`These are the oldest ${LOCKS_LISTED_MAX}.`),
+  ];
+}
+
 export class Transactions {
-  /** @type {{locks: Lock[], truncated: boolean} | undefined} */
+  /** @type {{locks: Lock[], open_transactions: Holder[], truncated: boolean} | undefined} */
   #list;
   /** @type {Settings | undefined} */
   #settings;
@@ -62,7 +106,9 @@ export class Transactions {
   draw(monitor) {
     return [
       charts("This node", CHARTS, monitor),
-      card("locks", "Locks in the cluster", null, this.#locks()),
+      this.#list &&
+        card("open", "Open transactions", null, openTransactions(this.#list.open_transactions)),
+      card("locks", "Locks of commits", null, this.#locks()),
       this.#history(monitor),
     ];
   }
@@ -72,7 +118,7 @@ export class Transactions {
     if (!this.#list) return empty("Loading…");
     const { locks, truncated } = this.#list;
     if (!locks.length) {
-      return empty("No locks. Only transactions that span regions or are large take them.");
+      return empty("No locks. Only commits that span regions or are large take them.");
     }
     const titles = ["Transaction", "Age", "#Part", "First key", "Primary key"];
     const rows = locks.map((lock) => [
@@ -84,7 +130,8 @@ export class Transactions {
     ]);
     return [
       table([...titles, "#Keys", "#Ranges", "#Writes"], rows),
-      truncated && note(`These are the oldest ${LOCKS_LISTED_MAX} locks.`),
+      truncated && locks.length === LOCKS_LISTED_MAX &&
+        note(`These are the oldest ${LOCKS_LISTED_MAX} locks.`),
       locks.some((lock) => lock.age_seconds >= LOCK_SECONDS_LONG) && notice("warning",
         "An old lock waits for a slow disk or another transaction. It ends at its request's " +
         "timeout. Check the chart Disk sync on each node."),
