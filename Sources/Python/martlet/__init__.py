@@ -12,6 +12,7 @@ from ._client import AsyncClient, Client
 from ._errors import (
     AccessDenied,
     Conflict,
+    Deadlock,
     DiskFull,
     HistoryLost,
     InvalidRequest,
@@ -27,12 +28,14 @@ from ._errors import (
     ServerError,
     SnapshotExpired,
     TooLarge,
+    TransactionAborted,
     TypeMismatch,
     Unavailable,
     UntrustedCertificate,
     WatchClosed,
 )
 from ._lock import AsyncLock, Lock
+from ._open import AsyncOpenTransaction, OpenTransaction
 from ._operations import (
     Compare,
     Count,
@@ -57,6 +60,7 @@ __all__ = [
     "AccessDenied",
     "AsyncClient",
     "AsyncLock",
+    "AsyncOpenTransaction",
     "AsyncTransaction",
     "AsyncWatch",
     "Change",
@@ -65,6 +69,7 @@ __all__ = [
     "Compare",
     "Conflict",
     "Count",
+    "Deadlock",
     "Delete",
     "DeleteRange",
     "DiskFull",
@@ -80,6 +85,7 @@ __all__ = [
     "MartletError",
     "NotANumber",
     "NumberOverflow",
+    "OpenTransaction",
     "Operation",
     "OutcomeUnknown",
     "Overloaded",
@@ -93,6 +99,7 @@ __all__ = [
     "TooLarge",
     "Touch",
     "Transaction",
+    "TransactionAborted",
     "TxnResult",
     "TypeMismatch",
     "Unavailable",

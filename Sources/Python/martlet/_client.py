@@ -14,6 +14,7 @@ from ._commands import Commands
 from ._credentials import Credentials
 from ._event_loop import EventLoop
 from ._lock import AsyncLock, Lock
+from ._open import AsyncOpenTransaction, OpenTransaction, Steps
 from ._request import Request
 from ._runtime import Blocking, Runtime, iterate, run
 from ._transaction import AsyncTransaction, Transaction
@@ -193,6 +194,14 @@ class Client(BaseClient):
         except _Exhausted as carrier:
             raise carrier.args[0] from None
 
+    def transaction(self, *, ttl: Seconds = 10, wait: Seconds = 20) -> OpenTransaction:
+        """Returns a serializable transaction with locks, for a `with` statement.
+
+        The end of the block commits it, and an exception rolls it back. A step waits up to `wait`
+        seconds for its locks. The transaction expires after `ttl` seconds without a step.
+        """
+        return OpenTransaction(Steps(self._commands, ttl, wait))
+
     def lock(self, key: Data, *, ttl: Seconds = 30, wait: float | timedelta = 60) -> Lock:
         """Returns a lock for a `with` statement, which waits up to `wait` seconds for it.
 
@@ -246,6 +255,10 @@ class AsyncClient(BaseClient):
             return result
 
         return (await self._commands.transact(AsyncTransaction, call))[0]
+
+    def transaction(self, *, ttl: Seconds = 10, wait: Seconds = 20) -> AsyncOpenTransaction:
+        """Returns a transaction for an `async with` statement, as `Client.transaction` does."""
+        return AsyncOpenTransaction(Steps(self._commands, ttl, wait))
 
     def lock(self, key: Data, *, ttl: Seconds = 30, wait: float | timedelta = 60) -> AsyncLock:
         """Returns a lock for an `async with` statement, as `Client.lock` does."""

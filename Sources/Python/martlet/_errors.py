@@ -49,6 +49,14 @@ class Conflict(MartletError):
     """Another client has changed a key that the transaction has read or writes."""
 
 
+class Deadlock(Conflict):
+    """Open transactions have waited for each other. `problem["chain"]` lists them."""
+
+
+class TransactionAborted(Conflict):
+    """An open transaction was idle, has lost its node or a step, or an operator has ended it."""
+
+
 class SnapshotExpired(MartletError):
     """The version is older than the history that the cluster keeps."""
 
@@ -120,6 +128,10 @@ _BY_CODE: dict[str, type[MartletError]] = {
     "number_overflow": NumberOverflow,
     "txn_conflict": Conflict,
     "txn_aborted": Conflict,
+    "txn_deadlock": Deadlock,
+    "txn_ended": TransactionAborted,
+    "txn_expired": TransactionAborted,
+    "lock_timeout": LockTimeout,
     "change_in_progress": Unavailable,
 }
 _BY_STATUS: dict[int, type[MartletError]] = {

@@ -25,6 +25,8 @@ class Request:
     created: float = field(default_factory=time.time)
     #: The seconds for which the node may wait for an event. They are added to the timeout.
     wait: int = 0
+    #: False for the commit of an open transaction, whose key is the id in its target.
+    sends_key: bool = True
 
     @staticmethod
     def get(path: str, query: Json | None = None) -> Request:

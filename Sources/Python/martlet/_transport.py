@@ -56,11 +56,15 @@ PAUSE_SECONDS: Final = (0.01, 1.0)
 #: The media type of a page of rows in Arrow. Its response has `arrow` and `next_cursor`.
 ARROW: Final = "application/vnd.apache.arrow.stream"
 
-#: The refusals that the cluster records under an `Idempotency-Key`, as it records a success.
+#: The refusals that the cluster records under an `Idempotency-Key`, as it records a success,
+#: and the final states of an open transaction.
 _RECORDED_CODES: Final = frozenset(
     (
         "txn_conflict",
         "txn_aborted",
+        "txn_deadlock",
+        "txn_ended",
+        "txn_expired",
         "precondition_failed",
         "key_not_found",
         "not_a_number",
@@ -303,7 +307,7 @@ def _message(node: Connections, request: Request, header: str | None, seconds: f
         "Accept-Encoding": "identity",
         "Authorization": header,
         "Request-Timeout": f"{seconds * NODE_SHARE:.3f}",
-        "Idempotency-Key": request.idempotency_key or None,
+        "Idempotency-Key": (request.sends_key and request.idempotency_key) or None,
     }
     if request.body is not None:
         fields |= {"Content-Type": "application/json", "Content-Length": str(len(request.body))}

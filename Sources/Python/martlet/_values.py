@@ -181,7 +181,7 @@ def entry_of(document: Json) -> Entry:
     return Entry(
         decode(document, "key"),
         decode(document, "value"),
-        int(document["version"]),
+        int(document.get("version", 0)),
         datetime.fromisoformat(time.replace("Z", "+00:00")) if time else None,
     )
 

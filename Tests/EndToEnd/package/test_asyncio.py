@@ -69,7 +69,7 @@ async def cancelled_at(step, coroutine):
     return task
 
 
-@pytest.mark.parametrize("name", ["Client", "Transaction", "Watch", "Lock"])
+@pytest.mark.parametrize("name", ["Client", "Transaction", "OpenTransaction", "Watch", "Lock"])
 def test_the_interfaces_are_the_same(name):
     def interface(kind):
         return {

@@ -1,0 +1,325 @@
+"""An open transaction: the cluster keeps its locks and its writes, and each call is a step.
+
+Reads and the commit may be sent again. A write that may have arrived is not. History otherwise:
+(1) a put of 1 is delayed, and its repetition succeeds; (2) the caller puts 2; (3) the first put
+arrives, and the commit writes 1.
+"""
+
+from __future__ import annotations
+
+import functools
+import logging
+import threading
+from collections.abc import (
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Coroutine,
+    Iterable,
+    Iterator,
+    Mapping,
+)
+from dataclasses import dataclass, replace
+from typing import Any, Concatenate, Final, ParamSpec, TypeVar
+
+from ._errors import MartletError, OutcomeUnknown, TransactionAborted, error_of
+from ._operations import Delete, Get, Put
+from ._reads import PAGE_ENTRIES, Reads, keys_of
+from ._request import Request, target_of
+from ._runtime import Stop, iterate, run
+from ._transport import BODY_BYTES_MAX, encode_body
+from ._values import Data, Entry, Json, Seconds, Value, encode, to_bytes, to_flag, to_seconds
+
+#: So much of the first key selects the region of the outcome. It is in the URL of each step.
+ANCHOR_BYTES: Final = 256
+
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
+_Result = TypeVar("_Result")
+_Key = TypeVar("_Key", bound=Data)
+_log = logging.getLogger("martlet")
+
+
+@dataclass(frozen=True)
+class _RangeReads(Reads):
+    step: Callable[[Request], Awaitable[Json]]
+
+    async def send(self, request: Request) -> Json:
+        return await self.step(request)
+
+
+class Steps:
+    """The rules of `OpenTransaction` and `AsyncOpenTransaction`. The first step begins it."""
+
+    def __init__(self, reads: Reads, ttl: Seconds, wait: Seconds) -> None:
+        self.id: str | None = None
+        self.version: int | None = None
+        # Steps need no turn. The waiters for a key would take all turns away from its holder.
+        self._reads = Reads(reads.transport, reads.runtime.until(Stop()), reads.timeout)
+        self._ttl, self._wait = to_seconds(ttl, "ttl"), to_seconds(wait, "wait")
+        self._is_new, self._is_open = True, False
+        #: Whether a write may be missing or may still arrive, so that it must not commit.
+        self._is_broken = False
+        #: Held during a step. It is never waited for.
+        self._in_use = threading.Lock()
+
+    async def get(
+        self, key: Data, *, lock: bool = False, wait: Seconds | None = None
+    ) -> Entry | None:
+        """Returns the entry of a key, or None. With `lock` it is the newest one, and stays so."""
+        return (await self.get_many([key], lock=lock, wait=wait))[0]
+
+    async def get_many(
+        self, keys: Iterable[Data], *, lock: bool = False, wait: Seconds | None = None
+    ) -> list[Entry | None]:
+        """Returns the entry of each key or None. It locks in ascending order, against deadlocks."""
+        wanted = keys_of(keys)
+        gets = {key: Get(key) for key in sorted(wanted)}
+        ops = {key: get.fields | {"lock": to_flag(lock, "lock")} for key, get in gets.items()}
+        results = dict(zip(ops, await self._run(ops, wait if lock else 0), strict=True))
+        return [gets[key].result(results[key]) for key in wanted]
+
+    def scan(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        limit: int | None = None,
+        reverse: bool = False,
+    ) -> AsyncIterator[Entry]:
+        """Yields the entries of a range, without locks. Each page shows the own writes so far."""
+        return self._ranges.scan(prefix, start=start, end=end, limit=limit, reverse=reverse)
+
+    async def count(
+        self, prefix: Data | None = None, *, start: Data | None = None, end: Data | None = None
+    ) -> int:
+        """Returns the number of keys in a range."""
+        return await self._ranges.count(prefix, start=start, end=end)
+
+    async def put(self, key: Data, value: Value, *, ttl: Seconds | None = None) -> None:
+        """Locks a key and writes its value, which expires `ttl` seconds after the commit."""
+        await self.put_many({to_bytes(key, "key"): value}, ttl=ttl)
+
+    async def put_many(self, values: Mapping[_Key, Value], *, ttl: Seconds | None = None) -> None:
+        """Writes many keys with few requests. If one fails, the transaction cannot commit."""
+        await self._write(
+            {to_bytes(key, "key"): Put(key, value, ttl=ttl).fields for key, value in values.items()}
+        )
+
+    async def delete(self, key: Data) -> None:
+        """Locks a key, and deletes it if it has a value."""
+        await self._write({to_bytes(key, "key"): Delete(key).fields})
+
+    async def keepalive(self) -> None:
+        """Restarts the idle time, as every step does."""
+        self._check_open()
+        if self.id is not None:
+            await self._reads.send(self._request("keepalive"))
+
+    def enter(self) -> None:
+        if not self._is_new:
+            raise RuntimeError("A transaction runs once. Call transaction() again.")
+        self._is_new, self._is_open = False, True
+
+    async def exit(self, should_commit: bool) -> None:
+        self._is_open = False
+        if not should_commit:
+            return await self._reads.runtime.finish(self._roll_back())
+        try:
+            if self._is_broken or self._in_use.locked():
+                raise _aborted()
+            if self.id is not None:
+                # Writes beyond the limit of locks wait for their keys only now.
+                commit = self._request(f"commit?wait_seconds={self._wait}")
+                commit = replace(commit, idempotency_key=self.id, sends_key=False, wait=self._wait)
+                self.version = int((await self._reads.send(commit)).get("version", 0)) or None
+        except OutcomeUnknown:
+            raise
+        except BaseException:
+            await self._reads.runtime.finish(self._roll_back())
+            raise
+
+    async def _roll_back(self) -> None:
+        if self.id is None:
+            return
+        try:
+            reads = replace(self._reads, timeout=min(self._reads.timeout, self._ttl))
+            await reads.send(self._request("rollback"))
+        except MartletError as error:
+            _log.warning("A rollback has failed. The locks end after their ttl: %s", error)
+
+    def _request(self, action: str) -> Request:
+        return Request("POST", f"/v1/txns/{self.id}/{action}", b"")
+
+    @property
+    def _ranges(self) -> Reads:
+        reads = self._reads
+        return _RangeReads(reads.transport, reads.runtime, reads.timeout, self._step)
+
+    async def _write(self, ops: dict[bytes, Json]) -> None:
+        try:
+            await self._run(dict(sorted(ops.items())), None, writes=True)
+        except OutcomeUnknown as error:
+            self._is_broken = True
+            raise _aborted() from error.__cause__
+        except BaseException as error:
+            self._is_broken |= len(ops) > 1 or not isinstance(error, MartletError)
+            raise
+
+    async def _run(
+        self, ops: dict[bytes, Json], wait: Seconds | None, writes: bool = False
+    ) -> list[Json]:
+        seconds = self._wait if wait is None else to_seconds(wait, "wait")
+        target = target_of("/v1/batch", {"wait_seconds": seconds})
+        results: list[Json] = []
+        for batch in _batches(ops.values()):
+            body = encode_body({"ops": batch})
+            request = Request("POST", target, body, False if writes else None, wait=max(seconds, 0))
+            for result in (await self._step(request, next(iter(ops))))["results"]:
+                if not result["ok"]:
+                    raise error_of("", result["error"]["status"], result["error"])
+                results.append(result)
+        return results
+
+    async def _step(self, request: Request, key: bytes = b"") -> Json:
+        self._check_open()
+        if not self._in_use.acquire(blocking=False):
+            raise RuntimeError("A transaction takes one step at a time. Use get_many or put_many.")
+        try:
+            if self.id is None:
+                # It begins without a step, so that a lost response leaves no lock behind.
+                anchor = encode("key", key[:ANCHOR_BYTES]) if key else {}
+                body = encode_body({"ttl_seconds": self._ttl, **anchor})
+                self.id = (await self._reads.send(Request("POST", "/v1/txns", body)))["txn_id"]
+                self._check_open()
+            target = f"{request.target}{'&' if '?' in request.target else '?'}txn={self.id}"
+            return await self._reads.send(replace(request, target=target))
+        finally:
+            self._in_use.release()
+
+    def _check_open(self) -> None:
+        if not self._is_open:
+            raise RuntimeError("The transaction is not open. Use it inside its with statement.")
+        if self._is_broken:
+            raise _aborted()
+
+
+def _aborted() -> TransactionAborted:
+    return TransactionAborted(
+        "A step of the transaction has not completed, so it cannot commit. Nothing was written. "
+        "Begin again."
+    )
+
+
+def _batches(ops: Iterable[Json]) -> Iterator[list[Json]]:
+    batch: list[Json] = []
+    size = 0
+    for op in ops:
+        batch.append(op)
+        size += sum(len(str(field)) for field in op.values())
+        if len(batch) == PAGE_ENTRIES or size > BODY_BYTES_MAX // 4:
+            yield batch
+            batch, size = [], 0
+    if batch:
+        yield batch
+
+
+class BaseOpenTransaction:
+    def __init__(self, steps: Steps) -> None:
+        self._steps = steps
+        self._unawaited_writes = 0
+
+    @property
+    def id(self) -> str | None:
+        """Its `txn_id`, as `/v1/locks` shows it. It is None before the first step."""
+        return self._steps.id
+
+    @property
+    def version(self) -> int | None:
+        """The version of its commit. It is None before that, and for an empty transaction."""
+        return self._steps.version
+
+
+def _adapted(
+    step: Callable[Concatenate[Steps, _P], _T], adapt: Callable[[_T], _Result]
+) -> Callable[Concatenate[BaseOpenTransaction, _P], _Result]:
+    @functools.wraps(step)
+    def method(self: BaseOpenTransaction, /, *arguments: _P.args, **options: _P.kwargs) -> _Result:
+        return adapt(step(self._steps, *arguments, **options))
+
+    return method
+
+
+def _blocking(
+    step: Callable[Concatenate[Steps, _P], Coroutine[Any, Any, _T]],
+) -> Callable[Concatenate[BaseOpenTransaction, _P], _T]:
+    return _adapted(step, run)
+
+
+def _unchanged(
+    step: Callable[Concatenate[Steps, _P], _T],
+) -> Callable[Concatenate[BaseOpenTransaction, _P], _T]:
+    return _adapted(step, lambda result: result)
+
+
+def _write(
+    step: Callable[Concatenate[Steps, _P], Coroutine[Any, Any, None]],
+) -> Callable[Concatenate[BaseOpenTransaction, _P], Coroutine[Any, Any, None]]:
+    """Notices a missing `await`, which the writes of `transact` do not need."""
+
+    @functools.wraps(step)
+    def method(
+        self: BaseOpenTransaction, /, *arguments: _P.args, **options: _P.kwargs
+    ) -> Coroutine[Any, Any, None]:
+        async def write() -> None:
+            self._unawaited_writes -= 1
+            await step(self._steps, *arguments, **options)
+
+        self._unawaited_writes += 1
+        return write()
+
+    return method
+
+
+class OpenTransaction(BaseOpenTransaction):
+    """The result of `Client.transaction`. Its reads see its own writes."""
+
+    get = _blocking(Steps.get)
+    get_many = _blocking(Steps.get_many)
+    scan = _adapted(Steps.scan, iterate)
+    count = _blocking(Steps.count)
+    put = _blocking(Steps.put)
+    put_many = _blocking(Steps.put_many)
+    delete = _blocking(Steps.delete)
+    keepalive = _blocking(Steps.keepalive)
+
+    def __enter__(self) -> OpenTransaction:
+        self._steps.enter()
+        return self
+
+    def __exit__(self, kind: object, *_: object) -> None:
+        run(self._steps.exit(should_commit=kind is None))
+
+
+class AsyncOpenTransaction(BaseOpenTransaction):
+    """The result of `AsyncClient.transaction`. Its writes wait for locks, so they are awaited."""
+
+    get = _unchanged(Steps.get)
+    get_many = _unchanged(Steps.get_many)
+    scan = _unchanged(Steps.scan)
+    count = _unchanged(Steps.count)
+    put = _write(Steps.put)
+    put_many = _write(Steps.put_many)
+    delete = _write(Steps.delete)
+    keepalive = _unchanged(Steps.keepalive)
+
+    async def __aenter__(self) -> AsyncOpenTransaction:
+        self._steps.enter()
+        return self
+
+    async def __aexit__(self, kind: object, *_: object) -> None:
+        is_incomplete = kind is None and self._unawaited_writes > 0
+        await self._steps.exit(should_commit=kind is None and not is_incomplete)
+        if is_incomplete:
+            raise RuntimeError("A write was not awaited. Nothing was written. Add await to it.")
