@@ -6,7 +6,7 @@
 # begin first. They never run beside the pure tests or the simulator, which keep all cores busy.
 SERVICE_STAGES := test-cluster test-regions test-sockets test-program test-durability \
     test-operations test-contract test-access test-watch test-placement test-released \
-    test-backup test-endurance
+    test-transactions test-backup test-endurance
 TOOL_STAGES := test-python test-postgres test-clients
 # The page comes later: Chromium aborts its requests whenever a test adds a network interface.
 ALL_STAGES := '$(TOOL_STAGES) $(SERVICE_STAGES)' 'test-page test-exchanges'
@@ -96,8 +96,8 @@ pytest = $(1)/bin/pytest --quiet --tb=short $(SUITES)/$(2) -m '$(3)' $(if $(CASE
 # The timeouts allow for a busy machine.
 IN_SANDBOX := PGOPTIONS='-c martlet.timeout=300s' PGCTLTIMEOUT=300 $(SANDBOX)
 
-test-contract test-endurance test-watch test-access test-backup test-released test-operations: \
-    test-%: setup-test $(BUILT_PROGRAM)
+test-contract test-endurance test-watch test-access test-backup test-released test-operations \
+    test-transactions: test-%: setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,$*,not long and not tools)
 
 # No request around a limit may cause an election. That needs a machine that does nothing else.

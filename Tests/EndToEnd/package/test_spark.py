@@ -8,6 +8,7 @@ import martlet
 import martlet.spark
 import pytest
 from harness.pages import blocks
+from open_txns import largest, ok
 from tables import SCHEMA, comparable, describe, spark_session, store, store_random_rows
 
 
@@ -94,3 +95,21 @@ def test_a_stream_has_the_table_and_then_each_change_once_across_a_restart(db, s
     db.put("s/other", "no row")
     expected.append((None, "s/t/a", db.delete("s/t/a"), "delete"))
     assert follow() == expected
+
+
+@pytest.mark.long
+def test_a_stream_gets_past_the_largest_commit(new_cluster, spark, tmp_path):
+    cluster = new_cluster(1)
+    cluster.succeed("PUT", "/v1/kv/big/before", {})
+    options = {"url": cluster[0].url, "table": "big", "schema": json.dumps({"x": "text"})}
+    stream = spark.readStream.format("martlet-changes").options(**options).load()
+    writer = stream.writeStream.option("checkpointLocation", str(tmp_path / "checkpoint"))
+    running = writer.format("parquet").start(str(tmp_path / "rows"))
+    try:
+        running.processAllAvailable()
+        ok(largest(cluster).commit(timeout_ms=120_000))
+        cluster.succeed("PUT", "/v1/kv/big/after", {})
+        running.processAllAvailable()
+    finally:
+        running.stop()
+    assert spark.read.parquet(str(tmp_path / "rows")).count() == 100_002
