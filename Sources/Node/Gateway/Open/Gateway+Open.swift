@@ -31,6 +31,9 @@ extension Gateway {
             return Problem(
                 .notReady, "This node is stopping. Begin the transaction on another one.")
         }
+        // History: (1) a node that has just started dates an id in 1970, (2) it fails, (3) the
+        // outcome is reported as forgotten.
+        guard time.isKnown else { return Problem(Refusal.noLeader) }
         guard let begun = begin(call, context, at: now) else { return .noRoomForOpen }
         request.commands = [begun]
         return nil
@@ -195,13 +198,15 @@ extension Gateway {
         into effects: inout Effects
     ) {
         let isLarge = draft.isLarge(commitLimits)
-        let command: Command = isLarge ? .open(.planned) : .transaction(draft.transaction)
+        let command: Command =
+            isLarge ? .open(.planned) : .transaction(draft.transaction(by: rules))
         let exchange = addRun(command, of: handle, until: deadline, at: now)
         if isLarge {
             effects.append(
                 .plan(
                     LargeCommit(
-                        exchange: exchange, draft: draft, routing: routing, limits: commitLimits)))
+                        exchange: exchange, draft: draft, routing: routing, limits: commitLimits,
+                        rules: rules)))
         } else if let plan = commitLimits.plan(of: [command], in: routing.regions) {
             beginCommit(plan, of: exchange, at: now, into: &effects)
         } else {
@@ -215,8 +220,11 @@ extension Gateway {
                 [.open(.planned)], of: planned.exchange, seeking: planned.soughtKeys, at: now,
                 into: &effects)
         }
-        guard let plan = planned.plan else { return invariant(false, "a large commit has keys") }
-        beginCommit(plan, of: planned.exchange, at: now, into: &effects)
+        if let plan = planned.plan {
+            beginCommit(plan, of: planned.exchange, at: now, into: &effects)
+        } else if let whole = planned.whole {
+            send([.transaction(whole)], of: planned.exchange, at: now, into: &effects)
+        }
     }
 
     // MARK: Early ends

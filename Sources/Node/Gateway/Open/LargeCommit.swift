@@ -9,8 +9,10 @@ struct CommitDraft: Sendable {
     var buffer: OpenBuffer
     var call: OpenCall
 
-    var transaction: Transaction {
-        guard call.kind == .adopt else { return buffer.commit(of: call.id, with: call.work) }
+    func transaction(by rules: GatewayRules) -> Transaction {
+        guard call.kind == .adopt else {
+            return rules.checkingAllReads(buffer.commit(of: call.id, with: call.work))
+        }
         var adopted = call.work
         adopted.hold = KeyHold(.pass, [], by: call.id)
         return adopted
@@ -28,6 +30,8 @@ package struct LargeCommit: Sendable {
     package struct Planned: Sendable {
         let exchange: CommandExchange.Handle
         let plan: CommitPlan?
+        /// Set instead of the plan if it has only empty ranges, which need no parts.
+        let whole: Transaction?
         /// Stored keys whose regions have to be looked up first.
         let soughtKeys: [Key]
     }
@@ -36,15 +40,17 @@ package struct LargeCommit: Sendable {
     let draft: CommitDraft
     let routing: RoutingTable
     let limits: CommitLimits
+    let rules: GatewayRules
 
     /// Can be called on any thread.
     package func plan() -> Planned {
-        let transaction = draft.transaction
+        let transaction = draft.transaction(by: rules)
         let ofRegions = routing.regions.versionedBorders(in: .transaction(transaction))
         let borders = Set(ofRegions + transaction.bordersOfParts(limits)).sorted()
+        let plan = CommitPlan(transaction, limits: limits, borders: borders, needsLocks: true)
         return Planned(
             exchange: exchange,
-            plan: CommitPlan(transaction, limits: limits, borders: borders, needsLocks: true),
+            plan: plan, whole: plan == nil ? transaction : nil,
             soughtKeys: routing.isActive ? routing.keysToLookUp(for: transaction) : [])
     }
 }

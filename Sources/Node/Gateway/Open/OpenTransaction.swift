@@ -50,6 +50,11 @@ struct OpenTransaction: Sendable {
         var actions: [Action] = []
     }
 
+    private static let unknown = Outcome.refused(
+        .outcomeUnknown("the commit has not ended in time"))
+    /// The repeated commits that may wait. One that fails at once begins the next, recursively.
+    private static let endingsMax = 8
+
     let id: OpenID
     private let limits: OpenLimits
     private let idleSeconds: UInt64
@@ -64,7 +69,7 @@ struct OpenTransaction: Sendable {
     private var lifeEnd: Instant
     /// How it has ended. The replies wait until the locks are free, because a client may try them.
     private(set) var end: OpenReport?
-    private var lastReplies: [Action] = []
+    private var lastReplies: [(caller: RequestName, outcome: Outcome)] = []
 
     var search: DeadlockSearch?
     var renewalAt: Instant
@@ -79,7 +84,7 @@ struct OpenTransaction: Sendable {
     }
 
     var isCommitting: Bool { current != nil && run == nil }
-    var isDone: Bool { end != nil && lastReplies.isEmpty }
+    var isDone: Bool { end != nil && errandCounts[.release, default: 0] == 0 }
     var byteCount: Int {
         Limits.bytesPerOpenCall + buffer.byteCount + queuedBytes + (current?.byteCount ?? 0)
     }
@@ -95,9 +100,15 @@ struct OpenTransaction: Sendable {
     mutating func step(_ event: Event, _ turn: inout Turn) {
         switch event {
         case .called(let call): accept(call, &turn)
-        case .cancelled(let caller): cancel(caller, &turn)
+        case .cancelled(let caller):
+            cancel(caller, &turn)
+            // Its time is over, and a release may have to wait for a leader.
+            if let place = lastReplies.firstIndex(where: { $0.caller == caller }) {
+                turn.actions.append(.reply(caller, lastReplies.remove(at: place).outcome))
+            }
         case .answered(let errand, let commands, let outcomes):
             errandCounts[errand]? -= 1
+            if outcomes == nil { releaseAgain(commands[0], &turn) }
             guard end == nil else { break }
             guard errand == .lock else {
                 follow(outcomes?.first, of: commands[0], errand, &turn)
@@ -117,7 +128,7 @@ struct OpenTransaction: Sendable {
         }
         while current == nil, !queue.isEmpty { beginNext(&turn) }
         if errandCounts[.release, default: 0] == 0 {
-            turn.actions += exchange(&lastReplies, with: [])
+            turn.actions += exchange(&lastReplies, with: []).map(Action.reply)
         }
     }
 
@@ -140,6 +151,8 @@ struct OpenTransaction: Sendable {
             reply(to: call, OpenReport(.open, uses: wait ?? []), &turn)
         case .step where (queue.last ?? current).map({ !$0.isStep }) == true:
             reply(to: call, OpenReport(.committing), &turn)
+        case _ where queue.suffix(Self.endingsMax).count { !$0.isStep } == Self.endingsMax:
+            if let caller = call.caller { turn.actions.append(.reply(caller, Self.unknown)) }
         case .begin, .step, .commit, .adopt, .rollback:
             queue.append(call)
             queuedBytes += call.byteCount
@@ -157,16 +170,15 @@ struct OpenTransaction: Sendable {
     }
 
     private mutating func cancel(_ caller: RequestName, _ turn: inout Turn) {
-        let unknown = Outcome.refused(.outcomeUnknown("the commit has not ended in time"))
         if let place = queue.firstIndex(where: { $0.caller == caller }) {
             let call = queue.remove(at: place)
             queuedBytes -= call.byteCount
             turn.actions.append(
-                .reply(caller, call.isStep ? .open(.init(.deadlineExceeded)) : unknown))
+                .reply(caller, call.isStep ? .open(.init(.deadlineExceeded)) : Self.unknown))
         } else if current?.caller == caller {
             guard isCommitting else { return fail(OpenReport(.deadlineExceeded), &turn) }
             current?.caller = nil
-            turn.actions.append(.reply(caller, unknown))
+            turn.actions.append(.reply(caller, Self.unknown))
         }
     }
 
@@ -180,7 +192,7 @@ struct OpenTransaction: Sendable {
             report.expiresAt = WallTime(milliseconds: turn.now.wall.milliseconds + left)
         }
         let outcome = call.content.kind == .adopt ? report.ofAdopted : .open(report)
-        lastReplies.append(.reply(caller, outcome))
+        lastReplies.append((caller, outcome))
     }
 
     // MARK: Steps
@@ -263,8 +275,12 @@ struct OpenTransaction: Sendable {
         let isAdopted = call.content.kind == .adopt
         switch outcome {
         case .commitStep(.held(let key)) where isAdopted || buffer.lock(of: key) == nil:
-            if isAdopted { buffer.forgetLocks([key]) }
-            run = StepRun(locking: key, for: id, until: call.waitEnd(at: turn.now))
+            // In ascending order it has no deadlock with clients that keep this order too.
+            let higher = isAdopted ? buffer.locks.filter { $0.key > key } : []
+            let keys = [key] + higher.map(\.key)
+            release(higher, isEnd: false, &turn)
+            buffer.forgetLocks(Set(keys))
+            run = StepRun(locking: keys, for: id, until: call.waitEnd(at: turn.now))
             advance(&turn)
         case .commitStep(.held(let key)):
             finish(OpenReport(.conflict, uses: [KeyUse(id, key)]), &turn)
