@@ -25,7 +25,7 @@ extension Shape {
             (calm.electionMilliseconds, calm.open.isFaultless) = (150, true)
             self = calm
         }
-        open.clients = clients
+        (open.clients, open.limits.renewal) = (clients, commits.lockTimeToLive / 4)
         guard generator.chance(1, in: 2) else { return }
         (open.limits.locks, open.limits.keys) = (generator.pick(2...4), generator.pick(3...6))
     }

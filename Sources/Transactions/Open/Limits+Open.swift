@@ -23,8 +23,8 @@ extension Limits {
     package static let bytesPerOpenKey = 192
     /// The same for a transaction or a request.
     package static let bytesPerOpenCall = 2 << 10
-    /// How long a leader keeps locks without a renewal. It is as long as `lockTimeToLive`.
-    package static let keyLease = Duration.seconds(2)
+    /// How long a leader keeps locks without a renewal.
+    package static let keyLease = lockTimeToLive
     /// The pause between renewals, of which three may get lost.
     package static let keyRenewal = Duration.milliseconds(500)
 }
@@ -34,6 +34,7 @@ package struct OpenLimits: Hashable, Sendable {
     package var locks = Limits.openLocks
     package var keys = Limits.openKeys
     package var bytes = Limits.openBytes
+    package var renewal = Limits.keyRenewal
 
     package init() {}
 

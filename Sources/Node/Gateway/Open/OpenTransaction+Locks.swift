@@ -38,7 +38,7 @@ extension OpenTransaction {
             send([.open(step)], .search, &turn)
         }
         guard renewalAt <= now else { return }
-        renewalAt = now + Limits.keyRenewal
+        renewalAt = now + limits.renewal
         if let snapshot = buffer.snapshot, !exchange(&keepsHistory, with: true) {
             turn.actions.append(.keepHistory(snapshot))
         }

@@ -56,7 +56,7 @@ struct OpenTransaction: Sendable {
     private static let endingsMax = 8
 
     let id: OpenID
-    private let limits: OpenLimits
+    let limits: OpenLimits
     private let idleSeconds: UInt64
     var buffer = OpenBuffer()
 
@@ -80,7 +80,7 @@ struct OpenTransaction: Sendable {
         (id, self.limits, idleSeconds) = (begin.id, limits, begin.idleSeconds)
         idleEnd = now + .seconds(idleSeconds)
         lifeEnd = now + .seconds(Limits.openSecondsMax)
-        renewalAt = now + Limits.keyRenewal
+        renewalAt = now + limits.renewal
     }
 
     var isCommitting: Bool { current != nil && run == nil }

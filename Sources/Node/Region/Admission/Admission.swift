@@ -38,7 +38,7 @@ package struct Admission: Sendable {
     private var deletions = DeletionQueue()
     private var gate: TransactionGate
     package private(set) var locks: LockTable
-    var keyLocks = KeyLocks()
+    var keyLocks: KeyLocks
     /// No request stops waiting for a lock before this time.
     private var timeoutAt = Instant.distantFuture
 
@@ -46,6 +46,7 @@ package struct Admission: Sendable {
         rules = RegionRules(mutations: settings.mutations)
         gate = TransactionGate(rules: rules)
         locks = LockTable(timeToLive: settings.lockTimeToLive)
+        keyLocks = KeyLocks(lease: settings.lockTimeToLive)
     }
 
     // MARK: Enter

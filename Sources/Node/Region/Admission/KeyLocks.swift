@@ -39,12 +39,15 @@ struct KeyLocks: Sendable {
     /// Waiting writes of one region. Other stores need room for their renewals beside them.
     private static let waitsMax = Limits.requestsFromPeers / 4
 
+    private let lease: Duration
     private var locks: [Key: Lock] = [:]
     private var holders: [OpenID: Holder] = [:]
     private var waits: [WriteTask.Handle: Wait] = [:]
     private var byteCount = 0
     /// No lease and no wait ends before this time.
     private(set) var deadline = Instant.distantFuture
+
+    init(lease: Duration) { self.lease = lease }
 
     var isEmpty: Bool { holders.isEmpty }
     var count: Int { locks.count }
@@ -55,8 +58,8 @@ struct KeyLocks: Sendable {
     /// Takes the keys in their order, and returns the first that another transaction has.
     mutating func take(_ hold: KeyHold, for write: WriteTask.Handle, at now: Instant) -> Key? {
         if holders[hold.holder] == nil || waits[write] == nil {
-            holders[hold.holder, default: Holder(expiresAt: now)].expiresAt = now + Limits.keyLease
-            deadline = min(deadline, now + Limits.keyLease)
+            holders[hold.holder, default: Holder(expiresAt: now)].expiresAt = now + lease
+            deadline = min(deadline, now + lease)
         }
         for key in hold.keys.lazy.map(\.key) {
             if let holder = locks[key]?.holder {
@@ -112,7 +115,7 @@ struct KeyLocks: Sendable {
 
     /// Returns the number of its locks in the range.
     mutating func renew(_ id: OpenID, in range: KeyRange, at now: Instant) -> Int {
-        holders[id]?.expiresAt = now + Limits.keyLease
+        holders[id]?.expiresAt = now + lease
         return holders[id]?.keys.count(where: range.contains) ?? 0
     }
 

@@ -2,7 +2,6 @@
 internal import API
 internal import Base
 internal import Node
-internal import Transactions
 
 struct OpenClients {
     /// Clients of backups have lower slots.
@@ -131,7 +130,7 @@ extension World {
 
     private func conclude(_ client: OpenClients.Client) {
         let session = client.session
-        tally.openEnds[session.end ?? "left", default: 0] += 1
+        tally.openEnds[session.end ?? (session.id == nil ? "not begun" : "left"), default: 0] += 1
         if let transfer = session.transfer, session.end != nil {
             bank.endOpenTransfer(transfer, at: session.version)
         }
@@ -145,6 +144,8 @@ extension World {
 
     /// The locks of a coordinator that has failed end with their lease, by the slowest clock.
     func passKeyLease() {
-        if !open.clients.isEmpty { advance((Limits.keyLease * 5 / 4).wholeNanoseconds) }
+        if !open.clients.isEmpty {
+            advance((shape.commits.lockTimeToLive * 5 / 4).wholeNanoseconds)
+        }
     }
 }
