@@ -1,5 +1,5 @@
-/// The scenario commands for open transactions. `OpenRequest` has the words of a request, and `then`
-/// separates several.
+/// The scenario commands for open transactions. `OpenRequest` has the words of a request, and
+/// `then` separates several.
 ///
 ///     in A begin then lock get a at 2    A sends these to node 2, and waits for the responses
 ///     send A a+1 then commit at 3        the same without the wait
