@@ -24,6 +24,7 @@ PARTS = {
     "cluster": (["cluster.py"], 30, 22),
     "failover": (["failover.py"], 40, 14),
     "contention": (["commits.py", "contention"], 20, 14),
+    "locks": (["locks.py"], 60, 24),
     "tls": (["tls.py"], 20, 20),
 }
 
