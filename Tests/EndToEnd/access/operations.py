@@ -105,6 +105,19 @@ OPERATIONS = {
         Case("kv:rw", "/v1/commit", COMMIT),
         Case("admin", "/v1/commit", {**COMMIT, "read_ranges": [{"prefix": "z"}]}),
     ],
+    # The suite transactions checks the steps.
+    "POST /v1/txns": [
+        Case("token", "/v1/txns"),
+        Case("kv:r", "/v1/txns", {"ops": [GET]}),
+        Case("kv:w", "/v1/txns", {"ops": [PUT], "ends_with_connection": True}),
+        Case("kv:rw", "/v1/txns", {"ops": [{**GET, "lock": True}], "ends_with_connection": True}),
+    ],
+    **rows(
+        "token",
+        *(f"POST /v1/txns/{{txn_id}}/{end}" for end in ("commit", "rollback", "keepalive")),
+        statuses=INVALID,
+        txn_id="-",
+    ),
     "POST /v1/undo": [
         Case("kv:rw", "/v1/undo", {**RANGE, "version": VERSION}),
         Case("admin", "/v1/undo", {"start": "a/", "end": "z", "version": VERSION}),

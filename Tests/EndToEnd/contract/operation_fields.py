@@ -27,6 +27,9 @@ KV = TXN | {
     op: TXN[op] | {"if_version", "if_absent"} for op in ("put", "delete", "touch", "increment")}
 COMMIT = {
     "put": {"key", "value", "ttl_seconds"}, "delete": {"key"}, "delete_range": {*BOUNDS, "all"}}
+STEP = {
+    "get": {"key", "lock"}, "put": COMMIT["put"], "delete": {"key"}, "scan": TXN["scan"],
+    "count": {*BOUNDS}}
 BODIES = {
     ("POST", "/v1/regions/{region_id}/split"): ({"get": {"key", "space"}}, "get"),
     ("POST", "/v1/regions/merge"): ({"get": {"key", "space"}}, "get"),
@@ -48,8 +51,12 @@ QUERIES = {
 LISTS = {
     ("POST", "/v1/raw/batch"): (RAW, ["ops"]), ("POST", "/v1/batch"): (KV, ["ops"]),
     ("POST", "/v1/txn"): (TXN, ["then", "otherwise"]), ("POST", "/v1/commit"): (COMMIT, ["ops"]),
+    ("POST", "/v1/txns"): (STEP, ["ops"]),
 }
 VALUES = ("/v1/raw/kv/{key}", "/v1/kv/{key}")
+# The routes that `txn` makes steps of an open transaction, and the parameters for that.
+STEP_PATHS = ("/v1/kv/{key}", "/v1/entry", "/v1/scan", "/v1/count", "/v1/batch")
+STEP_PARAMETERS = {"txn", "lock", "wait_seconds"}
 
 # Who answers a read, how fresh, and until when: beside the fields of any operation.
 READS_ONLY = {"consistency", "max_staleness_seconds", "replica", "min_version"}

@@ -3,11 +3,10 @@
 # Schemathesis takes a request for valid if the schemas allow it, and for invalid if not. Each rule
 # here names a request for which the prose decides otherwise; a failure that none of them excuses
 # fails the run. The rules look at the request alone, never at the answer's words.
-import base64
-import binascii
 import os
 import re
 import sys
+import urllib.request
 
 import schemathesis
 
@@ -15,47 +14,10 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from operation_fields import (  # noqa: E402
     ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY, RULE,
-    TAGS, TWINS, VALUES, VALUE_BYTES, is_version)
+    STEP_PARAMETERS, STEP_PATHS, TAGS, VALUES, VALUE_BYTES, is_version)
 from query_samples import QUERY_PATHS, is_sample, repaired_query  # noqa: E402
 from repairs import repaired, repaired_undo, repaired_lists, repaired_rule  # noqa: E402
-
-
-class Wrong(Exception):
-    """The rule that a request breaks."""
-
-
-def decoded(fields):
-    """The fields with each pair of twins as one, in bytes."""
-    result = dict(fields)
-    for name in TWINS:
-        encoded = result.pop(f"{name}_base64", None)
-        text = result.pop(name, None)
-        if encoded is not None and text is not None:
-            raise Wrong("of a pair of twins a request gives one")
-        if text is not None:
-            try:
-                result[name] = str(text).encode()
-            except UnicodeEncodeError:
-                raise Wrong("a lone surrogate is no text") from None
-        elif encoded is not None:
-            result[name] = from_base64(str(encoded))
-    return result
-
-
-def from_base64(text):
-    standard = text.replace("-", "+").replace("_", "/")
-    stripped = standard.rstrip("=")
-    if re.search(r"[^A-Za-z0-9+/]", stripped) or len(stripped) % 4 == 1:
-        raise Wrong("X_base64 is base64")
-    if stripped != standard and len(standard) % 4:
-        raise Wrong("padding is whole or absent")
-    try:
-        data = base64.b64decode(stripped + "=" * (-len(stripped) % 4))
-    except binascii.Error:
-        raise Wrong("X_base64 is base64") from None
-    if base64.b64encode(data).decode().rstrip("=") != stripped:
-        raise Wrong("the unused bits of base64 are zero")
-    return data
+from twins import Wrong, decoded  # noqa: E402
 
 
 def writes(batch):
@@ -219,6 +181,11 @@ def broken_rule(case):
         for name, value in (case.query or {}).items()}
     try:
         judge_rule(query)
+        if case.path in STEP_PATHS and query.keys() & STEP_PARAMETERS:
+            raise Wrong("a step has an id that the node gave")
+        if case.path == "/v1/txns" and isinstance(case.body, dict):
+            if keys := {name: case.body[name] for name in case.body.keys() & {"key", "key_base64"}}:
+                judge(RAW, "get", keys)
         for value in conditions:
             if not TAGS.fullmatch(str(value)) or not str(value).strip(" ,\t"):
                 raise Wrong("an entity tag is written as RFC 9110 writes it")
@@ -280,6 +247,8 @@ def map_case(context, case):
                 del case.headers[name]
     if case.query:
         case.query = repaired_rule(case.query)
+        if case.path in STEP_PATHS:
+            case.query = {k: v for k, v in case.query.items() if k not in STEP_PARAMETERS}
     if where in QUERIES:
         case.query = repaired(*QUERIES[where], case.query or {}, conditions)
     if where in BODIES and isinstance(case.body, dict):
@@ -319,6 +288,10 @@ joined = []  # None of these stores ever starts.
 def after_call(context, case, response):
     if case.operation.label == "POST /v1/stores" and response.status_code == 200:
         joined.append(case.body)
+    if case.path == "/v1/txns" and response.status_code == 201:
+        # Later requests would wait for its locks.
+        url = f"{response.request.url.partition('?')[0]}/{response.json()['txn_id']}/rollback"
+        urllib.request.urlopen(urllib.request.Request(url, method="POST")).close()
 
 
 def without_nulls(data):
@@ -341,7 +314,7 @@ def is_valid_without_nulls(case):
 def filter_failure(context, failure, case, response):
     """False drops the failure."""
     name = type(failure).__name__
-    if name == "RejectedPositiveData" and case.path == "/v1/txns/{txn_id}":
+    if name == "RejectedPositiveData" and case.path.startswith("/v1/txns/{txn_id}"):
         # An id is one that the node gave.
         return response.status_code != 400
     if name == "RejectedPositiveData" and response.status_code == 422:

@@ -1,6 +1,7 @@
 """The verdict, the charts, the regions and the locks, in healthy and in failing clusters."""
 
 import contextlib
+import json
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import until
@@ -209,6 +210,22 @@ def test_the_locks_of_a_waiting_transaction_are_listed(page, start):
 
     until(shows_locks, "a commit stops at its last part")
     page.wait("#locks", "No locks")
+
+
+def test_an_operator_rolls_back_the_holder_of_a_key(page, start):
+    node = start()
+    body = {"ttl_seconds": 600, "ops": [{"op": "put", "key": "<held>", "value": "1"}]}
+    holder = node.succeed("POST", "/v1/txns", body)["txn_id"]
+    page.open(f"{node.url}/ui/#/transactions")
+    with node.connect() as waiter:
+        waiter.connection.request("POST", "/v1/txns?wait_seconds=300", json.dumps(body))
+        page.wait("#open td:nth-child(6)", ["1", "0"])
+        page.wait("#open tr:nth-child(2)", f"<held>…{holder[-8:]}")
+        page.click("#open tr:first-child button", "Roll back")
+        page.click("dialog button", "Roll back")
+        assert waiter.connection.getresponse().status == 201
+    page.wait("#open td:nth-child(4)", ["<held>"])
+    assert node.get(f"/v1/txns/{holder}")["state"] == "not_committed"
 
 
 def test_every_view_fits_a_phone_in_the_dark(page, node):

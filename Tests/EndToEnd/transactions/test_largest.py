@@ -6,10 +6,11 @@ from types import SimpleNamespace
 
 import martlet
 import pytest
-from harness import Cluster, Programs, target
-from open_txns import largest, ok
+from harness import WAIT_SECONDS, Cluster, Programs, target, until
+from open_txns import background, largest, ok
 
 pytestmark = pytest.mark.long
+NDJSON = "application/x-ndjson"
 SIZES = [100_000, 1]
 
 
@@ -38,20 +39,30 @@ def test_the_command(history):
     assert [len(each["changes"]) for each in history.live.events("commit")] == SIZES
 
 
-@pytest.mark.parametrize(
-    ("accept", "previous"), [("text/event-stream", "false"), ("application/x-ndjson", "true")]
-)
-def test_a_stream(history, accept, previous):
-    path, sizes = target("/v1/watch", since=history.since, previous=previous), []
+def events(history, count, accept, **query):
+    """The first events other than progress."""
+    path, found = target("/v1/watch", since=history.since, **query), []
     with history.node.connect() as client:
-        for line in client.open("GET", path, headers={"Accept": accept}):
-            if (data := line.removeprefix(b"data: ")).startswith(b"{"):
-                event = json.loads(data)
-                assert event["event"] != "problem", event
-                sizes += [len(event["changes"])] if "changes" in event else []
-            if len(sizes) == 2:
-                break
-    assert sizes == SIZES
+        stream = client.open("GET", path, headers={"Accept": accept})
+
+        def has_all():
+            line = next(stream).removeprefix(b"data: ")
+            if line.startswith(b"{") and (event := json.loads(line))["event"] != "progress":
+                found.append(event)
+            return len(found) == count
+
+        until(has_all, f"{count} events")
+    return found
+
+
+@pytest.mark.parametrize("accept", ["text/event-stream", NDJSON])
+def test_a_stream(history, accept):
+    assert [len(each["changes"]) for each in events(history, 2, accept)] == SIZES
+
+
+def test_previous_values_count_towards_the_limit_of_an_event(history):
+    (event,) = events(history, 1, NDJSON, previous="true")
+    assert event["problem"]["code"] == "answer_too_large"
 
 
 def test_long_polls(history):
@@ -64,7 +75,7 @@ def test_long_polls(history):
 
 def test_the_python_package(history):
     with martlet.Client(history.node.url) as db, db.watch(since=int(history.since)) as watch:
-        assert [len(next(watch).changes) for _ in SIZES] == SIZES
+        assert [len(background(next, watch).result(WAIT_SECONDS).changes) for _ in SIZES] == SIZES
 
 
 def count_rows(node, condition):

@@ -5,7 +5,7 @@ import copy
 import pytest
 from admin import right
 from harness import Cluster, send, until
-from open_txns import Txn, background, lock, ok, problem, put
+from open_txns import Txn, background, ok, problem, put
 
 
 @pytest.fixture(scope="module")

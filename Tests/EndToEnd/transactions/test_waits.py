@@ -165,3 +165,7 @@ def test_an_idle_transaction_expires_and_others_keep_their_locks(cluster):
     assert idle.node.metric("martlet_open_txns_ended_total", "expired") > 0
     problem(Txn(cluster).lock("a", wait=0), 409, "lock_timeout")
     assert ok(kept.keepalive()).json()["expires_at"] > kept.begun["expires_at"]
+
+
+def test_the_command_lists_open_transactions(cluster):
+    assert Txn(cluster, lock("k")).id in cluster.command("txn", "list")

@@ -62,6 +62,13 @@ func main() {
 	same(pages(before), []string{"go/ada=100", "go/bob=0"})
 	same(pages(must(accounts.Execute())), []string{"go/ada=70", "go/bob=30"})
 
+	txn := must(client.TransactionsAPI.BeginTxn(ctx).Execute()).TxnId
+	locked := must(client.KVAPI.GetEntry(ctx).Key("go/ada").Txn(txn).Lock(true).Execute())
+	same(locked.GetValue(), "70")
+	batch := martlet.KvBatch{Ops: []martlet.KvOp{put("go/ada", "60")}}
+	must(client.KVAPI.RunBatch(ctx).KvBatch(batch).Txn(txn).Execute())
+	same(must(client.TransactionsAPI.CommitTxn(ctx, txn).Execute()).State, "committed")
+
 	digits := "12345678901234567890.1"
 	run(martlet.Txn{Then: []martlet.KvOp{put("rows/1", `{"n":`+digits+`}`)}})
 	query := martlet.TableQuery{

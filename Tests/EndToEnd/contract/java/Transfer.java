@@ -52,6 +52,13 @@ public class Transfer {
         same(pages(kv, before), List.of("java/ada=100", "java/bob=0"));
         same(pages(kv, kv.scanKeys(accounts)), List.of("java/ada=70", "java/bob=30"));
 
+        var begin = TransactionsApi.APIBeginTxnRequest.newBuilder().build();
+        String txn = transactions.beginTxn(begin).getTxnId();
+        KvBatch batch = new KvBatch().addOpsItem(put("java/ada", 60));
+        kv.runBatch(KvApi.APIRunBatchRequest.newBuilder().kvBatch(batch).txn(txn).build());
+        var commit = TransactionsApi.APICommitTxnRequest.newBuilder().txnId(txn).build();
+        same(transactions.commitTxn(commit).getState(), "committed");
+
         String digits = "12345678901234567890.1";
         KvOp row = new KvOp().op(RawOpKind.PUT).key("rows/1").value("{\"n\":" + digits + "}");
         transactions.runTxn(request(new Txn().addThenItem(row)));

@@ -35,6 +35,12 @@ async function misspell(kv: KVApi, transactions: TransactionsApi) {
     await refused("if_version", kv.withMiddleware().deleteEntry(deletion));
 }
 
+async function openTransaction(kv: KVApi, transactions: TransactionsApi) {
+    const { txnId } = await transactions.beginTxn();
+    await kv.runBatch({ kvBatch: { ops: [put("open", "1")] }, txn: txnId });
+    same((await transactions.commitTxn({ txnId })).state, "committed");
+}
+
 async function query(kv: KVApi) {
     const value = '{"n":[9007199254740993,0.10000000000000000001,1e999,-2.50,"\\"1e999"]}';
     const { version } = await kv.putEntry({ kvWrite: { key: "rows/1", value } });
@@ -75,6 +81,7 @@ async function main() {
     same(code, "key_not_found");
     await misspell(kv, transactions);
     await query(kv);
+    await openTransaction(kv, transactions);
     console.log("transferred");
 }
 
