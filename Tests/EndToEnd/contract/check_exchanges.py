@@ -75,9 +75,9 @@ class Contract:
         """The template whose path it is; a key is everything after its prefix."""
         path = target.split("?")[0]
         for prefix, suffix, template in (
-            ("/v1/txns/", "/commit", "/v1/txns/{txn_id}/commit"),
-            ("/v1/txns/", "/rollback", "/v1/txns/{txn_id}/rollback"),
-            ("/v1/txns/", "/keepalive", "/v1/txns/{txn_id}/keepalive"),
+                ("/v1/txns/", "/commit", "/v1/txns/{txn_id}/commit"),
+                ("/v1/txns/", "/rollback", "/v1/txns/{txn_id}/rollback"),
+                ("/v1/txns/", "/keepalive", "/v1/txns/{txn_id}/keepalive"),
                 ("/v1/stores/", "/drain", "/v1/stores/{store_id}/drain"),
                 ("/v1/regions/", "/move", "/v1/regions/{region_id}/move"),
                 ("/v1/regions/", "/split", "/v1/regions/{region_id}/split"),

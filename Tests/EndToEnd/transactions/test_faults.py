@@ -7,7 +7,7 @@ import random
 import threading
 
 import pytest
-from harness import until
+from harness import until, voters
 from open_txns import (
     BORDERS,
     Txn,
@@ -75,6 +75,19 @@ def test_a_waiter_follows_its_key_and_two_holders_never_both_commit(cluster):
     until(lambda: not holders(cluster), "no lock is left")
 
 
+@pytest.mark.long
+def test_a_lock_follows_the_move_of_its_leader(new_cluster):
+    cluster = new_cluster(4, replicas=3)
+    cluster.configure(balance=False)
+    cluster.divide([], BORDERS)
+    txn, region = Txn(cluster, lock("k"), put("k")), cluster.region_of("k", "kv")
+    (spare,) = {node.id for node in cluster} - voters(region)
+    cluster.move("k", region["leader_store_id"], spare, "kv")
+    txn.await_listed(key_count=1)
+    ok(txn.commit())
+
+
+@pytest.mark.long
 def test_outcomes_outlive_their_coordinator(cluster):
     node = cluster[2]
     done = [Txn(cluster, *map(put, keys), node=node) for keys in ("a", "bz")]
@@ -90,6 +103,7 @@ def test_outcomes_outlive_their_coordinator(cluster):
     assert stored(cluster) == {"a": "2", "b": "1", "k": "2", "z": "1"}
 
 
+@pytest.mark.long
 def test_a_stopping_node_lets_transactions_commit_and_rolls_the_rest_back(cluster):
     node = cluster[2]
     quick, slow = (Txn(cluster, put(key), node=node) for key in "az")

@@ -92,5 +92,5 @@ def test_an_incremental_backup(history, new_cluster):
 
 
 def test_an_undo(history):
-    history.cluster.command("kv", "undo", "--prefix", "big/", "--to", history.since, "--yes")
+    history.cluster.command("kv", "undo", "--prefix", "big/", "--to", history.since)
     assert count_rows(history.node, "x.gt.o") == 100_000

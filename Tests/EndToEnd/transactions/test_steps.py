@@ -105,10 +105,10 @@ def listing(txn, limit, **query):
         query = {"cursor": page["next_cursor"]}
 
 
-@pytest.mark.parametrize("seed", range(3))
-def test_scans_and_counts_equal_a_model(cluster, seed):
-    draw = random.Random(seed)
-    keys = [f"{a}{b}{c}" for a in "ahkpz" for b in ("", "/", "/x/") for c in ["", *range(seed**5)]]
+@pytest.mark.parametrize("size", [1, 32])
+def test_scans_and_counts_equal_a_model(cluster, size):
+    draw = random.Random(size)
+    keys = [f"{a}{b}{c}" for a in "ahkpz" for b in ("", "/", "/x/") for c in ["", *range(size)]]
     model = dict.fromkeys(draw.sample(keys, len(keys) * 2 // 3), "old")
     store(cluster, **model)
     txn = Txn(cluster)

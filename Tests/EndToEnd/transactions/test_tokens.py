@@ -73,6 +73,7 @@ def test_a_revocation_ends_the_transactions_of_its_token(cluster):
     ok(kept.commit())
 
 
+@pytest.mark.long
 def test_a_token_gets_half_of_the_memory_of_a_node(new_cluster):
     cluster, txns = new_cluster(1, tokens=True, options=["--cores", "2"]), []
 
