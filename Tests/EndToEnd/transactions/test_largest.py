@@ -39,9 +39,9 @@ def test_the_command(history):
     assert [len(each["changes"]) for each in history.live.events("commit")] == SIZES
 
 
-def events(history, count, accept, **query):
+def events(history, count, accept, since=None, **query):
     """The first events other than progress."""
-    path, found = target("/v1/watch", since=history.since, **query), []
+    path, found = target("/v1/watch", since=since or history.since, **query), []
     with history.node.connect() as client:
         stream = client.open("GET", path, headers={"Accept": accept})
 
@@ -58,6 +58,14 @@ def events(history, count, accept, **query):
 @pytest.mark.parametrize("accept", ["text/event-stream", NDJSON])
 def test_a_stream(history, accept):
     assert [len(each["changes"]) for each in events(history, 2, accept)] == SIZES
+
+
+def test_streams_that_resume_at_different_versions(history):
+    def sizes(since):
+        return [len(each["changes"]) for each in events(history, 2, NDJSON, since)]
+
+    streams = [background(sizes, int(history.since) + step) for step in range(8)]
+    assert [stream.result() for stream in streams] == [SIZES] * 8
 
 
 def test_previous_values_count_towards_the_limit_of_an_event(history):
