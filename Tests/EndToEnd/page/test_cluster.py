@@ -218,7 +218,8 @@ def test_an_operator_rolls_back_the_holder_of_a_key(page, start):
     holder = node.succeed("POST", "/v1/txns", body)["txn_id"]
     page.open(f"{node.url}/ui/#/transactions")
     with node.connect() as waiter:
-        waiter.connection.request("POST", "/v1/txns?wait_seconds=300", json.dumps(body))
+        headers = {"Content-Type": "application/json"}
+        waiter.connection.request("POST", "/v1/txns?wait_seconds=300", json.dumps(body), headers)
         page.wait("#open td:nth-child(6)", ["1", "0"])
         page.wait("#open tr:nth-child(2)", f"<held>…{holder[-8:]}")
         page.click("#open tr:first-child button", "Roll back")
