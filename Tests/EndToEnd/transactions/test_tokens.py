@@ -5,7 +5,7 @@ import copy
 import pytest
 from admin import right
 from harness import Cluster, send, until
-from open_txns import Txn, background, lock, ok, problem, put
+from open_txns import Txn, background, ok, problem, put
 
 
 @pytest.fixture(scope="module")
@@ -73,6 +73,7 @@ def test_a_revocation_ends_the_transactions_of_its_token(cluster):
     ok(kept.commit())
 
 
+@pytest.mark.long
 def test_a_token_gets_half_of_the_memory_of_a_node(new_cluster):
     cluster, txns = new_cluster(1, tokens=True, options=["--cores", "2"]), []
 
