@@ -125,7 +125,7 @@ test-postgres: setup-tools $(BUILT_PROGRAM) postgres ## test the PostgreSQL exte
 # Style
 
 lint: setup-tools ## run the linters of all languages, without a build
-	@LINT_CFLAGS='$(POSTGRES_CFLAGS)' make/lint
+	@LINT_CFLAGS='$(POSTGRES_CFLAGS) -I $(GLUE)/include' make/lint
 
 tidy: lint build-tests ## check the style and the project rules
 	$(SWIFT_TESTS) --filter '^TidyTests\.'

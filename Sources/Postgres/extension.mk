@@ -23,7 +23,7 @@ SANDBOX := MARTLET_EXTENSION=$(EXTENSION) Sources/Postgres/sandbox $(PROGRAM) $(
 EXTENSION_SCRIPTS := $(GLUE)/martlet.control $(wildcard $(GLUE)/martlet--*.sql)
 EXTENSION_HEADERS := $(wildcard $(GLUE)/include/*)
 EXTENSION_OBJECTS := \
-    $(patsubst $(GLUE)/%.c,$(GLUE_BUILD)/c/%.o,$(wildcard $(GLUE)/*.c)) \
+    $(patsubst $(GLUE)/%.c,$(GLUE_BUILD)/c/%.o,$(wildcard $(GLUE)/*.c $(GLUE)/*/*.c)) \
     $(patsubst %,$(EXTENSION_BUILD)/%.o,Base Rows SQLSession MartletPostgres)
 POSTGRES_CFLAGS = -D_GNU_SOURCE -isystem $(shell $(PG_CONFIG) --includedir-server) \
     -idirafter $(shell $(PG_CONFIG) --includedir)
