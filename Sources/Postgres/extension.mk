@@ -50,7 +50,7 @@ $(EXTENSION_BUILD)/Rows.o: $(EXTENSION_BUILD)/Base.o \
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 $(EXTENSION_BUILD)/SQLSession.o: $(wildcard Sources/Postgres/SQLSession/*.swift) \
-    $(EXTENSION_BUILD)/Rows.o
+    $(wildcard Sources/Postgres/SQLSession/*/*.swift) $(EXTENSION_BUILD)/Rows.o
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 $(EXTENSION_BUILD)/MartletPostgres.o: $(wildcard Sources/Postgres/MartletPostgres/*.swift) \

@@ -46,15 +46,26 @@ struct CommitTests {
         #expect(error?.staleTable == nil)
     }
 
-    @Test func theDescriptionDecidesAfterAFailedGuard() throws {
-        let nodes = ScriptedTransport([.failed(comparison: 0), .succeeded()])
+    @Test func aCommitWaitsForALeaseAndRestoresExpiredGuards() throws {
+        let leased = Step.found("leased by another", Users.description)
+        let nodes = ScriptedTransport([
+            .failed(comparison: 0), leased, .found(nil, Users.description), .succeeded(),
+            .succeeded(),
+        ])
         #expect(commit(on: nodes) == nil)
-        try #require(nodes.requests.count == 2)
-        #expect(
-            nodes.requests[1].list("compare").first == "key=shop/.tables/users value=DESCRIPTION")
-        #expect(Set(nodes.requests.map { $0.header("Idempotency-Key") }).count == 2)
+        try #require(nodes.requests.count == 5)
+        let unchanged = ["key=shop/.tables/users value=DESCRIPTION", "key=GUARD exists=false"]
+        #expect(nodes.requests[3].list("compare") == unchanged)
+        #expect(Set(nodes.requests[3].list("then")) == ["op=put key=GUARD value=HASH"])
+        #expect(Set(nodes.requests.compactMap { $0.header("Idempotency-Key") }).count == 2)
 
-        let error = commit(on: ScriptedTransport([.failed(comparison: 0), .failed(comparison: 0)]))
+        let impatient = ScriptedTransport([.failed(comparison: 0), leased, leased])
+        impatient.lockTimeoutMilliseconds = 1
+        #expect(commit(on: impatient)?.state == .lockNotAvailable)
+    }
+
+    @Test func theDescriptionDecidesAfterAFailedGuard() {
+        let error = commit(on: ScriptedTransport([.failed(comparison: 0), .found("new", "new")]))
         #expect(error?.state == .serializationFailure)
         #expect(error?.staleTable?.text == bytes(Users.description))
     }
@@ -81,7 +92,8 @@ struct CommitTests {
     @Test(arguments: [Isolation.repeatableRead, .serializable])
     func onlyASerializableCommitValidatesItsReads(_ isolation: Isolation) throws {
         let nodes = ScriptedTransport([
-            .succeeded(#"{"found":false}"#), .reply(200, #"{"entries":[]}"#), .succeeded(at: 11),
+            .succeeded(#"{"found":false}"#), .reply(200, #"{"entries":[]}"#), .found(Users.hash),
+            .succeeded(at: 11),
         ])
         let (transaction, table) = (try nodes.begin(isolation), try Users.table())
         for values: [SQLCell] in [[.integer(5)], []] {
@@ -116,10 +128,12 @@ struct CommitTests {
     }
 
     @Test func aSnapshotCommitTellsAChangedRowFromAChangedTable() throws {
-        // The first two requests choose the snapshot and confirm the description.
+        // The first requests choose the snapshot, confirm the description and read the guard.
         func attempt(conflictingOn key: String) -> (error: SQLError?, guards: [String]) {
             let conflict = #"{"code":"txn_conflict","conflicts":[{"key":"\#(key)"}]}"#
-            let nodes = ScriptedTransport([.succeeded(), .succeeded(), .reply(409, conflict)])
+            let nodes = ScriptedTransport([
+                .succeeded(), .succeeded(), .found(Users.hash), .reply(409, conflict),
+            ])
             return (
                 commit(on: nodes, .repeatableRead), nodes.requests.last?.keys("read_keys") ?? []
             )

@@ -104,6 +104,15 @@ enum Step: Sendable {
         .reply(200, #"{"version":"\#(version)","succeeded":true,"results":[\#(result)]}"#)
     }
 
+    /// The answer to a read of keys that have these values, or none.
+    static func found(_ values: String?...) -> Step {
+        let results = values.map { value in
+            guard let value else { return #"{"found":false}"# }
+            return #"{"entry":{"key":"k","value":\#(value.debugDescription),"version":"7"}}"#
+        }
+        return .succeeded(results.joined(separator: ","))
+    }
+
     static func failed(comparison: Int) -> Step {
         .reply(200, #"{"version":"10","succeeded":false,"failed_compare":\#(comparison)}"#)
     }
@@ -118,6 +127,7 @@ final class ScriptedTransport: Transport {
     private(set) var milliseconds = 0
     private(set) var isInterrupted = false
     let timeoutMilliseconds = 30_000
+    var lockTimeoutMilliseconds = 0
     private var names = 0
 
     init(_ script: [Step]) { self.script = script }

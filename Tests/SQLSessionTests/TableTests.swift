@@ -6,7 +6,10 @@ import Testing
 struct TableTests {
     @Test func aNewTableIsStoredInTheReleasedFormat() throws {
         let empty = Step.succeeded(#"{"entries":[]}"#)
-        let nodes = ScriptedTransport([.succeeded(#"{"found":false}"#), empty, empty, .succeeded()])
+        let unrecorded = Step.succeeded(#"{"entries":[]},{"entries":[]}"#)
+        let nodes = ScriptedTransport([
+            unrecorded, .found(nil), empty, empty, unrecorded, unrecorded, .succeeded(),
+        ])
         let transaction = try nodes.begin()
         let change = SchemaChange(in: transaction, at: Stamp())
         var table = try change.create(
@@ -25,7 +28,8 @@ struct TableTests {
         try transaction.commit()
 
         let commit = try #require(nodes.requests.last)
-        #expect(commit.list("compare") == ["key=shop/.tables/users exists=false"])
+        let free = ["prefixes", "tables"].map { "key=shop/.\($0)/users exists=false" }
+        #expect(commit.list("compare") == free)
         var expected = ["op=delete_range prefix=shop/users.", "op=delete_range prefix=shop/users/"]
         expected += repeatElement("op=put key=GUARD value=HASH", count: 32)
         expected.append("op=put key=shop/.tables/users value=DESCRIPTION")
@@ -44,6 +48,25 @@ struct TableTests {
     @Test(arguments: damage)
     func refusesADamagedDescription(old: String, new: String) {
         #expect(state { try Users.table(replacing: old, with: new) } == "XX001")
+    }
+
+    @Test func aLayoutNamesTheKeysAndMembers() throws {
+        func table(format: Int = 2, member: String = "mail") throws -> Table {
+            let layout = """
+                "format":\(format),"layout":{"storage":"people","members":{"email":"\(member)"},\
+                "initial_values":{"born":"2000-01-02"}}
+                """
+            return try Users.table(replacing: #""format":1"#, with: layout)
+        }
+        let key = "shop/people/0000000000000000001"
+        let old = StoredRow(key: Key(utf8: key), value: bytes(#"{"id":1,"mail":"a"}"#), version: 7)
+        let cells = try table().decode(old, columns: [1, 2])
+        #expect(cells == [.integer(1), .bytes(bytes("a")), .integer(1)])
+        let transaction = try ScriptedTransport([]).begin()
+        try transaction.write([cells[0], cells[1], .null], over: old, in: table())
+        #expect(transaction.written.last == key + #"={"id":1,"mail":"a","born":null}"#)
+        #expect(state { try table(format: 1) } == "XX001")
+        #expect(state { try table(member: "id") } == "XX001")
     }
 
     @Test func namesCannotReachTheKeysOfAnotherTable() throws {

@@ -7,6 +7,7 @@
 #include "catalog/pg_foreign_table.h"
 #include "commands/defrem.h"
 #include "commands/extension.h"
+#include "storage/proc.h"
 #include "utils/guc.h"
 #include "utils/resowner.h"
 
@@ -170,6 +171,8 @@ bool martlet_host_is_interrupted(void) {
 }
 
 int martlet_host_timeout_milliseconds(void) { return timeout_milliseconds; }
+
+int martlet_host_lock_timeout_milliseconds(void) { return LockTimeout; }
 
 int martlet_host_isolation(void) {
     return IsolationIsSerializable() ? 2 : IsolationUsesXactSnapshot() ? 1 : 0;

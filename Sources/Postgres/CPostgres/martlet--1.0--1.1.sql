@@ -100,3 +100,14 @@ CREATE OR REPLACE VIEW martlet.indexes AS
         jsonb_array_elements(jsonb_build_object('name', d->'key_name', 'columns', d->'key',
             'unique', true, 'constraint', 'primary', 'state', 'ready') || (d->'indexes')) i
     WHERE i->>'name' IS NOT NULL;
+
+-- The tables whose keys or members differ from their names and columns.
+CREATE VIEW martlet.layouts AS
+    SELECT s.schema, c.relname AS "table", coalesce(l->>'storage', c.relname) AS storage,
+        l->'members' AS members, l->'initial_values' AS initial_values
+    FROM martlet.schemas s JOIN pg_foreign_server v ON v.srvname = s.schema
+        JOIN pg_foreign_table t ON t.ftserver = v.oid JOIN pg_class c ON c.oid = t.ftrelid,
+        LATERAL (SELECT option_value::jsonb->'layout' AS l FROM pg_options_to_table(t.ftoptions)
+            WHERE option_name = 'description' OFFSET 0) o
+    WHERE l IS NOT NULL;
+GRANT SELECT ON martlet.layouts TO PUBLIC;

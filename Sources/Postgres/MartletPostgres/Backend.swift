@@ -13,6 +13,7 @@ final class Backend {
         let handles = RowHandles()
         var scans: [Int64: Scan] = [:]
         var writers: [Int64: TableWriter] = [:]
+        var loaders: [Int64: TableLoader] = [:]
 
         init(view: ReadView) { self.view = view }
     }
@@ -41,7 +42,7 @@ final class Backend {
     private(set) var current: (access: ClusterAccess, transaction: SQLTransaction)?
     /// A transaction that has only its snapshot. The session may still choose another cluster.
     var early: (access: ClusterAccess, transaction: SQLTransaction)?
-    /// The last transaction, until its unused indexes have been deleted.
+    /// The last transaction, until its migration has been ended.
     var ended: SQLTransaction?
     private let sockets = Sockets()
     private var cluster: (access: ClusterAccess, nodes: Cluster)?
@@ -135,6 +136,10 @@ final class Backend {
     func writer(_ reference: MartletRef) throws(SQLError) -> (Statement, TableWriter) {
         let statement = try Self.found(statements[reference.statement])
         return (statement, try Self.found(statement.writers[reference.number]))
+    }
+
+    func loader(_ reference: MartletRef) throws(SQLError) -> TableLoader {
+        try Self.found(statements[reference.statement]?.loaders[reference.number])
     }
 
     func endTransaction() {

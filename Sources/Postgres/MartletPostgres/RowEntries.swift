@@ -1,4 +1,4 @@
-/// The functions of bridge.h for scans and writers.
+/// The functions of bridge.h for scans, writers and loaders.
 internal import Base
 internal import CPostgres
 internal import SQLSession
@@ -112,6 +112,7 @@ func closeObject(_ reference: MartletRef) {
     let statement = Backend.shared.statements[reference.statement]
     statement?.scans[reference.number] = nil
     statement?.writers[reference.number] = nil
+    statement?.loaders[reference.number] = nil
 }
 
 @_cdecl("martlet_writer_open")
@@ -222,5 +223,39 @@ func readRow(_ reference: MartletRef, _ handle: Int64, _ result: UnsafeMutablePo
         result.pointee = try exported(
             try statement.handles.row(Int(handle)), of: writer.table,
             columns: Array(writer.table.description.columns.indices))
+    }
+}
+
+@_cdecl("martlet_loader_open")
+func openLoader(_ owner: Int64, _ number: Int64, _ result: UnsafeMutablePointer<MartletRef>) -> Bool
+{
+    succeeds { backend throws(SQLError) in
+        let (table, access) = try backend.table(number)
+        let transaction = try backend.transaction(on: access)
+        result.pointee = MartletRef(statement: owner, number: backend.newNumber())
+        backend.statement(owner, in: transaction).loaders[result.pointee.number] =
+            try TableLoader(replacing: table, in: transaction)
+    }
+}
+
+@_cdecl("martlet_loader_add")
+func loadRow(
+    _ reference: MartletRef, _ cells: UnsafePointer<MartletCell>, _ scan: UnsafePointer<MartletRef>?
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let loader = try backend.loader(reference)
+        let row = UnsafeBufferPointer(start: cells, count: loader.old.description.columns.count)
+        let source: StoredRow? = if let scan { try backend.scan(scan.pointee).1.last } else { nil }
+        try loader.add(row.map(SQLCell.init), from: source)
+    }
+}
+
+@_cdecl("martlet_loader_finish")
+func finishLoader(
+    _ reference: MartletRef, _ command: UInt32, _ text: UnsafeMutablePointer<UnsafePointer<CChar>?>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let table = try backend.loader(reference).finish(at: Stamp(current: command))
+        text.pointee = try exported(table.text)
     }
 }

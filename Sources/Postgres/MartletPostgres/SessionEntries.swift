@@ -36,9 +36,9 @@ func emptyMarkedTables() -> Bool {
     succeeds { backend throws(SQLError) in try backend.current?.transaction.emptyMarkedTables() }
 }
 
-@_cdecl("martlet_delete_unused_indexes")
-func deleteUnusedIndexes() -> Bool {
-    succeeds { backend throws(SQLError) in try backend.ended.take()?.deleteUnusedIndexes() }
+@_cdecl("martlet_end_migration")
+func endMigration() -> Bool {
+    succeeds { backend throws(SQLError) in try backend.ended.take()?.endMigration() }
 }
 
 @_cdecl("martlet_end_transaction")
@@ -155,7 +155,10 @@ extension SchemaChange {
             return try renameKey(
                 name ?? [], to: request.new_name.map(Bytes.init(c:)) ?? [], in: table)
         case CHANGE_RENAME: return try rename(table, to: name ?? [])
-        case CHANGE_PREPARE_REWRITE: try prepareRewrite(of: table)
+        case CHANGE_INITIAL_VALUE: return try setInitialValue(SQLCell(request.value), in: table)
+        case CHANGE_RESTORE_LAYOUT:
+            return try restoreLayout(of: table, allowsDetour: request.allows_steps)
+        case CHANGE_SWEEP: try sweepSchema(of: table)
         case CHANGE_WATCH_ROWS: try watchRows(of: table)
         case CHANGE_DROP: try drop(table)
         default: throw SQLError(.internalError, "unknown change of a table")

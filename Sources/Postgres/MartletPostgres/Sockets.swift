@@ -18,6 +18,7 @@ final class Sockets: Transport {
 
     var milliseconds: Int { Self.microseconds(of: CLOCK_MONOTONIC) / 1000 }
     var timeoutMilliseconds: Int { Int(martlet_host_timeout_milliseconds()) }
+    var lockTimeoutMilliseconds: Int { Int(martlet_host_lock_timeout_milliseconds()) }
     var isInterrupted: Bool { martlet_host_is_interrupted() }
 
     func uniqueName() -> Bytes {

@@ -10,6 +10,8 @@ package protocol Transport: AnyObject {
     var milliseconds: Int { get }
     /// How long a request is repeated.
     var timeoutMilliseconds: Int { get }
+    /// How long a statement waits for a migration; 0 for no limit.
+    var lockTimeoutMilliseconds: Int { get }
     /// Whether the statement has been cancelled.
     var isInterrupted: Bool { get }
     /// Sends requests on one connection, and waits for their replies until a deadline.
@@ -48,6 +50,8 @@ package final class Cluster {
     var descriptions = KnownDescriptions()
     /// Estimated rows by the prefixes of their tables, each with the time at which it expires.
     var sizes: [Key: (rows: Int64, expiry: Int)] = [:]
+    /// The migration of the session, while it has something to renew.
+    weak var migration: Migration?
 
     package init(_ access: ClusterAccess, transport: any Transport) throws(SQLError) {
         nodes = try NodeAddress.list(access)
@@ -63,6 +67,7 @@ package final class Cluster {
 
     /// Returns one reply for each call. Only that of an optional call may ask for a repetition.
     package func exchange(_ calls: [HTTPCall]) throws(SQLError) -> [Reply] {
+        try migration?.renewIfDue()
         let replies = try repeatUntilAnswered(calls)
         // The token may have been rotated. It never changes while a write is uncertain. History:
         // (1) a commit with token A succeeds, and its response is lost; (2) the copy with token B

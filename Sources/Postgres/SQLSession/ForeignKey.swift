@@ -131,7 +131,10 @@ extension SchemaChange {
     package func findOrphan(in link: TableLink, isRewritten: Bool) throws(SQLError) -> [SQLCell]? {
         // Other servers already obey a committed key, so they may write during its validation.
         let isExposed = isRewritten || transaction.hasDefined(link.child)
-        if isExposed { try watchRows(of: link.child) }
+        if isExposed {
+            try watchRows(of: link.child)
+            if try !isEmpty(link.child.rowPrefix, of: link.child) { try lease(link.parent) }
+        }
         let view = transaction.view()
         var scan = RangeScan(
             under: link.child.rowPrefix, of: link.child, in: transaction, view: view)

@@ -33,9 +33,10 @@ extension SQLTransaction {
     func latest(_ key: Key, of table: Table, isWritten: Bool) throws(SQLError) -> StoredRow? {
         let replies = try entries([table.descriptionKey, key])
         let described = try version(of: table, in: replies[0])
-        guard let row = try Self.row(in: replies[1]) else { return nil }
-        let written = max(described, row.version ?? .max)
-        if written > cluster.seenVersion, !isWritten {
+        let row = try Self.row(in: replies[1])
+        let written = max(described, row?.version ?? 0)
+        // A missing row may have moved to another prefix.
+        if row == nil || (written > cluster.seenVersion && !isWritten) {
             let again = try version(of: table, in: try entries([table.descriptionKey])[0])
             guard again == described else { throw .stale(table) }
         }

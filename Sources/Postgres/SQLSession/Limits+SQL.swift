@@ -24,16 +24,36 @@ extension Limits {
     static let sqlComparisonsAtOnce = 1_000
     /// New keys whose uniqueness is checked with one request.
     static let sqlUniqueChecksAtOnce = 500
-    /// Rows of a table that is indexed inside a transaction: half of what that may write.
-    static let sqlRowsIndexedAtOnce = sqlKeysPerTransaction / 2
+    /// Keys that one change of a schema adds to its commit: half of what that may write.
+    static let sqlKeysRewrittenAtOnce = sqlKeysPerTransaction / 2
+    /// Keys of a commit that such changes leave free: the descriptions and guards of 60 tables.
+    static let sqlKeysKeptForDefinitions = 2_000
+    /// Bytes up to which such changes fill a commit. Escaping may double them.
+    static let sqlBytesRewrittenAtOnce = bodyBytes / 8 * 3
+    /// Keys and bytes in a batch that writes a draft or deletes a prefix. With its condition and
+    /// its outcome, such a batch still counts as a small transaction.
+    static let sqlKeysPerBatch = 990
+    static let sqlBytesPerBatch = 512 << 10
+    /// Bytes of a new column's value that a description keeps. Every read sends the description.
+    static let sqlInitialValueBytes = 256
+    /// Bytes of a unique name that a new prefix takes: its 64 random bits.
+    static let sqlStorageSuffixBytes = 16
+    /// How long other servers wait for a migration that is idle or has crashed.
+    static let sqlLeaseSeconds = 15
+    /// The same during its commit, which checks whole tables and cannot renew a lease.
+    static let sqlCommitLeaseSeconds = 120
+    /// The time between two renewals. The rest of a lease allows for a slow request.
+    static let sqlLeaseRenewalMilliseconds = 3_000
+    /// The pause between two reads of a leased guard.
+    static let sqlLeasePollMilliseconds = 50
     /// Rows in a batch of a larger index. A concurrent write to one of them repeats the batch.
     static let sqlRowsPerIndexBatch = 1_000
     /// Conflicts in a row after which an index is given up. Each halves the batch.
     static let sqlIndexBatchAttempts = 100
     /// Keys of a table that is emptied inside a transaction, which may empty several.
     static let sqlKeysClearedAtOnce = keysPerRangeDelete / 5
-    /// Keys in a batch that empties a larger table. Even the longest keys fit into one request.
-    static let sqlKeysPerClearBatch = keyBytesPerRangeDelete / keyBytes / 2
+    /// The same for all its tables. The rest allows for rewritten tables and for new rows.
+    static let sqlKeysClearedPerCommit = keysPerRangeDelete - sqlKeysClearedAtOnce
     /// Columns of a foreign key: the most that PostgreSQL's catalog takes.
     static let sqlForeignKeyColumns = 32
     /// Parents, and ranges of children, that a commit names as read: half of what its other reads

@@ -28,7 +28,7 @@ package struct Filter: Sendable {
             while described.encoding == .padded, text.last == ascii(" ") { text.removeLast() }
             return text
         }
-        json.member("column", described.name)
+        json.member("column", table.memberNames[column])
         json.member("op", operation)
         if operation == "in" {
             json.strings("values", texts)
@@ -63,6 +63,7 @@ struct RowQuery {
         of range: KeyRange, limit: Int, in transaction: SQLTransaction, view: ReadView
     ) throws(SQLError) -> (rows: [StoredRow], hasMore: Bool)? {
         let selected = Set(columns.map { $0 + table.paths[0].columns } ?? []).sorted()
+        guard isStored(selected) else { return nil }
         let version = try transaction.fix(view)
         var cursor: Bytes?
         while true {
@@ -95,6 +96,7 @@ struct RowQuery {
         _ outputs: [Aggregate], of range: KeyRange, in transaction: SQLTransaction, view: ReadView
     ) throws(SQLError) -> [[SQLCell]]? {
         let used = Set(outputs.compactMap(\.column)).sorted()
+        guard isStored(used) else { return nil }
         let counts = ([nil] + used.filter { table.description.columns[$0].isNotNull }).map {
             Aggregate(operation: "count", column: $0)
         }
@@ -130,14 +132,20 @@ struct RowQuery {
         return groups
     }
 
-    private func name(of column: Int) -> Bytes { table.description.columns[column].name }
+    private func name(of column: Int) -> Bytes { table.memberNames[column] }
+
+    /// Whether the rows contain these columns and those of the filters. A node would take the
+    /// initial value of a column for NULL.
+    private func isStored(_ columns: [Int]) -> Bool {
+        (columns + filters.map(\.column)).allSatisfy { table.initialValues[$0] == nil }
+    }
 
     /// The members of a group. No aggregate has the name of a column.
     private func names(of aggregates: [Aggregate]) -> [Bytes] {
         aggregates.enumerated().map { number, aggregate in
             if aggregate.operation == nil, let column = aggregate.column { return name(of: column) }
             var name = Bytes("a\(number)".utf8)
-            while table.position(of: name) != nil { name.append(ascii("_")) }
+            while table.memberNames.contains(name) { name.append(ascii("_")) }
             return name
         }
     }
@@ -162,7 +170,7 @@ struct RowQuery {
             json.objects("columns", converted.union(passing).sorted()) { position, json in
                 let column = table.description.columns[position]
                 let type = converted.contains(position) ? column.comparableType : nil
-                json.member("name", column.name)
+                json.member("name", name(of: position))
                 json.member("type", type ?? Bytes("json".utf8))
             }
             json.objects("where", filters) { $0.write(for: table, to: &$1) }

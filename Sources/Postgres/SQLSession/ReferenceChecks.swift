@@ -24,8 +24,10 @@ struct ReferenceChecks {
                 tables.append(link.parent)
             case .removal(let link, _, let since)
             where isRedefined(link.child) || isRedefined(link.parent):
-                try transaction.buffer.append(
-                    .watch(link.child.rowPrefix, since: since), at: Stamp())
+                if transaction.original(of: link.child) != nil {
+                    try transaction.buffer.append(
+                        .watch(link.child.rowPrefix, since: since), at: Stamp())
+                }
                 tables.append(link.child)
             case .removal(let link, let values, _)
             where buffer.change(of: link.parentKey(values))?.value == nil:

@@ -25,6 +25,7 @@ package struct SQLError: Error, Sendable {
         case configurationLimitExceeded = "53400"
         case programLimitExceeded = "54000"
         case objectNotInPrerequisiteState = "55000"
+        case lockNotAvailable = "55P03"
         case queryCanceled = "57014"
         case ioError = "58030"
         case configFileError = "F0000"

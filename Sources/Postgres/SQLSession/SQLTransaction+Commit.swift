@@ -54,26 +54,35 @@ private struct CommitBody {
 extension SQLTransaction {
     /// Commits the buffer. The transaction then continues as a new one.
     package func commit() throws(SQLError) {
-        if buffer.hasWrites {
-            let references = try ReferenceChecks(of: self)
-            try markLargeTables()
-            let plan = CommitBody(buffer)
-            guard plan.clears.count + plan.writes.count <= Limits.sqlKeysPerTransaction else {
-                throw WriteBuffer.tooManyKeys
-            }
-            let guards = GuardChoice(
-                tables.values.filter { !hasDefined($0) }, seed: cluster.transport.uniqueName())
-            if !references.isEmpty {
-                try commit(plan, checking: references, guards)
-            } else if isolation == .readCommitted, plan.fitsComparisons {
-                try commitByComparison(plan, guards)
-            } else if isolation == .readCommitted {
-                try commit(plan, at: try advance(plan, to: ReadView(), guards), guards)
-            } else {
-                try commitAtSnapshot(plan, guards)
-            }
+        if buffer.hasWrites, let begunMigration {
+            // The commit writes the guards, so a renewal or an expiry would be a conflict.
+            try begunMigration.renew(seconds: Limits.sqlCommitLeaseSeconds, before: sendBuffer)
+        } else if buffer.hasWrites {
+            try sendBuffer()
         }
         reset()
+    }
+
+    private func sendBuffer() throws(SQLError) {
+        let references = try ReferenceChecks(of: self)
+        try markLargeTables()
+        let plan = CommitBody(buffer)
+        guard plan.clears.count + plan.writes.count <= Limits.sqlKeysPerTransaction else {
+            throw WriteBuffer.tooManyKeys
+        }
+        let guarded = tables.values.filter {
+            !hasDefined($0) && cluster.migration?.leases[$0.descriptionKey] == nil
+        }
+        let guards = GuardChoice(guarded, seed: cluster.transport.uniqueName())
+        if !references.isEmpty {
+            try commit(plan, checking: references, guards)
+        } else if isolation == .readCommitted, plan.fitsComparisons {
+            try commitByComparison(plan, guards)
+        } else if isolation == .readCommitted {
+            try commit(plan, at: try advance(plan, to: ReadView(), guards), guards)
+        } else {
+            try commitAtSnapshot(plan, guards)
+        }
     }
 
     /// Commits the entries from a position of the buffer on, and keeps the earlier ones.
@@ -116,18 +125,33 @@ extension SQLTransaction {
 
     private func commitByComparison(_ plan: CommitBody, _ guards: GuardChoice) throws(SQLError) {
         let comparisons = plan.comparisons.map(guards.replace)
-        let reply = try sendOnce("/v1/txn") { json in
-            json.objects("compare", comparisons) { $0.write(to: &$1) }
-            plan.writeOperations("then", to: &json)
+        while true {
+            let reply = try sendOnce("/v1/txn") { json in
+                json.objects("compare", comparisons) { $0.write(to: &$1) }
+                plan.writeOperations("then", to: &json)
+            }
+            let verdict = try CommitResponse(
+                try Cluster.body(of: reply), comparisons: plan.comparisons.count, reads: 0)
+            guard let failure = verdict.failure else { return }
+            let (sent, meant) = (comparisons[failure].key, plan.comparisons[failure].key)
+            guard sent != meant, let table = tables[meant] else { throw conflict(on: [meant]) }
+            try cluster.restoreGuard(sent, of: table)
         }
-        let verdict = try CommitResponse(
-            try Cluster.body(of: reply), comparisons: plan.comparisons.count, reads: 0)
-        guard let failure = verdict.failure else { return }
-        guard comparisons[failure] != plan.comparisons[failure] else {
-            throw conflict(on: [comparisons[failure].key])
+    }
+
+    /// A commit at a version would not notice a lease that is older, so it reads its guards first.
+    /// - Returns: whether the guards are unchanged since the version.
+    private func waitForLeases(
+        _ plan: CommitBody, _ guards: GuardChoice, since version: UInt64
+    ) throws(SQLError) -> Bool {
+        let keys = plan.comparisons.filter { guards.replace($0) != $0 }
+            .map { guards.replace($0).key }
+        let found = try cluster.newest(keys)
+        for case let row? in found where row.isLease {
+            guard let table = tables[guards.original(of: row.key)] else { continue }
+            try cluster.waitForLease(on: table, at: row.key)
         }
-        // The guard may have been deleted through HTTP. Only the description decides.
-        try commitByComparison(plan, GuardChoice())
+        return found.allSatisfy { $0?.isLease == false && $0?.version ?? .max <= version }
     }
 
     /// A parent that is named as read also conflicts with an update of its other columns, and a
@@ -210,8 +234,10 @@ extension SQLTransaction {
     }
 
     private func commit(
-        _ plan: CommitBody, at version: UInt64, _ guards: GuardChoice
+        _ plan: CommitBody, at version: UInt64, _ chosen: GuardChoice
     ) throws(SQLError) {
+        // A migration that was rolled back has changed the guards, but not the descriptions.
+        let guards = try waitForLeases(plan, chosen, since: version) ? chosen : GuardChoice()
         let keys = reads.keys.union(plan.comparisons.map { guards.replace($0).key })
             .union(plan.reads.keys).subtracting(plan.writes.map(\.key))
         let watched = plan.watched.keys.map { KeyRange(prefix: $0) }
@@ -256,8 +282,8 @@ extension SQLTransaction {
         do throws(SQLError) {
             return try cluster.exchange([call])[0]
         } catch  where error.state == .transactionResolutionUnknown {
-            // A commit that arrives late needs the indexes that were filled for it.
-            deletions = Deletions()
+            // The commit may still arrive, and needs its leases and drafts.
+            begunMigration = nil
             throw error
         }
     }

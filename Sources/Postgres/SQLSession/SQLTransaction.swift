@@ -1,5 +1,6 @@
 /// A SQL transaction. It reads from the cluster and writes into a buffer, so the cluster knows
-/// nothing of it until the commit, and a server that fails leaves nothing behind.
+/// nothing of it until the commit, and a server that fails leaves nothing behind. Only a
+/// `Migration` writes earlier.
 internal import Base
 
 package enum Isolation: Sendable { case readCommitted, repeatableRead, serializable }
@@ -29,13 +30,22 @@ package final class SQLTransaction {
     private(set) var confirmed: Set<Comparison> = []
     /// The counters of sequences that were changed at once, outside the buffer.
     var changedCounters: Set<Key> = []
-    var deletions = Deletions()
+    /// Tables that the commit has marked as being emptied, each with its definition afterwards.
+    var truncations: [(marked: Table, final: Table)] = []
+    /// nil until the transaction changes a schema.
+    var begunMigration: Migration?
     var links = LinkMemory()
     private var snapshot = ReadView()
 
     package init(cluster: Cluster, isolation: Isolation) {
         self.cluster = cluster
         self.isolation = isolation
+    }
+
+    var migration: Migration {
+        let migration = begunMigration ?? Migration(on: cluster)
+        begunMigration = migration
+        return migration
     }
 
     /// The view for a new statement.
@@ -67,6 +77,11 @@ package final class SQLTransaction {
 
     func hasDefined(_ table: Table) -> Bool {
         buffer.change(of: table.descriptionKey) != nil
+    }
+
+    /// The committed table with the same rows; nil if only this transaction can write them.
+    func original(of table: Table) -> Table? {
+        hasDefined(table) ? migration.originals[table.rowPrefix] : table
     }
 
     // MARK: Reads at a version

@@ -43,7 +43,7 @@ package struct Sequences: Sendable {
         if transaction.buffer.change(of: key) != nil {
             let stored = try Stored(local, in: transaction)
             guard let count = stored.count, count < .max else { throw Self.invalid(key) }
-            try transaction.buffer.append(.write(key, Bytes("\(count + 1)".utf8)), at: stamp)
+            try transaction.buffer.overwrite(key, with: Bytes("\(count + 1)".utf8), at: stamp)
             return try stored.definition.value(at: count + 1)
         }
         if blocks[key]?.epoch != epoch { blocks[key] = nil }

@@ -9,7 +9,7 @@ package final class Table: Sendable {
         /// Positions in the columns of the description.
         package let columns: [Int]
         package let isUnique: Bool
-        package internal(set) var isReady: Bool
+        package let isReady: Bool
         let prefix: Key
     }
 
@@ -23,7 +23,12 @@ package final class Table: Sendable {
     package let paths: [Path]
     /// The common prefix of the entries of all indexes.
     let indexesPrefix: Key
+    /// The member of each column in a stored row, and its value in a row without that member.
+    let memberNames: [Bytes]
+    let initialValues: [JSON?]
+    /// The positions of the columns by their names, and by those of their members.
     private let positions: [ArraySlice<UInt8>: Int]
+    private let memberPositions: [ArraySlice<UInt8>: Int]
 
     var rowPrefix: Key { paths[0].prefix }
     var indexes: ArraySlice<Path> { paths.dropFirst() }
@@ -36,8 +41,12 @@ package final class Table: Sendable {
         guard let description = TableDescription(text) else { throw invalid }
         let positions = Dictionary(
             uniqueKeysWithValues: description.columns.enumerated().map { ($1.name[...], $0) })
-        let base =
-            Encoding.segment(name: schema) + "/".utf8 + Encoding.segment(name: description.name)
+        memberNames = description.members
+        memberPositions = Dictionary(
+            uniqueKeysWithValues: memberNames.enumerated().map { ($1[...], $0) })
+        initialValues = description.columns.map { description.layout.initialValues[$0.name] }
+        let storage = description.layout.storage ?? description.name
+        let base = Encoding.segment(name: schema) + "/".utf8 + Encoding.segment(name: storage)
         func resolve(_ names: [Bytes]) throws(SQLError) -> [Int] {
             let found = names.compactMap { positions[$0[...]] }
             guard found.count == names.count else { throw invalid }
@@ -50,11 +59,11 @@ package final class Table: Sendable {
         ]
         indexesPrefix = Key(base + ".".utf8)
         for index in description.indexes {
-            let prefix = indexesPrefix.bytes + Encoding.segment(name: index.segment) + "/".utf8
+            let prefix = Self.prefix(of: index, under: indexesPrefix)
             paths.append(
                 Path(
                     name: index.name, columns: try resolve(index.columns), isUnique: index.isUnique,
-                    isReady: index.isReady, prefix: Key(prefix)))
+                    isReady: index.isReady, prefix: prefix))
         }
         self.schema = schema
         self.text = text
@@ -63,6 +72,10 @@ package final class Table: Sendable {
         self.positions = positions
         self.paths = paths
         descriptionKey = Self.descriptionKey(schema, description.name)
+    }
+
+    static func prefix(of index: TableDescription.Index, under indexes: Key) -> Key {
+        Key(indexes.bytes + Encoding.segment(name: index.segment) + "/".utf8)
     }
 
     static func descriptionKey(_ schema: Bytes, _ name: Bytes) -> Key {
@@ -74,6 +87,14 @@ package final class Table: Sendable {
     }
 
     func position(of column: Bytes) -> Int? { positions[column[...]] }
+
+    /// The same table after all its rows were rewritten.
+    func withPlainRows(storage: Bytes?) throws(SQLError) -> Table {
+        var plain = description
+        plain.layout = RowLayout(storage: storage)
+        plain.dropped.removeAll { position(of: $0) != nil }
+        return try Table(schema: schema, text: plain.text)
+    }
 
     // MARK: Keys
 
@@ -104,6 +125,12 @@ package final class Table: Sendable {
         entry(in: index, of: try decode(row, columns: index.columns), rowKey: row.key)
     }
 
+    func pathEntry(in index: Path, of cells: [SQLCell], rowKey: Key) -> PathEntry? {
+        entry(in: index, of: cells, rowKey: rowKey).map {
+            PathEntry(key: $0, value: rowKey.bytes, path: index, cells: cells)
+        }
+    }
+
     /// The columns whose values are part of a key; nil for a key of another table.
     package func columns(in key: Key) -> [Bytes]? {
         paths.first { key.bytes.starts(with: $0.prefix.bytes) }.map { path in
@@ -117,16 +144,7 @@ package final class Table: Sendable {
 
     /// The cells of all columns, of which only the given ones and the key are filled.
     package func decode(_ row: StoredRow, columns wanted: [Int]) throws(SQLError) -> [SQLCell] {
-        var members = [JSON?](repeating: nil, count: description.columns.count)
-        var expected = 0
-        for member in try object(of: row).members {
-            // Hot path: the members of most rows are in the order of the columns.
-            let isExpected =
-                expected < members.count && description.columns[expected].name[...] == member.name
-            guard let position = isExpected ? expected : positions[member.name] else { continue }
-            members[position] = member.value
-            expected = position + 1
-        }
+        let members = columnValues(in: try object(of: row))
         var cells = [SQLCell](repeating: .null, count: members.count)
         for position in wanted + paths[0].columns where cells[position] == .null {
             let column = description.columns[position]
@@ -149,17 +167,51 @@ package final class Table: Sendable {
 
     /// The members of an old row that are not columns are kept.
     package func encode(_ cells: [SQLCell], replacing old: StoredRow?) throws(SQLError) -> Bytes {
-        var row = JSONMembers()
-        for (column, cell) in zip(description.columns, cells) {
-            guard let member = column.encoding.member(cell) else { continue }
-            row.members.append((column.name[...], member))
-        }
-        if let old {
-            row.members += try object(of: old).members.filter {
-                positions[$0.name] == nil && !description.dropped.contains(Bytes($0.name))
-            }
-        }
+        var row = members(of: cells)
+        if let old { row.members += extraMembers(of: try object(of: old)) }
         return Bytes(row.json.text)
+    }
+
+    func members(of cells: [SQLCell]) -> JSONMembers {
+        var row = JSONMembers()
+        for (position, (column, cell)) in zip(description.columns, cells).enumerated() {
+            let null = initialValues[position] == nil ? nil : JSON(literal: "null")
+            guard let member = column.encoding.member(cell) ?? null else { continue }
+            row.members.append((memberNames[position][...], member))
+        }
+        return row
+    }
+
+    /// The members that a client has written beside the columns.
+    func extraMembers(of row: JSONMembers) -> [JSON.Member] {
+        row.members.filter {
+            memberPositions[$0.name] == nil && positions[$0.name] == nil
+                && !description.dropped.contains(Bytes($0.name))
+        }
+    }
+
+    /// A row as it is stored without a layout.
+    func plainValue(of row: StoredRow) throws(SQLError) -> Bytes {
+        let stored = try object(of: row)
+        var plain = JSONMembers()
+        for case (let column, let value?) in zip(description.columns, columnValues(in: stored))
+        where column.encoding == .json || !value.isNull {
+            plain.members.append((column.name[...], value))
+        }
+        plain.members += extraMembers(of: stored)
+        return Bytes(plain.json.text)
+    }
+
+    private func columnValues(in row: JSONMembers) -> [JSON?] {
+        var (values, expected) = (initialValues, 0)
+        for (name, value) in row.members {
+            // Hot path: the members of most rows are in the order of the columns.
+            let isExpected = expected < values.count && memberNames[expected][...] == name
+            guard let position = isExpected ? expected : memberPositions[name] else { continue }
+            values[position] = value
+            expected = position + 1
+        }
+        return values
     }
 
     func object(of row: StoredRow) throws(SQLError) -> JSONMembers {

@@ -44,9 +44,7 @@ package final class TableWriter {
     private var reliesOnDescription = false
     /// The position in the buffer at which the writes of this command begin.
     private var start: Int
-    /// Generated keys are a unique name and a number, so they keep the order of insertion.
-    private lazy var keyStem = transaction.cluster.transport.uniqueName()
-    private var generatedKeys: UInt64 = 0
+    private lazy var generatedKeys = GeneratedKeys(stem: transaction.cluster.transport.uniqueName())
 
     package init(_ table: Table, in transaction: SQLTransaction, command: UInt32) throws(SQLError) {
         try table.checkIsUsable()
@@ -236,10 +234,18 @@ package final class TableWriter {
         return entry?.value == change.old?.key.bytes
     }
 
-    private func generateKey() -> Key {
-        var key = table.rowPrefix.bytes + keyStem
-        key.append(generatedKeys, digits: 10)
-        generatedKeys += 1
-        return Key(key)
+    private func generateKey() -> Key { Key(table.rowPrefix.bytes + generatedKeys.next()) }
+}
+
+/// The keys of rows without a primary key: a unique name and a number, in the order of insertion.
+struct GeneratedKeys {
+    let stem: Bytes
+    var count: UInt64 = 0
+
+    mutating func next() -> Bytes {
+        var suffix = stem
+        suffix.append(count, digits: 10)
+        count += 1
+        return suffix
     }
 }

@@ -5,7 +5,7 @@
 package import Base
 
 /// The place of a write in its transaction, in PostgreSQL's numbers. Both only grow.
-package struct Stamp: Sendable {
+package struct Stamp: Equatable, Sendable {
     package var command: UInt32
     package var subtransaction: UInt32
 
@@ -29,7 +29,7 @@ package struct WriteBuffer: Sendable {
         case write(Key, Bytes?)
         /// Deletes all keys with a prefix.
         case clear(Key)
-        /// Notes that the table with this description is too large for its `clear` entries.
+        /// Notes that the table with this prefix of rows is too large for its `clear` entries.
         case purge(Key)
         case expect(Key, KeyDemand)
         /// Writes the value of a locked row again, unless the transaction changes the row. Without
@@ -98,6 +98,15 @@ package struct WriteBuffer: Sendable {
         log.append((entry, stamp))
     }
 
+    /// Writes a counter. A command that takes a number for each row of a table needs one entry.
+    mutating func overwrite(_ key: Key, with value: Bytes, at stamp: Stamp) throws(SQLError) {
+        guard let last = log.last, case .write(key, let old?) = last.entry, last.stamp == stamp
+        else { return try append(.write(key, value), at: stamp) }
+        log[log.count - 1].entry = .write(key, value)
+        bytes += value.count - old.count
+        revision += 1
+    }
+
     /// Removes the entries of a subtransaction and of those inside it.
     package mutating func rollBack(subtransaction: UInt32) {
         while let last = log.last, last.stamp.subtransaction >= subtransaction {
@@ -118,7 +127,6 @@ package struct WriteBuffer: Sendable {
     }
 
     var count: Int { log.count }
-    var keyCount: Int { writes.count }
 
     /// The entries for which a condition on them and their position is true.
     func filter(_ isIncluded: (Int, Entry) -> Bool) throws(SQLError) -> WriteBuffer {

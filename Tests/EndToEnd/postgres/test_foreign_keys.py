@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from harness import until
+from migrating import expire_leases
 from sessions import PATIENCE, Session, request
 from test_statements import FOLDER, psql
 
@@ -130,6 +131,7 @@ def test_later_change_does_not_hide_a_new_child(sql, other, create, change):
 def test_new_key_conflicts_with_a_write_that_ignores_it(sql, other, create, write, is_key_first):
     create("", INSERT)
     sql.run("BEGIN; ALTER TABLE c ADD FOREIGN KEY (p) REFERENCES p")
+    expire_leases(sql)
     other.run(f"BEGIN; {write}")
     first, second = (sql, other) if is_key_first else (other, sql)
     first.run("COMMIT")

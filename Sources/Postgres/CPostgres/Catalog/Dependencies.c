@@ -125,7 +125,7 @@ static void validate_domain(AlterDomainStmt *statement) {
         if (statement->subtype == 'C' && castNode(Constraint, statement->def)->skip_validation)
             refuse("NOT VALID", "Correct the rows first, then add the constraint.");
         LockRelationOid(lfirst_oid(cell), ShareLock);
-        revisit_rows(lfirst_oid(cell), InvalidAttrNumber);
+        validate_rows(lfirst_oid(cell));
     }
 }
 

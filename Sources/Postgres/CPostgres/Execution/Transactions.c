@@ -193,12 +193,12 @@ static void clean_up(ResourceReleasePhase phase, bool is_commit UNUSED, bool is_
                      void *argument UNUSED) {
     if (phase != RESOURCE_RELEASE_AFTER_LOCKS || !is_top_level || proc_exit_inprogress) return;
     is_cleaning_up = true;
-    bool is_done = martlet_delete_unused_indexes();
+    bool is_done = martlet_end_migration();
     is_cleaning_up = false;
     if (is_done) return;
     QueryCancelPending = false;
-    warn_of_leftovers("the entries of an unused index remain in Martlet",
-                      "They only take space. TRUNCATE and DROP TABLE delete them.");
+    warn_of_leftovers("unused keys of a migration may remain in Martlet",
+                      "They only take space. Run VACUUM for any table of the schema.");
 }
 
 static void end_transaction(XactEvent event, void *argument UNUSED) {
@@ -210,7 +210,7 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
         require(martlet_commit());
         if (!martlet_empty_marked_tables())
             warn_of_leftovers("the transaction has committed, but a table is still being emptied",
-                              "Run CALL martlet.refresh(), then repeat the DROP or TRUNCATE.");
+                              "Run CALL martlet.refresh(), then repeat the TRUNCATE.");
         // It is too late to cancel.
         QueryCancelPending = false;
         break;

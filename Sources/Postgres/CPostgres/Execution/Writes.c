@@ -9,7 +9,6 @@
 #include "commands/trigger.h"
 #include "executor/nodeModifyTable.h"
 #include "optimizer/appendinfo.h"
-#include "utils/snapmgr.h"
 
 // How often ON CONFLICT starts again because other transactions have changed the conflicting row.
 #define UPSERT_ATTEMPTS 1000
@@ -108,7 +107,8 @@ static void prepare(Writer *writer, TupleTableSlot *slot, int64 handle) {
     for (int i = 0; i < count; i++) lock_key(writer->hashes[i], LCS_NONE, true);
 }
 
-void write_row(ResultRelInfo *target, TupleTableSlot *slot, int64 handle) {
+// Inserts without a handle, and deletes without a slot.
+static void write_row(ResultRelInfo *target, TupleTableSlot *slot, int64 handle) {
     Writer *writer = target->ri_FdwState;
     prepare(writer, slot, handle);
     require(martlet_writer_apply(writer->ref));
@@ -356,21 +356,6 @@ static void lock_selected_row(EState *estate, ExecRowMark *mark, Datum ctid, Tup
     MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
     read_row(writer, handle, slot);
     MemoryContextSwitchTo(outer);
-}
-
-ResultRelInfo *open_target(Oid table, EState *estate) {
-    ResultRelInfo *target = makeNode(ResultRelInfo);
-    InitResultRelInfo(target, table_open(table, NoLock), 0, NULL, 0);
-    estate->es_snapshot = GetActiveSnapshot();
-    target->ri_FdwState = open_writer(target->ri_RelationDesc, estate, GetCurrentCommandId(true));
-    return target;
-}
-
-void close_target(ResultRelInfo *target, EState *estate) {
-    end_modify(estate, target);
-    FreeExecutorState(estate);
-    table_close(target->ri_RelationDesc, NoLock);
-    CommandCounterIncrement();
 }
 
 void add_write_callbacks(FdwRoutine *routine) {

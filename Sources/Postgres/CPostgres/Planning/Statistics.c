@@ -4,6 +4,8 @@
 #include "commands/defrem.h"
 #include "optimizer/plancat.h"
 #include "utils/typcache.h"
+#include "storage/lmgr.h"
+#include "utils/snapmgr.h"
 
 // The assumed size of a table that is empty or was not measured.
 #define DEFAULT_ROWS 10000
@@ -62,26 +64,60 @@ double estimate_rows(PlannerInfo *root, RelOptInfo *rel) {
     return rows == 0 ? DEFAULT_ROWS : Max(rows, ESTIMATED_ROWS_MIN);
 }
 
-// VACUUM skips a foreign table together with its analysis.
+// The options that this file does not read concern only local files.
+static bool is_vacuum_option(const char *name) {
+    static const char *const known[] = {
+        "analyze", "buffer_usage_limit", "disable_page_skipping", "freeze", "full", "index_cleanup",
+        "parallel", "process_main", "process_toast", "skip_database_stats", "skip_locked",
+        "truncate", "verbose"};
+    for (size_t i = 0; i < lengthof(known); i++)
+        if (strcmp(name, known[i]) == 0) return true;
+    return false;
+}
+
+static void vacuum_or_skip(RangeVar *name, bool is_full, bool skips_locked) {
+    Oid oid = RangeVarGetRelid(name, NoLock, false);
+    LOCKMODE mode = is_full ? AccessExclusiveLock : ShareUpdateExclusiveLock;
+    bool is_owner = has_privs_of_role(GetUserId(), owner_of(oid));
+    if (is_owner && (!skips_locked || ConditionalLockRelationOid(oid, mode)))
+        vacuum_table(name, is_full);
+    else
+        ereport(WARNING, errmsg("skipping vacuum of \"%s\"", name->relname),
+                errhint("Repeat it %s.", is_owner ? "when the table is free" : "as the owner"));
+}
+
+// PostgreSQL's VACUUM skips a foreign table together with its analysis. It still gets an invalid
+// statement, and reports it.
 bool handle_vacuum(const Command *command, VacuumStmt *statement) {
     VacuumStmt *analysis = makeNode(VacuumStmt);
-    bool analyzes = false;
+    bool analyzes = false, is_full = false, skips_locked = false;
     ListCell *cell;
     foreach (cell, statement->is_vacuumcmd ? statement->options : NIL) {
         DefElem *option = lfirst(cell);
+        if (!is_vacuum_option(option->defname)) return false;
+        if (strcmp(option->defname, "skip_locked") == 0) skips_locked = defGetBoolean(option);
         if (strcmp(option->defname, "analyze") == 0) analyzes = defGetBoolean(option);
+        if (strcmp(option->defname, "full") == 0) is_full = defGetBoolean(option);
         if (strcmp(option->defname, "verbose") == 0 || strcmp(option->defname, "skip_locked") == 0)
             analysis->options = lappend(analysis->options, option);
     }
-    if (!analyzes || !may_commit) return false;
+    if (!statement->is_vacuumcmd || !may_commit) return false;
     foreach (cell, statement->rels) {
         VacuumRelation *named = lfirst(cell);
+        if (named->va_cols && !analyzes) return false;
         if (!is_martlet_table(RangeVarGetRelid(named->relation, NoLock, true))) continue;
         analysis->rels = lappend(analysis->rels, named);
         statement->rels = foreach_delete_current(statement->rels, cell);
     }
     if (analysis->rels == NIL) return false;
-    run_locally(command, analysis);
+    foreach (cell, analysis->rels)
+        vacuum_or_skip(lfirst_node(VacuumRelation, cell)->relation, is_full, skips_locked);
+    if (analyzes) {
+        PushActiveSnapshot(GetTransactionSnapshot());
+        run_locally(command, analysis);
+        // An analysis of several tables has its own transactions.
+        if (ActiveSnapshotSet()) PopActiveSnapshot();
+    }
     // The memory of the statement has to outlast the transactions of VACUUM.
     MemoryContextSwitchTo(GetMemoryChunkContext(statement));
     if (statement->rels != NIL) run_locally(command, statement);

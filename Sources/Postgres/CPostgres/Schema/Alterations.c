@@ -51,8 +51,11 @@ static void add_column(Alteration *alteration, AlterTableCmd *action) {
     bool is_plain = column->constraints == NIL && !build_column_default(relation, number) &&
                     get_typtype(get_atttype(alteration->relation, number)) != TYPTYPE_DOMAIN;
     table_close(relation, NoLock);
-    if (!is_plain) revisit_rows(alteration->relation, number);
+    bool has_check = false;
     ListCell *cell;
+    foreach (cell, column->constraints)
+        has_check |= lfirst_node(Constraint, cell)->contype == CONSTR_CHECK;
+    if (!is_plain) fill_column(alteration->relation, number, has_check);
     foreach (cell, constraints) {
         // A plain column has only NULLs.
         lfirst_node(Constraint, cell)->skip_validation = is_plain;
@@ -71,7 +74,7 @@ static void require_not_null(const Alteration *alteration, List *columns) {
         change_columns(alteration, action);
         is_changed |= strcmp(before, stored_description(alteration->relation)) != 0;
     }
-    if (is_changed) revisit_rows(alteration->relation, InvalidAttrNumber);
+    if (is_changed) validate_rows(alteration->relation);
 }
 
 static void add_table_constraint(Alteration *alteration, AlterTableCmd *action) {
@@ -81,7 +84,7 @@ static void add_table_constraint(Alteration *alteration, AlterTableCmd *action) 
         if (constraint->skip_validation)
             refuse("NOT VALID", "Correct the rows first, then add the constraint.");
         change_columns(alteration, action);
-        revisit_rows(alteration->relation, InvalidAttrNumber);
+        validate_rows(alteration->relation);
         return;
     }
     if (constraint->contype == CONSTR_PRIMARY) require_not_null(alteration, constraint->keys);
@@ -159,7 +162,7 @@ static void change_type(Alteration *alteration, AlterTableCmd *action) {
     if (rows)
         put_rows(relation, rows);
     else
-        revisit_rows(relation, InvalidAttrNumber);
+        validate_rows(relation);
 }
 
 static void perform(Alteration *alteration, AlterTableCmd *action) {

@@ -1,4 +1,5 @@
 // Builds an index in several transactions, so that other sessions can use its table meanwhile.
+// VACUUM takes such steps too.
 //
 // A session whose description differs from the cluster's gets 40001. So both copies change in one
 // transaction, under an exclusive lock that is held only for that moment.
@@ -85,4 +86,19 @@ void build_in_steps(Oid relation, const char *index, bool is_new) {
                 errhint("Run REINDEX INDEX or DROP INDEX."));
     commit_step(relation);
     ReThrowError(error);
+}
+
+// The end of each transaction deletes the unused keys, and so frees a prefix for the next step.
+void vacuum_table(RangeVar *name, bool is_full) {
+    Oid relation = lock_martlet_table(name, ShareUpdateExclusiveLock);
+    if (!OidIsValid(relation)) return;
+    change_table(relation, (MartletChange){.kind = CHANGE_SWEEP});
+    commit_step(relation);
+    for (int step = 0; is_full && !read_table(relation)->description.is_plain; step++) {
+        lock_when_idle(relation);
+        PushActiveSnapshot(GetTransactionSnapshot());
+        change_table(relation,
+                     (MartletChange){.kind = CHANGE_RESTORE_LAYOUT, .allows_steps = step == 0});
+        commit_step(relation);
+    }
 }

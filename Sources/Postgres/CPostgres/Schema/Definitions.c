@@ -13,9 +13,24 @@ static const char *send_change(const Table *table, MartletChange change) {
     return text;
 }
 
+// Readers outside SQL would otherwise miss rows or values without a warning.
+static void report_layout(Oid relation) {
+    if (read_table(relation)->description.is_plain) return;
+    ereport(NOTICE,
+            errmsg("the stored rows of table \"%s\" now differ from its definition",
+                   get_rel_name(relation)),
+            errdetail("SQL is not affected. The view martlet.layouts lists the differences."),
+            errhint("Run VACUUM FULL for the table if clients read its keys without SQL."));
+}
+
+void accept_description(const Table *old, const char *text) {
+    if (strcmp(text, old->text) == 0) return;
+    store_description(old->oid, text);
+    if (old->description.is_plain) report_layout(old->oid);
+}
+
 void change_description(const Table *table, MartletChange change) {
-    const char *text = send_change(table, change);
-    if (strcmp(text, table->text) != 0) store_description(table->oid, text);
+    accept_description(table, send_change(table, change));
 }
 
 void change_table(Oid relation, MartletChange change) {
@@ -186,6 +201,7 @@ bool handle_create_table(const Command *command, CreateStmt *statement) {
     require(martlet_create_table(cluster, name->schemaname, name->relname, catalog_of(relation),
                                  GetCurrentCommandId(true), &text));
     store_description(relation, text);
+    report_layout(relation);
     foreach (cell, constraints) add_constraint(relation, lfirst(cell));
     return true;
 }

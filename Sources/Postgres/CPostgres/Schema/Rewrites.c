@@ -3,6 +3,7 @@
 
 #include "commands/createas.h"
 #include "commands/prepare.h"
+#include "optimizer/optimizer.h"
 #include "rewrite/rewriteHandler.h"
 #include "utils/snapmgr.h"
 
@@ -14,72 +15,117 @@ static void check_domains(TupleTableSlot *slot, void **caches, MemoryContext mem
     }
 }
 
-// Checks all rows against the constraints of their table, for ALTER TABLE. First gives a new column
-// its default or generated value, if it has one.
-void revisit_rows(Oid oid, AttrNumber new_column) {
+// A locked table whose rows are checked, and perhaps replaced, without a plan or triggers.
+typedef struct {
+    DestReceiver receiver;
+    EState *estate;
+    ResultRelInfo *target;
+    Table *table;
+    bool replaces_rows;
+    MartletRef ref;
+    // The scan from which the rows stem, or NULL.
+    const MartletRef *source;
+    uint64 count;
+} Loader;
+
+static void add_row(Loader *loader, TupleTableSlot *slot) {
+    check_row(loader->target, slot, loader->estate);
+    if (loader->replaces_rows)
+        require(martlet_loader_add(loader->ref, cells_of(loader->table, slot), loader->source));
+    loader->count++;
+}
+
+static bool load_row(TupleTableSlot *slot, DestReceiver *receiver) {
+    Loader *loader = (Loader *)receiver;
+    CHECK_FOR_INTERRUPTS();
+    ResetPerTupleExprContext(loader->estate);
+    MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(loader->estate));
+    add_row(loader, slot);
+    MemoryContextSwitchTo(outer);
+    return true;
+}
+
+static Loader open_loader(Oid oid, bool replaces_rows) {
+    Relation relation = table_open(oid, NoLock);
+    Loader loader = {*None_Receiver, CreateExecutorState(), makeNode(ResultRelInfo),
+                     open_table(relation), .replaces_rows = replaces_rows};
+    loader.receiver.receiveSlot = load_row;
+    InitResultRelInfo(loader.target, relation, 0, NULL, 0);
+    if (replaces_rows)
+        require(martlet_loader_open(statement_of(loader.estate)->id, loader.table->description.id,
+                                    &loader.ref));
+    return loader;
+}
+
+static void close_loader(Loader *loader) {
+    const char *text = loader->table->text;
+    if (loader->replaces_rows)
+        require(martlet_loader_finish(loader->ref, GetCurrentCommandId(true), &text));
+    FreeExecutorState(loader->estate);
+    table_close(loader->target->ri_RelationDesc, NoLock);
+    CommandCounterIncrement();
+    accept_description(loader->table, text);
+}
+
+// Checks all rows. With a value, it first computes the last column of each row, which is new.
+static void revisit_rows(Oid oid, Node *value) {
     change_table(oid, (MartletChange){.kind = CHANGE_WATCH_ROWS});
-    EState *estate = CreateExecutorState();
-    ResultRelInfo *target = open_target(oid, estate);
-    Relation relation = target->ri_RelationDesc;
-    Table *table = open_table(relation);
-    void **domains = palloc0(sizeof(void *) * RelationGetDescr(relation)->natts);
-    Node *initial = new_column ? build_column_default(relation, new_column) : NULL;
-    ExprState *filler = ExecPrepareExpr((Expr *)redirect_functions(initial), estate);
-    TupleTableSlot *slot = MakeSingleTupleTableSlot(RelationGetDescr(relation), &TTSOpsVirtual);
-    // A new column is the last one.
-    MartletRef scan = scan_all_rows(table, estate, all_columns(table),
-                                    table->description.column_count - (filler != NULL));
+    Loader loader = open_loader(oid, value != NULL);
+    EState *estate = loader.estate;
+    TupleDesc tuple = RelationGetDescr(loader.target->ri_RelationDesc);
+    void **domains = palloc0(sizeof(void *) * tuple->natts);
+    ExprState *filler = ExecPrepareExpr((Expr *)value, estate);
+    TupleTableSlot *slot = MakeSingleTupleTableSlot(tuple, &TTSOpsVirtual);
+    MartletRef scan = scan_all_rows(loader.table, estate, all_columns(loader.table),
+                                    loader.table->description.column_count - (filler != NULL));
+    loader.source = &scan;
     ExprContext *context = GetPerTupleExprContext(estate);
     MemoryContext outer = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
     for (MartletRow row;; ResetExprContext(context)) {
         CHECK_FOR_INTERRUPTS();
         require(martlet_scan_next(scan, &row));
         if (!row.cells) break;
-        fill_slot(table, &row, slot);
+        fill_slot(loader.table, &row, slot);
         context->ecxt_scantuple = slot;
-        if (filler)
-            slot->tts_values[new_column - 1] =
-                ExecEvalExpr(filler, context, &slot->tts_isnull[new_column - 1]);
+        int last = tuple->natts - 1;
+        if (filler) slot->tts_values[last] = ExecEvalExpr(filler, context, &slot->tts_isnull[last]);
         check_domains(slot, domains, estate->es_query_cxt);
-        check_row(target, slot, estate);
-        if (!filler || slot->tts_isnull[new_column - 1]) continue;
-        int64_t handle;
-        require(martlet_scan_keep(scan, &handle));
-        write_row(target, slot, handle);
+        add_row(&loader, slot);
     }
     MemoryContextSwitchTo(outer);
     ExecDropSingleTupleTableSlot(slot);
-    close_target(target, estate);
+    close_loader(&loader);
 }
 
-// Inserts the rows that it receives.
-typedef struct {
-    DestReceiver receiver;
-    EState *estate;
-    ResultRelInfo *target;
-    uint64 count;
-} Loader;
+void validate_rows(Oid relation) { revisit_rows(relation, NULL); }
 
-static bool load_row(TupleTableSlot *slot, DestReceiver *receiver) {
-    Loader *loader = (Loader *)receiver;
-    ResetPerTupleExprContext(loader->estate);
-    MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(loader->estate));
-    check_row(loader->target, slot, loader->estate);
-    write_row(loader->target, slot, NO_HANDLE);
-    MemoryContextSwitchTo(outer);
-    loader->count++;
-    return true;
-}
-
-static Loader open_loader(Oid table) {
-    Loader loader = {.receiver = *None_Receiver, .estate = CreateExecutorState()};
-    loader.receiver.receiveSlot = load_row;
-    loader.target = open_target(table, loader.estate);
-    return loader;
+void fill_column(Oid oid, AttrNumber number, bool has_check) {
+    Relation relation = table_open(oid, NoLock);
+    Table *table = open_table(relation);
+    const Column *column = &table->columns[table->description.column_count - 1];
+    Node *value = redirect_functions(build_column_default(relation, number));
+    table_close(relation, NoLock);
+    bool is_domain = get_typtype(get_atttype(oid, number)) == TYPTYPE_DOMAIN;
+    // As in PostgreSQL, the default of a domain fails only if there is a row.
+    if (value && (is_domain || get_attgenerated(oid, number) ||
+                  contain_volatile_functions((Node *)expression_planner((Expr *)value)))) {
+        revisit_rows(oid, value);
+        return;
+    }
+    bool is_null = true;
+    if (value) {
+        EState *estate = CreateExecutorState();
+        Datum datum = ExecEvalExprSwitchContext(ExecPrepareExpr((Expr *)value, estate),
+                                                GetPerTupleExprContext(estate), &is_null);
+        change_table(oid, (MartletChange){.kind = CHANGE_INITIAL_VALUE,
+                                          .value = cell_of(column, datum, is_null)});
+        FreeExecutorState(estate);
+    }
+    if (has_check || is_domain || (is_null && column->is_not_null)) validate_rows(oid);
 }
 
 Tuplestorestate *take_rows(Oid oid, AttrNumber column, Node *value) {
-    change_table(oid, (MartletChange){.kind = CHANGE_PREPARE_REWRITE});
+    change_table(oid, (MartletChange){.kind = CHANGE_WATCH_ROWS});
     Relation relation = table_open(oid, NoLock);
     Table *table = open_table(relation);
     TupleDesc converted = CreateTupleDescCopy(RelationGetDescr(relation));
@@ -107,18 +153,17 @@ Tuplestorestate *take_rows(Oid oid, AttrNumber column, Node *value) {
     ExecDropSingleTupleTableSlot(slot);
     FreeExecutorState(estate);
     table_close(relation, NoLock);
-    change_table(oid, (MartletChange){.kind = CHANGE_TRUNCATE});
     return rows;
 }
 
 void put_rows(Oid relation, Tuplestorestate *rows) {
-    Loader loader = open_loader(relation);
+    Loader loader = open_loader(relation, true);
     TupleTableSlot *slot = MakeSingleTupleTableSlot(
         RelationGetDescr(loader.target->ri_RelationDesc), &TTSOpsMinimalTuple);
     while (tuplestore_gettupleslot(rows, true, false, slot)) load_row(slot, &loader.receiver);
     ExecDropSingleTupleTableSlot(slot);
     tuplestore_end(rows);
-    close_target(loader.target, loader.estate);
+    close_loader(&loader);
 }
 
 static List *columns_for(TupleDesc result, List *names) {
@@ -174,9 +219,9 @@ bool handle_create_table_as(const Command *command, CreateTableAsStmt *statement
     if (into->skipData) return true;
     PushCopiedSnapshot(GetActiveSnapshot());
     UpdateActiveSnapshotCommandId();
-    Loader loader = open_loader(RangeVarGetRelid(into->rel, NoLock, false));
+    Loader loader = open_loader(RangeVarGetRelid(into->rel, NoLock, false), true);
     run_query(command, query, &loader.receiver);
-    close_target(loader.target, loader.estate);
+    close_loader(&loader);
     PopActiveSnapshot();
     if (command->completion) SetQueryCompletion(command->completion, CMDTAG_SELECT, loader.count);
     return true;

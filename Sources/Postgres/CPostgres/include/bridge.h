@@ -74,6 +74,8 @@ typedef struct {
     const MartletColumn *columns;
     const MartletPath *paths;
     MartletTexts unenforced_keys;
+    // Whether the keys and members have the names of the table and its columns.
+    bool is_plain;
 } MartletDescription;
 
 // See ForeignKey. A new key has an empty id.
@@ -99,7 +101,7 @@ typedef enum {
     CHECK_RESTRICT,
 } MartletReferenceCheck;
 
-// A scan or a writer. It ends with its statement at the latest.
+// A scan, a writer or a loader. It ends with its statement at the latest.
 typedef struct {
     int64_t statement, number;
 } MartletRef;
@@ -162,7 +164,9 @@ typedef enum {
     CHANGE_DROP_UNENFORCED,  // name
     CHANGE_RENAME_KEY,       // name, new_name
     CHANGE_RENAME,           // name
-    CHANGE_PREPARE_REWRITE,
+    CHANGE_INITIAL_VALUE,    // value
+    CHANGE_RESTORE_LAYOUT,   // allows_steps
+    CHANGE_SWEEP,
     CHANGE_WATCH_ROWS,
     CHANGE_TRUNCATE,
     CHANGE_TRUNCATE_AND_RESTART,
@@ -177,6 +181,7 @@ typedef struct {
     bool is_unique, allows_steps, is_concurrent;
     MartletConstraint constraint;
     const MartletForeignKey *NULLABLE key;
+    MartletCell value;
 } MartletChange;
 
 // See SequenceDefinition and Sequences. The last two members are the state that is read or written.
@@ -206,6 +211,7 @@ void *NULLABLE martlet_host_allocate(size_t size);
 bool martlet_host_allows_file(size_t size);
 bool martlet_host_is_interrupted(void);
 int martlet_host_timeout_milliseconds(void);
+int martlet_host_lock_timeout_milliseconds(void);
 int martlet_host_isolation(void); // 0: read committed, 1: repeatable read, 2: serializable
 uint32_t martlet_host_subtransaction(void);
 
@@ -216,7 +222,7 @@ bool martlet_has_writes(void);
 bool martlet_commit(void);
 bool martlet_empty_marked_tables(void);
 void martlet_end_transaction(void);
-bool martlet_delete_unused_indexes(void);
+bool martlet_end_migration(void);
 void martlet_roll_back_subtransaction(uint32_t subtransaction);
 bool martlet_take_snapshot(const MartletCluster *cluster);
 bool martlet_fix_statement(int64_t statement, int64_t table);
@@ -268,7 +274,13 @@ bool martlet_scan_keep(MartletRef scan, int64_t *handle);
 bool martlet_scan_count(MartletRef scan, int64_t *count);
 void martlet_close(MartletRef object);
 
-// Writers; see RowWriter. `hashes` has room for two keys of each path.
+// Loaders; see TableLoader. A new row may stem from the last one of a scan.
+bool martlet_loader_open(int64_t statement, int64_t table, MartletRef *loader);
+bool martlet_loader_add(MartletRef loader, const MartletCell *cells,
+                        const MartletRef *NULLABLE scan);
+bool martlet_loader_finish(MartletRef loader, uint32_t command, const char *NULLABLE *NONNULL text);
+
+// Writers; see TableWriter. `hashes` has room for two keys of each path.
 bool martlet_writer_open(int64_t statement, int64_t table, uint32_t command, MartletRef *writer);
 bool martlet_writer_prepare(MartletRef writer, const MartletCell *NULLABLE cells, int64_t handle,
                             uint64_t *hashes, int *hash_count);

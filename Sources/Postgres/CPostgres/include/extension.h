@@ -141,16 +141,14 @@ MartletRef scan_all_rows(const Table *table, EState *estate, const int *columns,
 // Writes.c
 void add_write_callbacks(FdwRoutine *routine);
 void set_handle(TupleTableSlot *slot, int64 handle);
-// A locked table that is written without a plan or triggers. Closing it frees the executor's state.
-ResultRelInfo *open_target(Oid table, EState *estate);
-void close_target(ResultRelInfo *target, EState *estate);
 void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate);
-// Inserts without a handle, and deletes without a slot.
-void write_row(ResultRelInfo *target, TupleTableSlot *slot, int64 handle);
 
 // Rewrites.c
-void revisit_rows(Oid relation, AttrNumber new_column);
-// Empties a table, and returns its rows with new values in one column.
+// Checks all rows against the constraints of their table.
+void validate_rows(Oid relation);
+// Gives the rows the default of a new column, and validates them.
+void fill_column(Oid relation, AttrNumber column, bool has_check);
+// Returns the rows of a table with new values in one column. `put_rows` replaces the old ones.
 Tuplestorestate *take_rows(Oid relation, AttrNumber column, Node *value);
 void put_rows(Oid relation, Tuplestorestate *rows);
 
@@ -195,6 +193,8 @@ Oid lock_martlet_table(RangeVar *name, LOCKMODE mode);
 // Definitions.c, Alterations.c, Rewrites.c, Indexes.c and Copy.c. A `handle` function returns false
 // for a statement that does not concern Martlet.
 void change_table(Oid relation, MartletChange change);
+// Stores the description that a change has returned.
+void accept_description(const Table *old, const char *text);
 const char *catalog_of(Oid relation);
 void adopt_columns(Oid relation, const char *old_name, const char *new_name);
 // Refuses the clauses that a description cannot store, because PostgreSQL 15 lacks them.
@@ -227,6 +227,8 @@ bool handle_vacuum(const Command *command, VacuumStmt *statement);
 void lock_when_idle(Oid relation);
 // Commits, then fills or repairs an index. A new one is dropped if that fails.
 void build_in_steps(Oid relation, const char *index, bool is_new);
+// Deletes unused keys, and for VACUUM FULL restores the plain layout. It commits.
+void vacuum_table(RangeVar *name, bool is_full);
 
 // Sequences.c
 bool is_martlet_sequence(Oid oid);

@@ -1,7 +1,7 @@
 /// DDL. A change is part of its transaction, like a write of rows, and returns the new table.
 ///
-/// A change that depends on the rows watches their range, so it fails if another server writes one
-/// meanwhile. No change commits its transaction.
+/// A change that depends on the rows leases their table and watches their range. No change commits
+/// its transaction. The histories are in docs/dev/migrations.md.
 package import Base
 
 package struct SchemaChange {
@@ -18,12 +18,18 @@ package struct SchemaChange {
         var description = TableDescription(
             name: name, generation: transaction.cluster.transport.uniqueName())
         guard description.adopt(catalog: catalog) else { throw Self.invalidCatalog }
-        return try create(description, in: schema)
+        var table = try Table(schema: schema, text: description.text)
+        if try isRecorded(table.rowPrefix) {
+            table = try table.withPlainRows(storage: transaction.newStorage(for: name))
+            try recordStorage(of: table)
+        }
+        try create(table)
+        return table
     }
 
-    private func create(_ description: TableDescription, in schema: Bytes) throws(SQLError) -> Table
-    {
-        let table = try Table(schema: schema, text: description.text)
+    func create(_ table: Table) throws(SQLError) {
+        let record = PrefixRecord(of: table.rowPrefix).key
+        if transaction.buffer.change(of: record) == nil { try append(.expect(record, .absent)) }
         try transaction.reserve(table.descriptionKey, for: table.description.name, at: stamp)
         try transaction.store(table, exists: true, at: stamp)
         // DROP TABLE would delete these keys, although SQL has not written them.
@@ -35,7 +41,6 @@ package struct SchemaChange {
             }
             try append(.clear(prefix))
         }
-        return table
     }
 
     /// Adopts changed columns and checks. The caller fills, converts and validates the rows.
@@ -48,6 +53,7 @@ package struct SchemaChange {
         if let (from, to) = rename {
             func renamed(_ names: [Bytes]) -> [Bytes] { names.map { $0 == from ? to : $0 } }
             new.key = renamed(new.key)
+            new.layout.rename(from, to: to)
             for at in new.foreignKeys.indices {
                 new.foreignKeys[at].renameColumns(of: new.name, with: renamed)
             }
@@ -65,16 +71,23 @@ package struct SchemaChange {
             try deleteEntries(of: path, in: table)
         }
         new.indexes.removeAll { $0.columns.contains(where: removed.contains) }
+        for name in removed {
+            for member in [name, new.layout.member(of: name)]
+            where !(new.dropped + new.members).contains(member) {
+                new.dropped.append(member)
+            }
+            new.layout.remove(name)
+        }
         // Old rows still have the members of a dropped column, which a new one must not inherit.
-        let reused = new.dropped.filter { name in after.contains { $0.name == name } }
-        new.dropped = new.dropped.filter { !reused.contains($0) } + removed
+        let added = after.map(\.name).filter { $0 != rename?.to && table.position(of: $0) == nil }
+        for name in added { new.layout.add(name, avoiding: new.dropped + table.memberNames) }
         if new.text == table.text {
             try confirm(table)
             return table
         }
         let result = try publish(new, replacing: table)
-        if !reused.isEmpty || rename != nil { try editMembers(of: result, reused, rename) }
-        return result
+        let hasNewMember = rename != nil || added.contains { new.layout.members[$0] != nil }
+        return hasNewMember ? try rewriteIfSmall(result) : result
     }
 
     /// Renames an index or a key. Its entries stay where they are.
@@ -94,58 +107,56 @@ package struct SchemaChange {
         return try publish(new, replacing: table)
     }
 
-    /// Moves the rows, because the name of a table is the prefix of their keys.
-    package func rename(_ old: Table, to name: Bytes) throws(SQLError) -> Table {
-        try prepareRewrite(of: old)
-        var description = old.description
-        description.name = name
-        for number in description.foreignKeys.indices {
-            description.foreignKeys[number].renameTable(old.description.name, to: name)
-        }
-        let table = try create(description, in: old.schema)
-        try transaction.forEach(under: old.rowPrefix, of: old, in: transaction.view()) {
-            page throws(SQLError) in
-            for row in page {
-                let suffix = row.key.bytes.dropFirst(old.rowPrefix.bytes.count)
-                try append(.write(Key(table.rowPrefix.bytes + suffix), row.value))
-            }
-        }
-        try drop(old)
-        return try reindex(nil, of: table)
-    }
-
-    /// Precedes a change that reads all rows and writes them anew.
-    package func prepareRewrite(of table: Table) throws(SQLError) {
-        try table.checkIsUsable()
-        try watchRows(of: table)
-        let rows = Limits.sqlKeysPerTransaction / table.paths.count
-        guard try storedKeys(under: table.rowPrefix, of: table) > rows else { return }
-        throw SQLError(
-            .programLimitExceeded,
-            "table \(quoted(table.description.name)) is too large to rewrite in one transaction",
-            hint: "Create a new table or column, and fill it in several transactions.")
-    }
-
     package func drop(_ table: Table) throws(SQLError) {
-        try empty(table)
+        try discardKeys(of: table)
         try transaction.store(table, exists: false, at: stamp)
     }
 
     package func truncate(_ table: Table, restartsSequences: Bool) throws(SQLError) -> Table {
-        try empty(table)
+        try confirm(table)
+        let prefixes = [table.rowPrefix, table.indexesPrefix]
+        if try !reserveClearing(prefixes, of: table) {
+            try transaction.store(table, exists: true, at: stamp)
+            try append(.purge(table.rowPrefix))
+        }
+        for prefix in prefixes { try append(.clear(prefix)) }
         var new = table.description
         new.isClearing = false
         if restartsSequences { new.generation = transaction.cluster.transport.uniqueName() }
         return new.text == table.text ? table : try publish(new, replacing: table)
     }
 
-    /// Makes the commit fail if another transaction writes a row of the table from now on.
+    /// Makes other servers wait with their writes of the table. The commit fails if a row changes
+    /// nevertheless.
     package func watchRows(of table: Table) throws(SQLError) {
-        guard !transaction.buffer.isCleared(table.rowPrefix) else { return }
-        try append(.watch(table.rowPrefix, since: try transaction.fix(transaction.view())))
+        guard try lease(table) else { return }
+        let version = try transaction.fix(transaction.view())
+        transaction.migration.keep(version, of: table)
+        try append(.watch(table.rowPrefix, since: version))
     }
 
     // MARK: Steps
+
+    /// Returns false if the writes of other transactions cannot matter.
+    @discardableResult
+    func lease(_ table: Table) throws(SQLError) -> Bool {
+        guard !transaction.buffer.isCleared(table.rowPrefix),
+            let original = transaction.original(of: table)
+        else { return false }
+        // A commit at an earlier snapshot would take its own lease for a conflict.
+        if transaction.isolation == .readCommitted { try transaction.migration.lease(original) }
+        return true
+    }
+
+    func forEachWatchedRow(
+        of table: Table, _ visit: (StoredRow) throws(SQLError) -> Void
+    ) throws(SQLError) {
+        try watchRows(of: table)
+        try transaction.forEach(under: table.rowPrefix, of: table, in: transaction.view()) {
+            page throws(SQLError) in
+            for row in page { try visit(row) }
+        }
+    }
 
     func append(_ entry: WriteBuffer.Entry) throws(SQLError) {
         try transaction.buffer.append(entry, at: stamp)
@@ -159,9 +170,10 @@ package struct SchemaChange {
     }
 
     /// Fails now, and not only at the commit, if the table has another description in the cluster.
-    private func confirm(_ table: Table) throws(SQLError) {
+    func confirm(_ table: Table) throws(SQLError) {
         if transaction.buffer.change(of: table.descriptionKey) == nil {
             _ = try transaction.askNewest([], [.get(table.descriptionKey)], of: table)
+            transaction.migration.originals[table.rowPrefix] = table
         }
         try transaction.rely(on: table, at: stamp)
     }
@@ -180,37 +192,29 @@ package struct SchemaChange {
         return try transaction.count(KeyRange(prefix: prefix), of: table, in: transaction.view())
     }
 
-    /// Deletes rows and index entries.
-    private func empty(_ table: Table) throws(SQLError) {
-        let prefixes = [table.rowPrefix, table.indexesPrefix]
-        let keys =
-            try storedKeys(under: prefixes[0], of: table)
-            &+ storedKeys(under: prefixes[1], of: table)
-        try confirm(table)
-        if keys > Limits.sqlKeysClearedAtOnce {
-            try transaction.store(table, exists: true, at: stamp)
-            try append(.purge(table.descriptionKey))
+    /// Returns whether the commit itself can delete the keys with these prefixes.
+    func reserveClearing(_ prefixes: [Key], of table: Table) throws(SQLError) -> Bool {
+        var keys: Int64 = 0
+        for prefix in prefixes {
+            keys &+= try storedKeys(under: prefix, of: table)
+            guard keys <= Limits.sqlKeysClearedAtOnce else { return false }
         }
-        for prefix in prefixes { try append(.clear(prefix)) }
+        let total = transaction.migration.clearedKeys &+ keys
+        guard total <= Limits.sqlKeysClearedPerCommit else { return false }
+        transaction.migration.clearedKeys = total
+        return true
     }
 
-    private func editMembers(
-        of table: Table, _ removed: [Bytes], _ rename: (from: Bytes, to: Bytes)?
-    ) throws(SQLError) {
-        try watchRows(of: table)
-        try transaction.forEach(under: table.rowPrefix, of: table, in: transaction.view()) {
-            page throws(SQLError) in
-            for row in page {
-                var object = try table.object(of: row)
-                object.members = object.members.compactMap { member in
-                    let name = Bytes(member.name)
-                    if let rename, name == rename.from { return (rename.to[...], member.value) }
-                    return removed.contains(name) || name == rename?.to ? nil : member
-                }
-                let value = Bytes(object.json.text)
-                if value != row.value { try append(.write(row.key, value)) }
-            }
-        }
+    /// Deletes the rows and index entries of a table that is dropped, or that has moved.
+    func discardKeys(of table: Table) throws(SQLError) {
+        try confirm(table)
+        let prefixes = [table.rowPrefix, table.indexesPrefix]
+        guard !transaction.buffer.entries.contains(.purge(table.rowPrefix)),
+            try reserveClearing(prefixes, of: table)
+        else { return try release(table.rowPrefix, in: table.schema) }
+        for prefix in prefixes { try append(.clear(prefix)) }
+        guard table.description.layout.storage != nil else { return }
+        try append(.write(PrefixRecord(of: table.rowPrefix).key, nil))
     }
 
     private func checkColumns(

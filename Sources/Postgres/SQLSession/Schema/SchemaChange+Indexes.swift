@@ -1,7 +1,6 @@
 /// Creates, repairs and checks indexes.
 ///
-/// A small table is indexed in the buffer. The index of a large one is filled in advance, under a
-/// prefix that no description names until the commit. Both fail if another server writes a row.
+/// A small table is indexed in the buffer, and a large one in a `Draft`. Writes wait for both.
 ///
 /// An index that is built in steps allows writes: it is first maintained by all servers, then
 /// filled in batches, and then used. Every commit compares the description, so no write that skips
@@ -31,11 +30,13 @@ extension SchemaChange {
         if index.name.starts(with: stem), index.name.count > stem.count {
             index.segment = Bytes(index.name.dropFirst(stem.count))
         }
-        while new.indexes.contains(where: { $0.segment == index.segment }) {
+        while try isRecorded(Table.prefix(of: index, under: table.indexesPrefix))
+            || new.indexes.contains(where: { $0.segment == index.segment })
+        {
             index.segment.append(ascii("_"))
         }
         if allowsSteps, !transaction.buffer.hasWrites,
-            try storedKeys(under: table.rowPrefix, of: table) > Limits.sqlRowsIndexedAtOnce
+            try storedKeys(under: table.rowPrefix, of: table) > Limits.sqlKeysRewrittenAtOnce
         {
             index.isReady = false
         }
@@ -57,18 +58,18 @@ extension SchemaChange {
     }
 
     func deleteEntries(of index: Table.Path, in table: Table) throws(SQLError) {
-        let isLarge = try storedKeys(under: index.prefix, of: table) > Limits.sqlKeysClearedAtOnce
-        guard isLarge else { return try append(.clear(index.prefix)) }
-        transaction.deletions.indexes.append((table, index.prefix))
+        if try reserveClearing([index.prefix], of: table) {
+            try append(.clear(index.prefix))
+        } else {
+            try release(index.prefix, in: table.schema)
+        }
     }
 
     /// Makes the entries of a committed index match the rows, while other transactions write.
     package func fill(_ name: Bytes, of table: Table) throws(SQLError) {
         try table.checkIsUsable()
-        guard var index = table.indexes.first(where: { $0.name == name }) else { return }
+        guard let index = table.indexes.first(where: { $0.name == name }) else { return }
         try removeObsoleteEntries(index, of: table)
-        // Each batch depends on the rows that it has read, also in an index that is in use.
-        index.isReady = false
         try forEachBatch(under: table.rowPrefix, of: table) { rows, batch throws(SQLError) in
             try fill(index, of: table, with: rows, in: batch)
         }
@@ -169,51 +170,46 @@ extension SchemaChange {
     ) throws(SQLError) -> Table {
         var ready = description
         ready.indexes[number].isReady = true
-        let index = try Table(schema: old.schema, text: ready.text).paths[number + 1]
-        let rows = try storedKeys(under: old.rowPrefix, of: old)
-        let isReadCommitted = transaction.isolation == .readCommitted
-        let used = isReadCommitted ? transaction.buffer.keyCount : 0
-        guard rows <= max(Limits.sqlRowsIndexedAtOnce - used, 0),
-            try storedKeys(under: index.prefix, of: old) <= Limits.sqlKeysClearedAtOnce
-        else {
-            try deleteEntries(of: index, in: old)
-            return try buildInAdvance(number, of: ready, replacing: old)
-        }
         let table = try publish(ready, replacing: old)
+        let index = table.paths[number + 1]
+        // The commit would also delete a draft among the indexes of a table that it empties.
+        let isCleared = transaction.buffer.isCleared(table.indexesPrefix)
+        let takesAll = isCleared || transaction.isolation != .readCommitted
         try watchRows(of: table)
-        try append(.clear(index.prefix))
-        try transaction.forEach(under: table.rowPrefix, of: table, in: transaction.view()) {
-            page throws(SQLError) in try fill(index, of: table, with: page, in: transaction)
+        let isSmall = try hasRoom(for: table, takesAll: takesAll) { row throws(SQLError) in
+            try table.entry(in: index, of: row).map { [($0, row.key.bytes)] } ?? []
+        }
+        if !isSmall, isCleared { return try copy(table) }
+        try deleteEntries(of: index, in: table)
+        guard isSmall, transaction.buffer.isCleared(index.prefix) else {
+            return try buildDraft(number, of: table)
+        }
+        try forEachEntry(in: index, of: table) { entry throws(SQLError) in
+            try transaction.buffer.insert(entry, of: table, at: stamp)
         }
         return table
     }
 
-    private func buildInAdvance(
-        _ number: Int, of description: TableDescription, replacing old: Table
-    ) throws(SQLError) -> Table {
-        // A snapshot would not contain the entries.
-        guard transaction.isolation == .readCommitted else {
-            throw SQLError(
-                .programLimitExceeded,
-                "table \(quoted(old.description.name)) is too large to index in a snapshot",
-                hint: "Run this change in READ COMMITTED.")
-        }
-        var new = description
+    private func buildDraft(_ number: Int, of old: Table) throws(SQLError) -> Table {
+        var new = old.description
         new.indexes[number].segment = transaction.cluster.transport.uniqueName()
         let table = try publish(new, replacing: old)
         let index = table.paths[number + 1]
-        try watchRows(of: table)
-        transaction.deletions.indexes.append((table, index.prefix))
-        let batch = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
-        try transaction.forEach(under: table.rowPrefix, of: table, in: transaction.view()) {
-            page throws(SQLError) in
-            for start in stride(from: 0, to: page.count, by: Limits.sqlRowsPerIndexBatch) {
-                let rows = Array(page[start...].prefix(Limits.sqlRowsPerIndexBatch))
-                try fill(index, of: table, with: rows, in: batch)
-                try batch.commit()
+        let draft = try Draft(index.prefix, of: table, in: transaction)
+        try forEachEntry(in: index, of: table, draft.add)
+        try draft.finish(in: self)
+        return table
+    }
+
+    private func forEachEntry(
+        in index: Table.Path, of table: Table, _ visit: (PathEntry) throws(SQLError) -> Void
+    ) throws(SQLError) {
+        try forEachWatchedRow(of: table) { row throws(SQLError) in
+            let cells = try table.decode(row, columns: index.columns)
+            if let entry = table.pathEntry(in: index, of: cells, rowKey: row.key) {
+                try visit(entry)
             }
         }
-        return table
     }
 
     private func removeObsoleteEntries(_ index: Table.Path, of table: Table) throws(SQLError) {
@@ -263,8 +259,7 @@ extension SchemaChange {
         }
     }
 
-    /// Writes the entries of some rows. Only for a path that is not ready does this allow for the
-    /// writes of other transactions.
+    /// Writes the entries of some rows, provided that no other transaction changes these rows.
     private func fill(
         _ index: Table.Path, of table: Table, with rows: [StoredRow], in batch: SQLTransaction
     ) throws(SQLError) {
@@ -282,17 +277,16 @@ extension SchemaChange {
                 if let owner {
                     // Either row may have given up its value since it was read.
                     let keys = [row.key, Key(owner)]
-                    let now = index.isReady ? [] : try batch.newest(keys, of: table)
-                    for current in now {
+                    for current in try batch.newest(keys, of: table) {
                         guard let current, try table.entry(in: index, of: current) == key else {
                             throw .conflict(on: row.key)
                         }
                     }
                     throw table.duplicate(in: index, try table.decode(row, columns: index.columns))
                 }
-                if !index.isReady { try batch.buffer.append(.expect(key, .absent), at: stamp) }
+                try batch.buffer.append(.expect(key, .absent), at: stamp)
             }
-            if !index.isReady, let version = row.version {
+            if let version = row.version {
                 try batch.buffer.append(.expect(row.key, .version(version)), at: stamp)
             }
             try batch.buffer.append(.write(key, row.key.bytes), at: stamp)

@@ -77,8 +77,6 @@ package struct TableDescription: Sendable {
         }
     }
 
-    private static let format = 1
-
     package var name: Bytes
     /// Random, and new whenever the sequences start again, so that sessions drop cached numbers.
     /// A renamed table keeps it, and other servers recognize the table by it.
@@ -98,6 +96,12 @@ package struct TableDescription: Sendable {
     package var unenforcedKeys: [Bytes] = []
     /// The names of dropped columns, whose members may remain in old rows.
     var dropped: [Bytes] = []
+    var layout = RowLayout()
+
+    /// Whether the keys and members have the names of the table and its columns.
+    package var isPlain: Bool { layout.isPlain }
+    /// A reader that knows no layouts refuses the format 2.
+    private var format: Int64 { isPlain ? 1 : 2 }
 
     init(name: Bytes, generation: Bytes) {
         self.name = name
@@ -106,7 +110,7 @@ package struct TableDescription: Sendable {
 
     init?(_ text: Bytes) {
         guard let object = JSON(text).object,
-            object["format"].flatMap({ $0.integer }) == Int64(Self.format),
+            let layout = object["layout"].map(RowLayout.init) ?? RowLayout(),
             let name = object["name"]?.string, let generation = object["generation"]?.string,
             let key = object["key"]?.strings, let indexes = object["indexes"]?.array,
             let foreignKeys = object["foreign_keys"]?.array,
@@ -118,9 +122,11 @@ package struct TableDescription: Sendable {
         self.foreignKeys = foreignKeys.compactMap(ForeignKey.init)
         unenforcedKeys = foreignKeys.compactMap(\.string)
         self.dropped = dropped
+        self.layout = layout
         keyName = object["key_name"]?.string
         isClearing = object["state"]?.string != Bytes("ready".utf8)
         guard self.indexes.count == indexes.count, adopt(catalog: text),
+            object["format"]?.integer == format, Set(members).count == columns.count,
             self.foreignKeys.count + unenforcedKeys.count == foreignKeys.count
         else { return nil }
     }
@@ -136,9 +142,12 @@ package struct TableDescription: Sendable {
         return Set(self.columns.map(\.name)).count == columns.count
     }
 
+    /// The member of each column in a stored row.
+    var members: [Bytes] { columns.map { layout.member(of: $0.name) } }
+
     var text: Bytes {
         var object = JSONMembers()
-        object.add("format", JSON(literal: Self.format))
+        object.add("format", JSON(literal: format))
         object.add("name", JSON(string: name))
         object.add("generation", JSON(string: generation))
         object.add("state", JSON(string: isClearing ? "clearing" : "ready"))
@@ -150,6 +159,7 @@ package struct TableDescription: Sendable {
         let names = unenforcedKeys.map { JSON(string: $0) }
         object.add("foreign_keys", JSON(array: names + foreignKeys.map(\.json)))
         object.add("dropped", JSON(strings: dropped))
+        if !isPlain { object.add("layout", layout.json) }
         return Bytes(object.json.text)
     }
 }
