@@ -16,6 +16,7 @@ typedef struct {
     // As in PostgreSQL, foreign keys see the result of all other actions. These are the new keys,
     // and the numbers of the columns with new types and with new values.
     List *foreign_keys, *retyped, *rewritten;
+    bool has_dropped_column;
 } Alteration;
 
 static void run_action(const Alteration *alteration, AlterTableCmd *action) {
@@ -131,13 +132,17 @@ static bool is_plain_cast(AlterTableCmd *action) {
 // as they are, in a table of any size, and each has to fit the new type exactly.
 static bool keeps_values(Oid relation, AttrNumber number, AlterTableCmd *action) {
     ColumnDef *column = castNode(ColumnDef, action->def);
-    Oid type = typenameTypeId(NULL, column->typeName), old, collation;
-    int32 modifier;
-    get_atttypetypmodcoll(relation, number, &old, &modifier, &collation);
+    Oid type, old, collation;
+    int32 modifier, old_modifier;
+    typenameTypeIdAndMod(NULL, column->typeName, &type, &modifier);
+    get_atttypetypmodcoll(relation, number, &old, &old_modifier, &collation);
+    old = getBaseTypeAndTypmod(old, &old_modifier);
     Encoding encoding = encoding_of(type, GetColumnDefCollation(NULL, column, type));
-    return is_plain_cast(action) && encoding == encoding_of(getBaseType(old), collation) &&
-           (encoding == AS_INTEGER || encoding == AS_TEXT || encoding == AS_DECIMAL ||
-            encoding == AS_PADDED);
+    // A read adds the zeros or spaces that a modifier asks for. Without it, the rows need them.
+    bool keeps_padding = modifier >= 0 || old_modifier < 0;
+    return is_plain_cast(action) && encoding == encoding_of(old, collation) &&
+           (encoding == AS_INTEGER || encoding == AS_TEXT ||
+            ((encoding == AS_DECIMAL || encoding == AS_PADDED) && keeps_padding));
 }
 
 static void change_type(Alteration *alteration, AlterTableCmd *action) {
@@ -147,8 +152,9 @@ static void change_type(Alteration *alteration, AlterTableCmd *action) {
     // PostgreSQL reports a column that does not exist.
     if (number > 0 && !keeps_values(relation, number, action)) {
         // In PostgreSQL, USING sees the row as it was before all actions of the statement.
-        if (!is_plain_cast(action) && action != linitial(alteration->statement->cmds))
-            refuse("an expression in USING after another action", "Use two statements.");
+        if (!is_plain_cast(action) && (alteration->retyped || alteration->has_dropped_column))
+            refuse("an expression in USING after a column was converted or dropped",
+                   "Use two statements.");
         if (!is_plain_cast(action) && get_attgenerated(relation, number))
             refuse("USING for a generated column", "Omit USING.");
         rows = take_rows(relation, number, conversion(alteration, action));
@@ -166,6 +172,7 @@ static void change_type(Alteration *alteration, AlterTableCmd *action) {
 }
 
 static void perform(Alteration *alteration, AlterTableCmd *action) {
+    alteration->has_dropped_column |= action->subtype == AT_DropColumn;
     switch (action->subtype) {
     case AT_AddColumn: add_column(alteration, action); break;
     case AT_AddConstraint: add_table_constraint(alteration, action); break;
@@ -201,16 +208,32 @@ static void perform(Alteration *alteration, AlterTableCmd *action) {
     }
 }
 
+// PostgreSQL runs the actions of a statement by their kinds, and not as they are written.
+typedef enum { DROPS, OLD_COLUMNS, NEW_COLUMNS, NOT_NULLS, ADDITIONS, OTHER_ACTIONS } Pass;
+
+static Pass pass_of(const AlterTableCmd *action) {
+    switch (action->subtype) {
+    case AT_DropConstraint:
+    case AT_DropNotNull:
+    case AT_DropIdentity:
+    case AT_DropExpression: return DROPS;
+    case AT_ColumnDefault: return action->def ? ADDITIONS : DROPS;
+    // USING may read a column that a later action drops.
+    case AT_DropColumn:
+    case AT_AlterColumnType: return OLD_COLUMNS;
+    case AT_AddColumn: return NEW_COLUMNS;
+    case AT_SetNotNull: return NOT_NULLS;
+    case AT_AddConstraint:
+    case AT_AddIdentity: return ADDITIONS;
+    default: return OTHER_ACTIONS;
+    }
+}
+
 static void finish_foreign_keys(const Alteration *alteration) {
     Oid relation = alteration->relation;
     if (alteration->retyped) follow_new_types(relation, alteration->retyped, alteration->rewritten);
     ListCell *cell;
-    foreach (cell, alteration->foreign_keys) {
-        Constraint *key = lfirst(cell);
-        // USING may have filled a new column.
-        if (alteration->rewritten) key->skip_validation = !key->initially_valid;
-        add_foreign_key(relation, key);
-    }
+    foreach (cell, alteration->foreign_keys) add_foreign_key(relation, lfirst(cell));
     foreach (cell, alteration->statement->cmds) {
         AlterTableCmd *action = lfirst(cell);
         if (action->subtype == AT_AlterConstraint) alter_foreign_key(relation, action->def);
@@ -250,7 +273,9 @@ bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
     // A later action must not fail after an earlier one has committed.
     if (list_length(statement->cmds) > 1) may_commit = false;
     ListCell *cell;
-    foreach (cell, statement->cmds) perform(&alteration, lfirst(cell));
+    for (Pass pass = DROPS; pass <= OTHER_ACTIONS; pass++)
+        foreach (cell, statement->cmds)
+            if (pass_of(lfirst(cell)) == pass) perform(&alteration, lfirst(cell));
     finish_foreign_keys(&alteration);
     return true;
 }

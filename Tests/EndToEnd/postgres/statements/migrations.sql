@@ -33,3 +33,18 @@ SELECT id FROM u WHERE n = 2.5;
 ROLLBACK;
 ALTER TABLE u ALTER m TYPE text, DROP CONSTRAINT positive;
 TABLE u ORDER BY id;
+-- The actions of one statement run by their kinds.
+CREATE TABLE e (a int, b int DEFAULT 1, z text, n numeric(6,2), c char(2));
+INSERT INTO e VALUES (1, 2, 'a', 1.25, 'x'), (2, NULL, 'b', NULL, NULL);
+ALTER TABLE e ADD CHECK (b), ALTER b DROP DEFAULT, ALTER b TYPE bool USING a > 0;
+ALTER TABLE e ALTER z TYPE text USING z || b, ADD b text, DROP b;
+ALTER TABLE e ALTER a SET DEFAULT 5, ALTER a DROP DEFAULT;
+ALTER TABLE e ALTER a SET NOT NULL, ALTER a DROP NOT NULL;
+ALTER TABLE e ADD CONSTRAINT one UNIQUE (w), ADD w int, DROP CONSTRAINT IF EXISTS one;
+INSERT INTO e (w) VALUES (1);
+INSERT INTO e (w) VALUES (1);
+INSERT INTO e (a) VALUES (NULL);
+-- Values keep their padding when their type loses its modifier.
+ALTER TABLE e ALTER n TYPE numeric(8,4), ALTER c TYPE char(4);
+ALTER TABLE e ALTER n TYPE numeric, ALTER c TYPE bpchar;
+TABLE e ORDER BY a;
