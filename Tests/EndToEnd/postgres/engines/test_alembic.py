@@ -1,9 +1,5 @@
-"""Alembic's commands give the same scripts, schemas and rows in Martlet as with local tables.
+"""Alembic's commands give the same scripts, schemas and rows in Martlet as with local tables."""
 
-MIGRATION_ROWS sets the size of the migrated table.
-"""
-
-import os
 from pathlib import Path
 
 import martlet.alembic  # noqa: F401
@@ -14,10 +10,10 @@ from alembic.autogenerate import compare_metadata
 from alembic.config import Config
 from alembic.migration import MigrationContext
 from alembic_changes import CHANGES, REFUSED, model
+from migrating import MANY_ROWS, checksum, fill
 from reflection import reflect
 
 pytestmark = pytest.mark.long
-ROWS = int(os.environ.get("MIGRATION_ROWS", "50"))
 ENVIRONMENT = """
 from alembic import context
 
@@ -42,17 +38,20 @@ def downgrade():
 
 
 class Project:
-    """Filled tables, and Alembic's folder with one revision that is not applied yet."""
+    """Filled tables, and Alembic's folder with one revision that is not applied yet.
 
-    def __init__(self, engine, folder, change):
+    Without `rows`, it uses the tables of an earlier project.
+    """
+
+    def __init__(self, engine, folder, change, rows=50):
         self.engine = engine
         (folder / "versions").mkdir(parents=True)
         (folder / "env.py").write_text(ENVIRONMENT)
         (folder / "script.py.mako").write_text(TEMPLATE)
         before = model(**change.before)
         before.create_all(engine)
-        if "items" in before.tables:
-            self._fill()
+        if rows and "items" in before.tables:
+            self._fill(rows)
         self.config = Config(attributes={"engine": engine, "script": change.script})
         self.config.set_main_option("script_location", str(folder))
         self.config.attributes["model"] = before
@@ -65,40 +64,60 @@ class Project:
         found = reflect(self.engine)
         with self.engine.connect() as connection:
             for table in found["tables"]:
-                rows = connection.exec_driver_sql(f"SELECT t::text FROM {table} t")
-                found[table, "rows"] = sorted(rows.scalars())
+                found[table, "rows"] = connection.exec_driver_sql(checksum(table)).all()
         return found
 
-    def _fill(self):
-        with self.engine.begin() as connection:
-            connection.exec_driver_sql("INSERT INTO sizes SELECT generate_series(0, 9)")
-        rows = sa.text("""
-            INSERT INTO items (id, name, size, price) SELECT n, 'item ' || n, n % 10, n / 4.0
-            FROM generate_series(CAST(:first AS int), CAST(:last AS int)) n""")
-        for first in range(1, ROWS + 1, 2000):
-            with self.engine.begin() as connection:
-                connection.execute(rows, {"first": first, "last": min(first + 1999, ROWS)})
+    def _fill(self, rows):
+        with self.engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
+            run = connection.exec_driver_sql
+            run("INSERT INTO sizes SELECT generate_series(0, 9)")
+            fill(run, "items (id, name, size, price)", "n, 'item ' || n, mod(n, 10), n / 4.0", rows)
 
 
-@pytest.mark.parametrize("kind", CHANGES)
-def test_migration(kind, attached, local, sql, tmp_path):
+def migrate(kind, attached, local, folder, rows):
+    """Compares the schemas after the upgrade and after the downgrade, and yields their tables."""
+
     def compare():
         contents = tested.contents()
-        assert contents == expected.contents()
-        for table in contents["tables"]:
-            assert sql.run(f"SELECT * FROM martlet.check('{table}')") == []
+        assert contents == expected.contents(), kind
+        return contents["tables"]
 
-    expected = Project(local, tmp_path / "local", CHANGES[kind])
-    tested = Project(attached, tmp_path / "attached", CHANGES[kind])
+    expected = Project(local, folder / "local", CHANGES[kind], rows)
+    tested = Project(attached, folder / "attached", CHANGES[kind], rows)
     assert tested.script == expected.script
     assert "op." in tested.script
     for project in (expected, tested):
         command.upgrade(project.config, "head")
         command.check(project.config)
-    compare()
+    yield from compare()
     for project in (expected, tested):
         command.downgrade(project.config, "base")
-    compare()
+    yield from compare()
+
+
+@pytest.mark.parametrize("kind", CHANGES)
+def test_migration(kind, attached, local, sql, tmp_path):
+    for table in migrate(kind, attached, local, tmp_path, 50):
+        assert sql.run(f"SELECT * FROM martlet.check('{table}')") == []
+
+
+def series():
+    """Kinds that begin with the same model share its rows. Those that lose values come last."""
+    found = {}
+    for kind in sorted(CHANGES, key=lambda kind: kind.startswith(("drop", "convert"))):
+        # An UPDATE of all rows exceeds the keys of a transaction.
+        if kind != "update_rows":
+            found.setdefault(tuple(CHANGES[kind].before), []).append(kind)
+    return list(found.values())
+
+
+@pytest.mark.parametrize("kinds", series(), ids=lambda kinds: kinds[0])
+def test_migrations_of_many_rows(kinds, attached, local, sql, tmp_path):
+    for kind in kinds:
+        rows = MANY_ROWS if kind == kinds[0] else 0
+        tables = list(migrate(kind, attached, local, tmp_path / kind, rows))
+    for table in set(tables) & set(sa.inspect(attached).get_table_names()):
+        assert sql.run(f"SELECT * FROM martlet.check('{table}')") == []
 
 
 @pytest.mark.parametrize("kind", REFUSED)

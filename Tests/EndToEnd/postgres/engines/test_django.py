@@ -10,10 +10,11 @@ import os
 import django
 import pytest
 from django.conf import settings
-from django.contrib.postgres.indexes import BTreeIndex
 from django.core.management import call_command
 from django.db import IntegrityError, connection, connections, migrations, models, transaction
 from django.db.migrations.state import ProjectState
+from django_changes import BOOKS, CHANGES, MODELS
+from migrating import MANY_ROWS, checksum, fill
 from sessions import Session, identifier
 
 pytestmark = pytest.mark.long
@@ -178,51 +179,37 @@ def test_a_unique_index_with_odd_names(alias):
         transaction.set_rollback(True, alias)
 
 
-def test_migrations_that_look_up_constraints():
-    def title(**options):
-        return migrations.AlterField("Book", "title", models.CharField(max_length=9, **options))
+def library_rows(alias):
+    tables = connections[alias].introspection.table_names()
+    with connections[alias].cursor() as cursor:
+        return [cursor.execute(checksum(name)).fetchall() for name in tables if "library" in name]
 
-    def author(**options):
-        return models.ForeignKey("library.Author", models.CASCADE, null=True, **options)
 
-    fields = [
-        ("id", models.AutoField(primary_key=True)),
-        ("title", models.CharField(max_length=9, db_index=True)),
-        ("pages", models.PositiveIntegerField(db_index=True)),
-    ]
-    rows = "INSERT INTO library_book (title, pages) SELECT n, n FROM generate_series(1, 50) n"
-    states = {alias: ProjectState() for alias in COMPARED}
-    for operation in [
-        migrations.CreateModel("Author", [("id", models.AutoField(primary_key=True))]),
-        migrations.CreateModel("Book", fields),
-        migrations.RunSQL(rows),
-        title(db_index=False),
-        title(db_index=True),
-        title(unique=True),
-        title(),
-        migrations.AddIndex("Book", models.Index(fields=["pages"], name="by_pages")),
-        migrations.AddIndex("Book", BTreeIndex(fields=["pages"], name="pages_btree")),
-        migrations.AlterField("Book", "pages", models.IntegerField()),
-        migrations.AlterUniqueTogether("Book", {("title", "pages")}),
-        migrations.AlterIndexTogether("Book", {("title", "pages"), ("pages", "title")}),
-        migrations.RenameIndex("Book", "named", old_fields=("pages", "title")),
-        migrations.AlterUniqueTogether("Book", set()),
-        migrations.AlterIndexTogether("Book", set()),
-        migrations.AddField("Book", "author", author()),
-        migrations.AlterField("Book", "author", author(db_index=False)),
-        migrations.AlterField("Author", "id", models.BigAutoField(primary_key=True)),
-        migrations.RenameField("Book", "author", "writer"),
-        migrations.RenameModel("Author", "Writer"),
-        migrations.RemoveField("Book", "writer"),
-        migrations.DeleteModel("Book"),
-        migrations.DeleteModel("Writer"),
-    ]:
+@pytest.mark.parametrize("rows", [50, MANY_ROWS], ids=["few_rows", "many_rows"])
+def test_every_kind_of_migration(rows):
+    def apply(operation):
         migration = migrations.Migration("step", "library")
         migration.operations = [operation]
+        migration.atomic = "Concurrently" not in type(operation).__name__
         for alias in COMPARED:
-            with connections[alias].schema_editor() as editor:
+            with connections[alias].schema_editor(atomic=migration.atomic) as editor:
                 states[alias] = migration.apply(states[alias], editor)
         assert introspect("attached") == introspect("local"), operation
+        assert library_rows("attached") == library_rows("local"), operation
+
+    states = {alias: ProjectState() for alias in COMPARED}
+    for operation in MODELS:
+        apply(operation)
+    for alias in COMPARED:
+        with connections[alias].cursor() as cursor:
+            cursor.execute("INSERT INTO library_author VALUES (1)")
+            fill(cursor.execute, *BOOKS, rows)
+    for operation in CHANGES:
+        apply(operation)
+    with connections["attached"].cursor() as cursor:
+        assert cursor.execute("SELECT martlet.check('library_volumes')").fetchall() == []
+    for name in ("Volume", "Writer"):
+        apply(migrations.DeleteModel(name))
 
 
 @pytest.mark.parametrize("alias", COMPARED)
