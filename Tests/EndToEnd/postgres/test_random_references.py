@@ -66,8 +66,20 @@ def attempt(session, statement):
     return outcome or None
 
 
+@pytest.fixture
+def regions(new_cluster, sql, other, schema, seed):
+    """With an odd seed, the rows of each table, its indexes and its guards are in other regions."""
+    if seed % 2:
+        (node,) = cluster = new_cluster(1)
+        for table in "abc":
+            for border in (f"{table}.", f"{table}/", f"{table}/{3:019}"):
+                cluster.split(f"{schema}/{border}", "kv")
+        for session in (sql, other):
+            session.attach(schema, node.url)
+
+
 @pytest.mark.parametrize("seed", SEEDS)
-def test_same_outcomes_as_local_tables(sql, peer, schema, seed):
+def test_same_outcomes_as_local_tables(sql, peer, schema, seed, regions):
     chance, outcomes = random.Random(seed), Counter()
     peer.run(f"CREATE SCHEMA local_{schema}; SET search_path = local_{schema}")
     tables = ";".join(definitions(chance))
@@ -84,7 +96,7 @@ def test_same_outcomes_as_local_tables(sql, peer, schema, seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_two_servers_leave_no_orphan(sql, other, schema, seed):
+def test_two_servers_leave_no_orphan(sql, other, schema, seed, regions):
     sql.run(";".join(definitions(random.Random(seed))))
     other.run(REFRESH)
 
