@@ -112,7 +112,11 @@ def test_a_sql_table_has_the_types_of_its_description_at_the_snapshot(db):
     describe(db, "t", SCHEMA, ["id"])
     before = martlet.snapshot(db)
     assert read(db, {"id": "decimal(9,1)"}).schema.field("id").type == pa.decimal128(9, 1)
-    for change, kind in ({"state": "clearing"}, "dropped"), ({"format": 2}, "Upgrade"):
+    for change, kind in [
+        ({"state": "clearing"}, "dropped"),
+        ({"format": 2}, "Upgrade"),
+        ({"format": 2, "layout": {}}, "VACUUM FULL"),
+    ]:
         describe(db, "t", SCHEMA, ["id"], **change)
         with pytest.raises(martlet.MartletError, match=kind):
             read(db, None)

@@ -42,6 +42,11 @@ def describe(client: Client, prefix: str, at: int | None = None) -> Description:
         document = json.loads(entry.value)
     except ValueError:
         document = None
+    if isinstance(document, dict) and "layout" in document:
+        raise InvalidRequest(
+            f"Since a migration, the keys or members of {table!r} differ from its definition. "
+            "Run VACUUM FULL for this table in PostgreSQL, and take a new snapshot."
+        )
     if not isinstance(document, dict) or document.get("format") != FORMAT:
         raise InvalidRequest(
             f"{key!r} is no table description of format {FORMAT}. Upgrade the package martlet, "
