@@ -58,7 +58,7 @@ def other(schema, second_server):
 def proxy(sql, schema):
     """Stands between `sql` and the node, whose table `counter` has the row (1, 0)."""
     with ThreadingHTTPServer(("127.0.0.1", 0), Relay) as server:
-        server.faults, server.disturbed = [], []
+        server.faults, server.disturbed, server.spares_reads = [], [], False
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         sql.attach(schema, f"http://127.0.0.1:{server.server_port}")
         sql.run("CREATE TABLE counter (id int PRIMARY KEY, n int)")

@@ -15,6 +15,9 @@ class Relay(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
         self.call = (self.command, self.path, body, headers)
+        if self.server.spares_reads and "Idempotency-Key" not in self.headers:
+            self.pass_on()
+            return
         try:
             fault = self.server.faults.pop(0)
         except IndexError:

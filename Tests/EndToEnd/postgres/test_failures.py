@@ -40,6 +40,7 @@ def signal(session, function="pg_cancel_backend"):
     ids=lambda faults: faults[-1].__name__,
 )
 def test_disturbed_commit_succeeds_once(sql, proxy, level, faults):
+    proxy.spares_reads = True
     sql.run(f"BEGIN ISOLATION LEVEL {level}; UPDATE counter SET n = n + 1")
     proxy.faults += faults
     sql.run("COMMIT")
@@ -49,6 +50,7 @@ def test_disturbed_commit_succeeds_once(sql, proxy, level, faults):
 
 @pytest.mark.parametrize("level", LEVELS)
 def test_late_copy_of_a_commit_has_no_effect(sql, proxy, level):
+    proxy.spares_reads = True
     sql.run(f"BEGIN ISOLATION LEVEL {level}; INSERT INTO counter VALUES (2, 0)")
     proxy.faults.append(Relay.lose_request)
     sql.run("COMMIT")
@@ -59,6 +61,7 @@ def test_late_copy_of_a_commit_has_no_effect(sql, proxy, level):
 
 @pytest.mark.parametrize("level", LEVELS)
 def test_conflict_is_reported_after_a_lost_request(sql, other, proxy, level):
+    proxy.spares_reads = True
     other.run("CALL martlet.refresh(current_schema)")
     sql.run(f"BEGIN ISOLATION LEVEL {level}; UPDATE counter SET n = n + 1")
     other.run("UPDATE counter SET n = 10")
