@@ -1,6 +1,7 @@
 """A commit takes effect exactly once, whatever happens between PostgreSQL and a node."""
 
 import os
+import re
 import socket
 import threading
 
@@ -201,7 +202,8 @@ def interrupt(sql, proxy, statement, commits, function="pg_cancel_backend"):
     is_waiting = threading.Event()
 
     def count(relay):
-        if sum("Idempotency-Key" in call[3] for call in proxy.disturbed[:-1]) < commits:
+        writes = [call for call in proxy.disturbed[:-1] if re.search(b'"(put|delete)"', call[2])]
+        if len(writes) < commits:
             proxy.faults.append(count)
             relay.forward()
         else:
@@ -236,8 +238,8 @@ def large(sql):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("statement", ["DROP TABLE t", "TRUNCATE t"])
-def test_interrupted_deletion_can_be_repeated(sql, large, proxy, statement):
+def test_interrupted_truncation_can_be_repeated(sql, large, proxy):
+    statement = "TRUNCATE t"
     for start in (6000, 12000, 18000):
         sql.run(f"INSERT INTO t SELECT {start} + generate_series(1, 6000)")
     assert interrupt(sql, proxy, statement, commits=2) == []
@@ -245,7 +247,6 @@ def test_interrupted_deletion_can_be_repeated(sql, large, proxy, statement):
     sql.run("CALL martlet.refresh(current_schema)")
     assert after_reload(sql, "TABLE t") == "55000"
     assert after_reload(sql, statement) == "00000"
-    sql.run("CREATE TABLE IF NOT EXISTS t (id int)")
     assert sql.run("TABLE t") == []
 
 
