@@ -23,7 +23,7 @@ SANDBOX := MARTLET_EXTENSION=$(EXTENSION) Sources/Postgres/sandbox $(PROGRAM) $(
 EXTENSION_SCRIPTS := $(GLUE)/martlet.control $(wildcard $(GLUE)/martlet--*.sql)
 EXTENSION_HEADERS := $(wildcard $(GLUE)/include/*)
 EXTENSION_OBJECTS := \
-    $(patsubst $(GLUE)/%.c,$(GLUE_BUILD)/c/%.o,$(wildcard $(GLUE)/*.c)) \
+    $(patsubst $(GLUE)/%.c,$(GLUE_BUILD)/c/%.o,$(wildcard $(GLUE)/*.c $(GLUE)/*/*.c)) \
     $(patsubst %,$(EXTENSION_BUILD)/%.o,Base Rows SQLSession MartletPostgres)
 POSTGRES_CFLAGS = -D_GNU_SOURCE -isystem $(shell $(PG_CONFIG) --includedir-server) \
     -idirafter $(shell $(PG_CONFIG) --includedir)
@@ -50,7 +50,7 @@ $(EXTENSION_BUILD)/Rows.o: $(EXTENSION_BUILD)/Base.o \
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 $(EXTENSION_BUILD)/SQLSession.o: $(wildcard Sources/Postgres/SQLSession/*.swift) \
-    $(EXTENSION_BUILD)/Rows.o
+    $(wildcard Sources/Postgres/SQLSession/*/*.swift) $(EXTENSION_BUILD)/Rows.o
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 $(EXTENSION_BUILD)/MartletPostgres.o: $(wildcard Sources/Postgres/MartletPostgres/*.swift) \
