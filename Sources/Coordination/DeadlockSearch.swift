@@ -19,18 +19,21 @@ package struct DeadlockSearch: Sendable {
     private static let firstPause = Duration.milliseconds(20)
     private static let laterPause = Duration.milliseconds(200)
 
+    /// The transaction, and the first key that it has asked for.
     private let origin: KeyUse
+    private let hasLocks: Bool
     private var chain: [KeyUse] = []
     /// When the next search begins; in the far future while one runs.
     package private(set) var deadline: Instant
 
-    /// - Parameter origin: the transaction, and a key of the region in which it waits.
-    package init(_ origin: KeyUse, at now: Instant) {
-        self.origin = origin
+    /// Returns nil if the transaction has no lock for which another could wait.
+    package init?(
+        of id: OpenID, awaiting keys: ArraySlice<LockedKey>, hasLocks: Bool, at now: Instant
+    ) {
+        guard let first = keys.first, hasLocks || keys.count > 1 else { return nil }
+        (origin, self.hasLocks) = (KeyUse(id, first.key), hasLocks)
         deadline = now + Self.firstPause
     }
-
-    package var isRunning: Bool { deadline == .distantFuture }
 
     package mutating func begin() -> OpenStep {
         (chain, deadline) = ([], .distantFuture)
@@ -38,7 +41,7 @@ package struct DeadlockSearch: Sendable {
     }
 
     package mutating func receive(_ found: KeyUse?, after step: OpenStep, at now: Instant) -> Next {
-        if let found {
+        if let found, hasLocks || !chain.isEmpty || found.key != origin.key {
             guard case .findBlocker(let waiter) = step else { return .ask(.findBlocker(found)) }
             chain.append(KeyUse(waiter.id, found.key))
             if found.id == origin.id { return .cycle(chain) }

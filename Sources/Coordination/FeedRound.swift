@@ -32,6 +32,8 @@ package struct FeedRound: Sendable {
     private var resting: [Piece] = []
     private var found: [Change] = []
     private var byteCount = 0
+    /// Whether it has read `largeBytes`, and the last pages have completed no commit.
+    package private(set) var isInLargeCommit = false
 
     /// - Parameter ranges: ascending and disjoint.
     package init(
@@ -73,6 +75,7 @@ package struct FeedRound: Sendable {
         var query = ChangeQuery(
             range: piece.range, from: piece.from, through: news.version,
             byteLimit: min(pageBytes, piece.needsProgress ? max(share, pageBytes / 16) : share))
+        if isInLargeCommit { query.byteLimit = limits.largeBytes / (due.count + asked.count) }
         query.detail = detail
         query.needsProgress = piece.needsProgress
         query.indexedFrom = news.indexedFrom
@@ -126,8 +129,9 @@ package struct FeedRound: Sendable {
         guard due.isEmpty, asked.isEmpty else { return nil }
         let lowest = resting.lazy.map(\.from.version).min()
         let through = lowest?.predecessor ?? news.version
-        found.sort { $0.position < $1.position }
-        let count = found.firstIndex { $0.position.version > through } ?? found.count
+        let count = found.count { $0.position.version <= through }
+        if count > 0 { found.sort { $0.position < $1.position } }
+        isInLargeCommit = count == 0 && byteCount >= limits.largeBytes
         let changes = Array(found[..<count])
         found.removeFirst(count)
         byteCount -= changes.reduce(0) { $0 + $1.byteCount }

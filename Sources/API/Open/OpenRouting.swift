@@ -10,7 +10,9 @@ extension Router {
         try request.refuseIdempotencyKeyOfStep()
         var call = OpenCall(route == .batch ? .step : .begin, OpenID(anchor: .least))
         call.wait = try query.lockWait()
-        let hasBody = request.body?.isEmpty == false
+        // Generated clients send `null` for an optional body.
+        let content = (request.body ?? []).lazy.filter { $0 > UInt8(ascii: " ") }
+        let hasBody = !content.isEmpty && !content.elementsEqual("null".utf8)
         switch route {
         case .batch:
             try Self.readBody(request, allowed: FieldNames(.operations)) {

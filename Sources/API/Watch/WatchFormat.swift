@@ -10,6 +10,8 @@ package struct WatchFormat: Hashable, Sendable {
     package var detail = ChangeDetail()
     package var forcesBase64 = false
 
+    /// The bytes around the JSON of a server-sent event, at most.
+    private static let frameBytes = 64
     /// An hour, in milliseconds.
     private static let longRetry = Bytes("retry: 3600000\n".utf8)
 
@@ -88,7 +90,11 @@ package struct WatchFormat: Hashable, Sendable {
         writeMembers(&json)
         json.endObject()
         json.endLine()
-        guard form == .events else { return part += json.bytes }
+        guard form == .events else {
+            if part.isEmpty { part = json.bytes } else { part += json.bytes }
+            return
+        }
+        if part.isEmpty { part.reserveCapacity(json.bytes.count + Self.frameBytes) }
         part += "event: ".utf8
         part += name.utf8
         if hasID, let digits {

@@ -72,6 +72,9 @@ package struct FeedLimits: Hashable, Sendable {
     /// Maximum size of the changes of one commit: those of the largest open transaction. Only
     /// range deletes and previous values can exceed it.
     package var commitBytes = OpenLimits().changeBytes
+    /// Bytes without a whole commit from which on the rounds of a core take turns, and read pages
+    /// of this size. For each page a leader searches all keys of the commit.
+    package var largeBytes = Limits.bytesPerPage
     /// Bytes of changes from which on a response of `GET /v1/changes` is complete.
     package var answerBytes = Limits.bytesPerPage
     /// Number of entries in a snapshot event.

@@ -203,7 +203,10 @@ struct OpenTransaction: Sendable {
         guard now < call.deadline else { return fail(OpenReport(.deadlineExceeded), &turn) }
         switch run?.next(in: &buffer, by: turn.regions, at: now) {
         case .lock(let commands)?:
-            search = run?.awaited.first.map { DeadlockSearch(KeyUse(id, $0.key), at: now) }
+            search = run.flatMap {
+                DeadlockSearch(
+                    of: id, awaiting: $0.awaited, hasLocks: !buffer.locks.isEmpty, at: now)
+            }
             send(commands, .lock, until: call.deadline, &turn)
         case .read(let read)?: turn.actions.append(.read(read, until: call.deadline))
         case .end(let report)? where report.status == .open:

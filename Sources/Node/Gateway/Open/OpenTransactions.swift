@@ -42,6 +42,11 @@ struct OpenTransactions: Sendable {
     /// Bytes of the ends that are remembered, so that a late request learns the reason.
     private static let endedBytesMax = 2 << 20
 
+    private static let labels: KeyValuePairs<OpenReport.Status, String> = [
+        .committed: "committed", .rolledBack: "rolled_back", .expired: "expired",
+        .conflict: "conflict", .deadlock: "deadlock",
+    ]
+
     var hosted = Slab<Hosted>()
     private(set) var handles: [OpenID: Handle] = [:]
     /// The transaction of each call that has no reply yet.
@@ -104,8 +109,11 @@ struct OpenTransactions: Sendable {
         guard one.work.isDone, let end = one.work.end else { return }
         hosted.remove(handle)
         handles[one.work.id] = nil
-        endCounts[end.status, default: 0] += 1
         guard end.status != .absent else { return }
+        // The others are those whose first step has failed.
+        endCounts[
+            Self.labels.contains { $0.key == end.status } ? end.status : .rolledBack, default: 0] +=
+            1
         let keys = [one.work.id.anchor] + end.uses.map(\.key) + end.conflicts.map(\.key)
         let size = keys.reduce(0) { $0 + $1.bytes.count + 2 * Limits.bytesPerOpenKey }
         ends[one.work.id] = end
@@ -124,11 +132,7 @@ struct OpenTransactions: Sendable {
     func measure(into scrape: inout Scrape) {
         scrape.add(.openTransactions, UInt64(hosted.count))
         scrape.add(.openTransactionBytes, UInt64(byteCount))
-        let labels: KeyValuePairs<OpenReport.Status, String> = [
-            .committed: "committed", .rolledBack: "rolled_back", .expired: "expired",
-            .conflict: "conflict", .deadlock: "deadlock",
-        ]
-        for (status, label) in labels {
+        for (status, label) in Self.labels {
             scrape.add(.openTransactionsEnded, endCounts[status] ?? 0, [label])
         }
     }

@@ -25,6 +25,7 @@ extension ChangeFeed {
         case (.changes(let query), _): queryFailed(query, refusal, number, in: &turn)
         }
         dissolveIfEmpty(number, in: &turn)
+        passLargeTurn(in: &turn)
         startQueued(in: &turn)
     }
 
@@ -113,12 +114,28 @@ extension ChangeFeed {
             }
             if !changes.isEmpty, yieldPlace(of: number, in: &turn) { return }
         }
+        if isInLargeCommit(number) {
+            guard largeReader == number || !isInLargeCommit(largeReader) else { return }
+            largeReader = number
+        }
         // Many rounds read small pages, so that together they occupy the readers only briefly.
         let divisor = max(1, running.count / Limits.roundsWithFullPages)
         let (map, pageBytes, now) = (turn.map, max(1, turn.pageBytes / divisor), turn.now)
         while let query = groups[number]?.round?.nextQuery(by: map, pageBytes: pageBytes, at: now) {
             turn.outputs.append(.send(.changes(query), number))
         }
+    }
+
+    private func isInLargeCommit(_ number: GroupNumber?) -> Bool {
+        number.flatMap { groups[$0]?.round?.isInLargeCommit } ?? false
+    }
+
+    /// History without turns: (1) 64 clients resume at different versions, (2) each of their rounds
+    /// collects the same commit of 64 MiB.
+    private mutating func passLargeTurn(in turn: inout Turn) {
+        guard largeReader != nil, !isInLargeCommit(largeReader) else { return }
+        largeReader = running.first(where: isInLargeCommit)
+        if let largeReader { continueRound(of: largeReader, in: &turn) }
     }
 
     private mutating func endRound(of number: GroupNumber, in turn: inout Turn) {
@@ -184,6 +201,7 @@ extension ChangeFeed {
     package mutating func separateSlowRegions(in turn: inout Turn) {
         guard nextDeadline <= turn.now else { return }
         nextDeadline = .distantFuture
+        passLargeTurn(in: &turn)
         for number in running {
             guard let checkAt = groups[number]?.checkAt else { continue }
             guard checkAt <= turn.now else {

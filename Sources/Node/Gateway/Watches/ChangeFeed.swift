@@ -80,6 +80,8 @@ package struct ChangeFeed: Sendable {
     /// The groups that poll or read, oldest first.
     private(set) var running: [GroupNumber] = []
     private var queue: Deque<GroupNumber> = []
+    /// The last group that had the turn to read a large commit.
+    var largeReader: GroupNumber?
     private var admissions: [Admission: GroupNumber] = [:]
     private var admissionOfGroup: [GroupNumber: Admission] = [:]
     private var lastNumber: GroupNumber = 0
