@@ -120,7 +120,8 @@ struct RawNode {
             case .increment(let increment): return try write(raw, increment.key)
             }
         case .transaction(let transaction): return try carryOut(transaction)
-        case .commitStep, .feed, .rangeDeletion, .restore, .open:
+        case .open: return .open(OpenReport(.expired))
+        case .commitStep, .feed, .rangeDeletion, .restore:
             fatalError("only gateways create steps")
         }
     }

@@ -26,6 +26,10 @@ package struct LockTable: Sendable {
         var isEnding = false
         /// nil for a large or a revised part, and for one that an earlier leader has locked.
         var intents: KeptIntents?
+
+        fileprivate var isLarge: Bool {
+            keys.count > Limits.keysPerPart / 4 || lock.commitBytes > Limits.bytesPerPart / 4
+        }
     }
 
     package typealias Handle = Slab<Entry>.Handle
@@ -42,6 +46,9 @@ package struct LockTable: Sendable {
     private(set) var generation: UInt64 = 0
     /// No lock has to be checked before this time.
     private(set) var nextCheck = Instant.distantFuture
+
+    /// Whether a large part is overdue, and waits for the end of another one.
+    private var hasDeferred = false
 
     init(timeToLive: Duration) { self.timeToLive = timeToLive }
 
@@ -203,10 +210,21 @@ package struct LockTable: Sendable {
     }
 
     /// The locks whose primary has to be asked now. They are due again a little later.
+    ///
+    /// The large parts of a transaction take turns, as at their coordinator. History otherwise: (1)
+    /// 64 MiB are committed, (2) all parts are overdue, (3) their finishes stall the event loop.
     mutating func takeDue(at now: Instant) -> [PartLock] {
         var due: [PartLock] = []
-        nextCheck = .distantFuture
+        var largeCounts: [Timestamp: Int] = [:]
+        (nextCheck, hasDeferred) = (.distantFuture, false)
         for handle in entries.handles {
+            if let entry = entries[handle], entry.claimant == nil, entry.isLarge {
+                largeCounts[entry.lock.id.start, default: 0] += 1
+                if largeCounts[entry.lock.id.start] ?? 0 > Limits.partsInFlight {
+                    hasDeferred = true
+                    continue
+                }
+            }
             if let entry = entries[handle], entry.checkAt <= now {
                 due.append(entry.lock)
                 entries[handle]?.checkAt = now + min(Limits.lockHeartbeat, timeToLive)
@@ -237,6 +255,7 @@ package struct LockTable: Sendable {
         if let name = entry.lock.name { byName[name] = nil }
         if !entry.keys.ranges.isEmpty { ranged.removeAll { $0 == handle } }
         rangeCount -= entry.keys.ranges.count
+        if hasDeferred, entry.isLarge { nextCheck = .origin }
         if entries.isEmpty { (byKey, nextCheck) = ([:], .distantFuture) }
         return entry.waiting
     }

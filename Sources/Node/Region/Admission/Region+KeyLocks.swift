@@ -33,7 +33,7 @@ extension Region {
             else {
                 return nil
             }
-            // Whoever has other locks, or would never find all its keys free, needs a coordinator.
+            // A write with other locks, or whose keys are never all free, needs a coordinator.
             let isStarved =
                 admission.keyLocks.hasWaited(write)
                 && shard.requests[task.place.request]?.commands.count == 1

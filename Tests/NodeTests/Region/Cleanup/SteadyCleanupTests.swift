@@ -100,12 +100,13 @@ extension KeyValueEngine {
             }
             return (host.shard.groupStatus?.last ?? 0) - before
         }
-        _ = host.run(Self.put((0..<100).map { "k\($0)" }))
-        #expect(rest() >= 20)
+        _ = host.run(Self.put((0..<400).map { "k\($0)" }))
+        #expect(rest() >= 80)
         if isWritten { _ = host.run(Self.put(["k7"])) }
         Self.restart(&host, settings)
-        #expect((rest() >= 20) == isWritten)
-        #expect(try host.engine.recordCount(in: Self.versions) == 100)
+        let entries = rest()
+        #expect((entries >= 80) == isWritten, "\(entries) entries")
+        #expect(try host.engine.recordCount(in: Self.versions) == 400)
     }
 
     /// Only the last of 50 keys has garbage, and each leader has time for a few steps of one key.

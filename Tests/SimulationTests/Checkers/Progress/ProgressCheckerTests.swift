@@ -136,7 +136,8 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         ]
         // Only a response can supply a cursor. A simulated client takes only whole responses, and
         // the pages of a stream are the scans that it already sends.
-        // Watches have clients of their own.
+        // Watches and open transactions have clients of their own.
+        let ofOpen = ["/v1/txns", "txn", "lock", "ends_with_connection"]
         let ofWatches = ["since", "initial", "previous", "wait_seconds"]
         let ofTokens = [
             "role", "rights", "read", "write", "requests_per_second", "bytes_per_second", "streams",
@@ -146,6 +147,6 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
             "replace", "with_tokens", "with_settings", "ignore_clock", "more", "restore_id",
         ]
         let unused = Set(AnyRequests.unused(in: 3_000)).subtracting(ofTokens + ofRestores)
-        #expect(unused == others.union(["cursor", "stream", "ranges"]).union(ofWatches))
+        #expect(unused == others.union(["cursor", "stream", "ranges"]).union(ofWatches + ofOpen))
     }
 }
