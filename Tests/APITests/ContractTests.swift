@@ -141,7 +141,9 @@ import Testing
         let paths = try #require(document["paths"] as? [String: [String: [String: Any]]])
         for route in Route.allCases where route.versioned != nil {
             for method in route.methods where method != .head {
-                let isExpected = method != .get && ![.batch, .outcome, .query].contains(route)
+                let isExpected =
+                    method != .get && ![.batch, .query].contains(route)
+                    && !route.template.hasPrefix("/v1/txns")
                 let operation = paths[route.template]?[method.name.lowercased()]
                 let parameters = try #require(operation?["parameters"] as? [[String: String]])
                 let reference = ["$ref": "#/components/parameters/IdempotencyKey"]

@@ -69,7 +69,7 @@ struct Balancer {
                 let to = stores[target]
                 guard Self.isTarget(to), Self.isUneven(from.fill, to.fill),
                     chart.topology.crowding(of: target, among: others) <= crowding,
-                    !voters.contains(target), mark != .left(to.id), mark != .failed(on: to.id),
+                    !voters.contains(target), mark != .failed(on: to.id),
                     isFull || heat.allows(moving: region.entry, from: from.id, to: to.id)
                 else { continue }
                 guard chart.hasRoom(on: target, for: record.bytes, isRepair: false),
@@ -78,6 +78,8 @@ struct Balancer {
                     considerSplit(of: region.entry, from: from, to: target, in: chart)
                     continue
                 }
+                // A piece of the region may return to a store that the whole has left.
+                guard mark != .left(to.id) else { continue }
                 if to.incoming + 1 >= Limits.movesPerStore { targets.remove(at: place) }
                 let reason =
                     "store \(from.id) has \(from.fill / (Store.even / 100)) % of its share of the "

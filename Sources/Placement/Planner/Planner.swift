@@ -19,8 +19,8 @@ struct Planner: Sendable {
 
     /// How many times slower the portions follow each other while nothing happens.
     private static let calmFactor = 10
-    /// The time for a split and the measurement of its halves. A single key never splits.
-    private static let splitPatience = Duration.seconds(30)
+    /// Report pauses for a split and the measurement of its halves. A single key never splits.
+    private static let splitPatience = 30
 
     private let options: PlacementOptions
     /// The first key of the next portion.
@@ -128,7 +128,7 @@ struct Planner: Sendable {
         } else {
             finishPass(map, chart)
             if let route = census.oversized?.record.region.route, route != awaitedSplit?.route {
-                awaitedSplit = (route, now + Self.splitPatience)
+                awaitedSplit = (route, now + options.pauses(Self.splitPatience))
             }
             if moves.count > 0, census.oversized == nil { awaitedSplit = nil }
             splitting = awaitedSplit.flatMap { now < $0.until ? $0.route.region : nil }
