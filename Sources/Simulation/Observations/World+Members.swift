@@ -231,6 +231,13 @@ extension World {
             }
             advance(placement.reportPause.wholeNanoseconds)
         }
+        // No region splits at rest, so the planner has to give up one that it has announced.
+        for _ in 0..<8 where hasLargeRegions {
+            guard case .overview(let seen)? = ask(.overview),
+                seen.moves.contains(where: { $0.from == nil && $0.to == nil })
+            else { break }
+            advance(5 * placement.reportPause.wholeNanoseconds)
+        }
         for node in nodes where node.isUp { checkClaims(of: node) }
         guard case .regions(let listed)? = ask(.regions(from: .least, limit: 100)),
             case .overview(let overview)? = ask(.overview)
