@@ -96,7 +96,9 @@ package struct GarbagePasses: Sendable {
 
     /// Returns the record that marks the region as clean, if that is news.
     package mutating func takeMark(term: UInt64) -> CleanupProgress? {
-        guard isWorthMark, isBetweenSteps, areVersionsSettled, mark != .set else { return nil }
+        // Its own later passes would read nothing either.
+        let isClean = passedUpTo != nil && progress.versions.next == nil && writes.isEmpty
+        guard isWorthMark, isBetweenSteps, isClean, mark != .set else { return nil }
         mark = .set
         var record = progress
         record.cleanTerm = term
