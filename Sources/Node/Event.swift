@@ -48,7 +48,7 @@ package enum Event: Sendable {
     case cancelled(ExchangeID)
     /// The connection of this exchange has closed.
     case disconnected(ExchangeID)
-    indirect case planned(LargeCommit.Planned)
+    indirect case computed(GatewayTask.Result)
     /// The streamed response of that exchange has room for its next part.
     case writable(ExchangeID)
     /// The next piece of a streamed request body, after `readBody`.
@@ -114,8 +114,7 @@ package enum Effect: Sendable {
     indirect case stream(ExchangeID, StreamStep, AccessRecord?)
     /// Report the next piece of a streamed request body as `body`.
     case readBody(ExchangeID)
-    /// Call `plan` on another thread, and pass the result to the gateway as `planned`.
-    indirect case plan(LargeCommit)
+    case compute(GatewayTask)
     /// The work for an exchange that was cancelled has ended; there is no answer.
     case released(ExchangeID)
     /// Ask every unit and the host itself for their metrics.

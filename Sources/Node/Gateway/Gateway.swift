@@ -146,7 +146,7 @@ package struct Gateway {
             refuse(request, exchange, problem, at: now, into: &effects)
         case .cancelled(let exchange): cancel(exchange, at: now, into: &effects)
         case .disconnected(let exchange): endOpen(with: exchange, at: now, into: &effects)
-        case .planned(let commit): begin(commit, at: now, into: &effects)
+        case .computed(let result): receive(result, at: now, into: &effects)
         case .body(let exchange, let piece): receive(piece, of: exchange, at: now, into: &effects)
         case .writable(let exchange) where watches[exchange] != nil:
             resumeWatch(exchange, at: now, into: &effects)

@@ -40,10 +40,10 @@ extension Core {
             return { change in budget.withLock { change(&$0) } }
         }()
 
-        func plan(_ commit: LargeCommit, for core: Int) {
+        func run(_ task: GatewayTask, for core: Int) {
             parserThread.submit { [post] state in
                 if state == .active {
-                    post(core, [Delivery(to: .gateway, .planned(commit.plan()))])
+                    post(core, [Delivery(to: .gateway, .computed(task.run()))])
                 }
             }
         }

@@ -238,7 +238,7 @@ final class Core: Serving, @unchecked Sendable {
             if let access { services.access.write(access) }
         case .placement(let effect): services.execute(effect, on: loop)
         case .access(let effect): accessHost.execute(effect)
-        case .plan(let commit): services.plan(commit, for: index)
+        case .compute(let task): services.run(task, for: index)
         case .released(let exchange): front.release(exchange)
         case .readBody(let exchange): front.readBody(exchange)
         case .append(let append):

@@ -29,7 +29,7 @@ final class SimCore {
         /// The groups that have taken a step.
         var touched: [GroupID] = []
         var reads: [Read] = []
-        var plans: [LargeCommit.Planned] = []
+        var results: [GatewayTask.Result] = []
         var envelopes: [Envelope] = []
         /// Appends whose entries' bytes are in the log only.
         var fromLog: [(group: GroupID, message: RaftMessage)] = []
@@ -183,7 +183,7 @@ final class SimCore {
             queue.append((.gateway, .stores(token, .success(.settings(then: rest)))))
         case .commandFailpoints, .commandStores:
             invariant(false, "a simulated node takes its faults from the world")
-        case .plan(let commit): output.plans.append(commit.plan())
+        case .compute(let task): output.results.append(task.run())
         case .scrape(let token):
             var scrape = Scrape()
             units.measure(into: &scrape)

@@ -173,9 +173,9 @@ extension World {
             let delay = diskStream.next() % (shape.readMicroseconds * 1_000 + 1)
             events.schedule(.reads(place, read), after: delay)
         }
-        for planned in output.plans {
+        for result in output.results {
             post(
-                .planned(planned), to: place, .gateway, from: 9_001,
+                .computed(result), to: place, .gateway, from: 9_001,
                 delay: shape.readMicroseconds * 1_000)
         }
         for (group, message) in output.fromLog {

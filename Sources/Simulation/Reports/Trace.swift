@@ -156,7 +156,7 @@ struct TraceHash {
         case .refused(let exchange, let request, _):
             mix(81, UInt64(UInt32(bitPattern: exchange.stream)))
             mix(request.target)
-        case .disconnected, .planned: mix(170)
+        case .disconnected, .computed: mix(170)
         case .cancelled(let exchange): mix(5, UInt64(UInt32(bitPattern: exchange.stream)))
         case .writable(let exchange): mix(90, UInt64(UInt32(bitPattern: exchange.stream)))
         case .body(let exchange, _): mix(161, UInt64(UInt32(bitPattern: exchange.stream)))
@@ -204,7 +204,7 @@ struct TraceHash {
         case .stream(let exchange, let step, _):
             mix(91, UInt64(UInt32(bitPattern: exchange.stream)))
             if case .part(let bytes) = step { mix(bytes) }
-        case .plan: mix(171)
+        case .compute: mix(171)
         case .readBody(let exchange): mix(162, UInt64(UInt32(bitPattern: exchange.stream)))
         case .released(let exchange):
             mix(24, UInt64(exchange.slot) << 32 | UInt64(UInt32(bitPattern: exchange.stream)))

@@ -36,7 +36,7 @@ extension Event {
         case .refused(let exchange, _, let problem):
             "refused \(exchange.shown): \(problem.code.rawValue)"
         case .disconnected(let exchange): "disconnected \(exchange.shown)"
-        case .planned: "planned"
+        case .computed: "computed"
         case .cancelled(let exchange): "cancelled \(exchange.shown)"
         case .writable(let exchange): "writable \(exchange.shown)"
         case .body(let exchange, _): "body \(exchange.shown)"
@@ -85,7 +85,7 @@ extension Effect {
         case .commandStores: "command stores"
         case .stream(let exchange, _, _): "stream \(exchange.shown)"
         case .released(let exchange): "released \(exchange.shown)"
-        case .plan: "plan a commit"
+        case .compute: "compute"
         case .readBody(let exchange): "read body \(exchange.shown)"
         }
     }

@@ -75,6 +75,8 @@ package struct FeedLimits: Hashable, Sendable {
     /// Bytes without a whole commit from which on the rounds of a core take turns, and read pages
     /// of this size. For each page a leader searches all keys of the commit.
     package var largeBytes = Limits.bytesPerPage
+    /// Bytes of changes that an event loop encodes itself: a round and one more value.
+    package var encodedInlineBytes = 12 << 20
     /// Bytes of changes from which on a response of `GET /v1/changes` is complete.
     package var answerBytes = Limits.bytesPerPage
     /// Number of entries in a snapshot event.

@@ -193,7 +193,7 @@ struct NodeHost: ~Copyable {
         case .sendFromLog, .sendSnapshot, .stopSnapshots, .discardSnapshot, .changed,
             .commandStores, .readBody, .stream, .placement, .access:
             break
-        case .plan(let commit): events.append((.gateway, .planned(commit.plan())))
+        case .compute(let task): events.append((.gateway, .computed(task.run())))
         case .released(let exchange): released.append(exchange)
         case .commandFailpoints(let token, let command):
             events.append((.gateway, .failpoints(token, failpoints.perform(command))))

@@ -137,7 +137,7 @@ struct ShardHost {
             case .stopRead(let token): stopped.insert(token)
             case .append, .apply, .compact, .damaged, .outdone, .ledBy, .refusedForSpace:
                 _ = store.take(effect)
-            case .respond, .readBody, .plan, .released, .scrape, .sendFromLog, .sendSnapshot,
+            case .respond, .readBody, .compute, .released, .scrape, .sendFromLog, .sendSnapshot,
                 .discardSnapshot,
                 .stopSnapshots, .changed, .commandFailpoints, .commandStores, .stream,
                 .placement, .access:

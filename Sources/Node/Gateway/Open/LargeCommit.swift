@@ -26,8 +26,8 @@ struct CommitDraft: Sendable {
     }
 }
 
-package struct LargeCommit: Sendable {
-    package struct Planned: Sendable {
+struct LargeCommit: Sendable {
+    struct Planned: Sendable {
         let exchange: CommandExchange.Handle
         let plan: CommitPlan?
         /// Set instead of the plan if it has only empty ranges, which need no parts.
@@ -43,7 +43,7 @@ package struct LargeCommit: Sendable {
     let rules: GatewayRules
 
     /// Can be called on any thread.
-    package func plan() -> Planned {
+    func plan() -> Planned {
         let transaction = draft.transaction(by: rules)
         let ofRegions = routing.regions.versionedBorders(in: .transaction(transaction))
         let borders = Set(ofRegions + transaction.bordersOfParts(limits)).sorted()

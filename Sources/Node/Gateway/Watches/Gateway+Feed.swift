@@ -93,7 +93,11 @@ extension Gateway {
         let commitCount = changes.indices.count {
             $0 == 0 || changes[$0].position.version != changes[$0 - 1].position.version
         }
-        let isLarge = changes.reduce(0) { $0 + $1.byteCount } >= Limits.sharedAnswerBytes
+        let byteCount = changes.reduce(0) { $0 + $1.byteCount }
+        guard byteCount <= watches.limits.encodedInlineBytes else {
+            return encode(delivery, through: version, commitCount, at: now, into: &effects)
+        }
+        let isLarge = byteCount >= Limits.sharedAnswerBytes
         var parts: [(format: WatchFormat, bytes: Bytes)] = []
         for exchange in delivery.watches {
             guard watches[exchange]?.stage == .following,
@@ -108,10 +112,7 @@ extension Gateway {
                     continue
                 }
                 let limit = watches.limits.answerBytes
-                part =
-                    isStream
-                    ? format.commits(changes)
-                    : format.answer(changes, through: version, byteLimit: limit, requestID: []).body
+                part = format.bytes(of: changes, through: version, answerLimit: limit)
                 parts.append((format, part))
             }
             guard isStream else {
@@ -125,10 +126,70 @@ extension Gateway {
         }
     }
 
+    /// A core encodes one format at a time. The other watches read these commits again.
+    private mutating func encode(
+        _ delivery: WatchGroup.Delivery, through version: Timestamp, _ commitCount: Int, at now: Now,
+        into effects: inout Effects
+    ) {
+        let reached = delivery.changes[0].position.version.predecessor
+        var events = LargeEvents(version: version, commitCount: commitCount)
+        var chosen: WatchFormat?
+        for exchange in delivery.watches where watches[exchange]?.stage == .following {
+            let format = watches[exchange]?.request.format.withoutWait
+            if chosen == nil, !watches.isEncoding, watches.hasRoom(for: exchange) { chosen = format }
+            guard format == chosen else {
+                pause(exchange, through: reached, at: now, into: &effects)
+                continue
+            }
+            events.watches.append(exchange)
+            watches[exchange]?.stage = .encoding
+            watches[exchange]?.version = reached
+            stepFeed(at: now, into: &effects) { $0.leave(exchange, in: &$1) }
+        }
+        guard let format = chosen else { return }
+        watches.isEncoding = true
+        let (changes, limit) = (delivery.changes, watches.limits.answerBytes)
+        let task = GatewayTask { [events] in
+            var events = events
+            events.bytes = format.bytes(of: changes, through: version, answerLimit: limit)
+            return .encoded(events)
+        }
+        effects.append(.compute(task))
+    }
+
+    mutating func deliver(_ events: LargeEvents, at now: Now, into effects: inout Effects) {
+        watches.isEncoding = false
+        for exchange in events.watches where watches[exchange]?.stage == .encoding {
+            guard watches[exchange]?.request.format.wait == nil else {
+                answerWatch(exchange, with: events.bytes, through: events.version, at: now, into: &effects)
+                continue
+            }
+            counters.watchCommits += UInt64(events.commitCount)
+            queue(events.bytes, for: exchange, at: now)
+            watches.pause(exchange, at: events.version)
+        }
+        continueWaitingWatches(at: now, into: &effects)
+        feedStreams(at: now, into: &effects)
+    }
+
     private mutating func pause(
         _ exchange: ExchangeID, through version: Timestamp, at now: Now, into effects: inout Effects
     ) {
         watches.pause(exchange, at: version)
         stepFeed(at: now, into: &effects) { $0.leave(exchange, in: &$1) }
+    }
+}
+
+/// Commits that another thread encodes, and the watches that wait for them.
+struct LargeEvents: Sendable {
+    let version: Timestamp
+    let commitCount: Int
+    var watches: [ExchangeID] = []
+    var bytes = Bytes()
+}
+
+extension WatchFormat {
+    fileprivate func bytes(of changes: [Change], through version: Timestamp, answerLimit: Int) -> Bytes {
+        wait == nil ? commits(changes) : answer(changes, through: version, byteLimit: answerLimit, requestID: []).body
     }
 }

@@ -32,7 +32,7 @@ extension Gateway {
             watches.queueForPage(exchange)
             readSnapshots(at: now, into: &effects)
         case .paused?: joinFeed(exchange, at: now, into: &effects)
-        case .queuedForPage?, .readingPage?, .following?, .starved?, nil: break
+        case .queuedForPage?, .readingPage?, .following?, .encoding?, .starved?, nil: break
         }
     }
 
@@ -138,7 +138,7 @@ extension Gateway {
         continueWaitingWatches(at: now, into: &effects)
         for exchange in watches.takeDue(at: now.instant) {
             guard let watch = watches[exchange] else { continue }
-            let version = watch.stage == .starved ? watch.version : feed.version(of: exchange)
+            let version = watch.stage == .starved || watch.stage == .encoding ? watch.version : feed.version(of: exchange)
             if watch.request.format.wait != nil, watch.hasCaughtUp, let version {
                 answerWatch(exchange, with: nil, through: version, at: now, into: &effects)
             } else if streams[exchange]?.begunAt == nil {

@@ -18,6 +18,8 @@ package struct Watch: Sendable {
         case readingPage
         /// The `ChangeFeed` has the watch and its version.
         case following
+        /// Another thread encodes its next events.
+        case encoding
         case paused
         /// Its client has taken everything, and the core has no room for its next events.
         case starved
@@ -73,6 +75,8 @@ package struct Watches: Sendable {
     private var starved: Deque<ExchangeID> = []
     private var pageQueue: Deque<ExchangeID> = []
     private var pagesInFlight = 0
+    /// Whether `LargeEvents` are being encoded, whose bytes are not counted yet.
+    var isEncoding = false
     /// No watch is due before this time.
     package private(set) var nextDeadline = Instant.distantFuture
 
@@ -176,7 +180,7 @@ package struct Watches: Sendable {
 
     /// The watch follows again when its client has taken its events, or the core has room.
     package mutating func pause(_ exchange: ExchangeID, at version: Timestamp) {
-        let isIdle = watches[exchange]?.isIdle == true
+        let isIdle = watches[exchange].map { $0.isIdle || $0.request.format.wait != nil } == true
         watches[exchange]?.stage = isIdle ? .starved : .paused
         watches[exchange]?.version = version
         if isIdle { starved.append(exchange) }
@@ -184,7 +188,7 @@ package struct Watches: Sendable {
 
     /// The watches that may follow again. Those of one version share their next read.
     package mutating func takeStarved() -> [ExchangeID] {
-        guard held.bytes <= heldLimit, let first = starved.first else { return [] }
+        guard held.bytes <= heldLimit, !isEncoding, let first = starved.first else { return [] }
         let version = watches[first]?.version
         let taken = starved.filter { watches[$0]?.version == version }
         starved = starved.filter { watches[$0]?.version != version }
