@@ -7,7 +7,7 @@ from open_txns import BORDERS, holders
 
 @pytest.fixture(scope="session")
 def shared_cluster(tmp_path_factory):
-    options = [*SMALL, "--cores", "2", "--enable-failpoints"]
+    options = [*SMALL, "--cores", "2"]
     with Cluster(3, options=options, folder=tmp_path_factory.mktemp("cluster")) as cluster:
         cluster.divide([], BORDERS)
         cluster.configure(balance=False)
@@ -16,8 +16,8 @@ def shared_cluster(tmp_path_factory):
 
 @pytest.fixture
 def cluster(shared_cluster):
-    """It has no keys and no locks, and its leaders stay where they are."""
-    shared_cluster.start([node for node in shared_cluster if not node.process])
+    """It has no keys and no locks. Its leaders are spread, or a transfer might drop a lock."""
+    shared_cluster.spread_leaders()
     for txn_id in holders(shared_cluster):
         shared_cluster[0].send("POST", f"/v1/txns/{txn_id}/rollback")
     shared_cluster.succeed("POST", "/v1/delete-range", {"all": True})
