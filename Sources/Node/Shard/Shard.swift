@@ -171,7 +171,8 @@ package struct Shard {
         case .placement(let event): handle(event, at: now)
         case .access(let event): handle(event, at: now)
         case .storeFailed(let error): fail(error, at: now)
-        case .stopping, .removed, .outside, .request, .refused, .cancelled, .disconnected, .computed,
+        case .stopping, .removed, .outside, .request, .refused, .cancelled, .disconnected,
+            .computed,
             .scraped, .failpoints,
             .stores, .writable, .body:
             invariant(false, "a shard receives no gateway events")

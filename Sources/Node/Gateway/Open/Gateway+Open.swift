@@ -202,7 +202,9 @@ extension Gateway {
             isLarge ? .open(.planned) : .transaction(draft.transaction(by: rules))
         let exchange = addRun(command, of: handle, until: deadline, at: now)
         if isLarge {
-            let large = LargeCommit(exchange: exchange, draft: draft, routing: routing, limits: commitLimits, rules: rules)
+            let large = LargeCommit(
+                exchange: exchange, draft: draft, routing: routing, limits: commitLimits,
+                rules: rules)
             effects.append(.compute(GatewayTask { .planned(large.plan()) }))
         } else if let plan = commitLimits.plan(of: [command], in: routing.regions) {
             beginCommit(plan, of: exchange, at: now, into: &effects)

@@ -128,7 +128,8 @@ extension Gateway {
 
     /// A core encodes one format at a time. The other watches read these commits again.
     private mutating func encode(
-        _ delivery: WatchGroup.Delivery, through version: Timestamp, _ commitCount: Int, at now: Now,
+        _ delivery: WatchGroup.Delivery, through version: Timestamp, _ commitCount: Int,
+        at now: Now,
         into effects: inout Effects
     ) {
         let reached = delivery.changes[0].position.version.predecessor
@@ -136,7 +137,9 @@ extension Gateway {
         var chosen: WatchFormat?
         for exchange in delivery.watches where watches[exchange]?.stage == .following {
             let format = watches[exchange]?.request.format.withoutWait
-            if chosen == nil, !watches.isEncoding, watches.hasRoom(for: exchange) { chosen = format }
+            if chosen == nil, !watches.isEncoding, watches.hasRoom(for: exchange) {
+                chosen = format
+            }
             guard format == chosen else {
                 pause(exchange, through: reached, at: now, into: &effects)
                 continue
@@ -161,7 +164,8 @@ extension Gateway {
         watches.isEncoding = false
         for exchange in events.watches where watches[exchange]?.stage == .encoding {
             guard watches[exchange]?.request.format.wait == nil else {
-                answerWatch(exchange, with: events.bytes, through: events.version, at: now, into: &effects)
+                answerWatch(
+                    exchange, with: events.bytes, through: events.version, at: now, into: &effects)
                 continue
             }
             counters.watchCommits += UInt64(events.commitCount)
@@ -189,7 +193,11 @@ struct LargeEvents: Sendable {
 }
 
 extension WatchFormat {
-    fileprivate func bytes(of changes: [Change], through version: Timestamp, answerLimit: Int) -> Bytes {
-        wait == nil ? commits(changes) : answer(changes, through: version, byteLimit: answerLimit, requestID: []).body
+    fileprivate func bytes(of changes: [Change], through version: Timestamp, answerLimit: Int)
+        -> Bytes
+    {
+        wait == nil
+            ? commits(changes)
+            : answer(changes, through: version, byteLimit: answerLimit, requestID: []).body
     }
 }

@@ -138,7 +138,9 @@ extension Gateway {
         continueWaitingWatches(at: now, into: &effects)
         for exchange in watches.takeDue(at: now.instant) {
             guard let watch = watches[exchange] else { continue }
-            let version = watch.stage == .starved || watch.stage == .encoding ? watch.version : feed.version(of: exchange)
+            let version =
+                watch.stage == .starved || watch.stage == .encoding
+                ? watch.version : feed.version(of: exchange)
             if watch.request.format.wait != nil, watch.hasCaughtUp, let version {
                 answerWatch(exchange, with: nil, through: version, at: now, into: &effects)
             } else if streams[exchange]?.begunAt == nil {

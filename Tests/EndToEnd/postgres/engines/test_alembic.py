@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-import martlet.alembic  # noqa: F401
+import martlet.orm.alembic  # noqa: F401
 import pytest
 import sqlalchemy as sa
 from alembic import command

@@ -37,9 +37,9 @@ def project():
         DATABASES={
             "default": database("django.db.backends.postgresql", "django"),
             "local": database("django.db.backends.postgresql", "django_local"),
-            "attached": database("martlet.django", "django_attached"),
-            "mixed": database("martlet.django", "django_local,django_attached"),
-            "no_extension": database("martlet.django", "django_attached,public", "template1"),
+            "attached": database("martlet.orm.django", "django_attached"),
+            "mixed": database("martlet.orm.django", "django_local,django_attached"),
+            "no_extension": database("martlet.orm.django", "django_attached,public", "template1"),
         },
         INSTALLED_APPS=[f"django.contrib.{name}" for name in APPS],
         SECRET_KEY="test",
