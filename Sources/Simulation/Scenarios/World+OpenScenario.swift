@@ -20,6 +20,7 @@ extension Shape {
     mutating func limitOpenTransactions(toKeys count: Int) {
         (open.limits.keys, open.limits.bytes, open.limits.locks) = (count, 8 * count, count / 2)
         (watches.limits.commitBytes, watches.limits.roundBytes) = (open.limits.changeBytes, 1)
+        (watches.limits.largeBytes, watches.limits.encodedInlineBytes) = (1, 1)
         (commits.keysPerPart, readerLimits.keysPerUndo) = (2, 2)
     }
 }
