@@ -17,6 +17,7 @@ package import RocksStorage
 package import Settings
 package import Storage
 internal import Telemetry
+internal import Transactions
 
 /// A failure after which the caller has to drain and stop the node.
 package enum NodeFailure: Hashable, Sendable {
@@ -228,7 +229,7 @@ package final class RunningNode: Sendable {
     /// - Parameter diskBytes: the size of the file system that contains the data.
     package static func storeMemoryBound(cacheBytes: Int?, diskBytes: UInt64) -> Int {
         options(cacheBytes, diskBytes: diskBytes, failpoints: FailpointRegistry())
-            .storeMemoryBound
+            .storeMemoryBound + Limits.openBytesPerNode
     }
 
     static func options(

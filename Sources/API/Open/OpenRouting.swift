@@ -11,8 +11,8 @@ extension Router {
         var call = OpenCall(route == .batch ? .step : .begin, OpenID(anchor: .least))
         call.wait = try query.lockWait()
         // Generated clients send `null` for an optional body.
-        let content = (request.body ?? []).lazy.filter { $0 > UInt8(ascii: " ") }
-        let hasBody = !content.isEmpty && !content.elementsEqual("null".utf8)
+        let content = (request.body ?? []).lazy.filter { !" \t\r\n".utf8.contains($0) }
+        let hasBody = request.body?.isEmpty == false && !content.elementsEqual("null".utf8)
         switch route {
         case .batch:
             try Self.readBody(request, allowed: FieldNames(.operations)) {

@@ -20,10 +20,9 @@ struct TxnListCommand: AsyncParsableCommand {
         commandName: "list",
         abstract: "List the transactions that hold locks, the oldest first.",
         discussion: """
-            Commits that are large or span regions take locks, and so do open transactions, which
-            have a table of their own. If the node that runs one fails, the leader releases its
-            locks within seconds. POST /v1/txns/ID/rollback ends an open one.
-
+            Commits that are large or span regions take locks. So do open transactions,
+            which have a table of their own; POST /v1/txns/ID/rollback ends one. If the
+            node that runs a transaction fails, its locks end within seconds.
               martlet txn list
               martlet txn list --json    # every lock, with its first key
             """)

@@ -37,30 +37,4 @@ import Testing
         }
         #expect(try await nodes.regions(at: 1).count <= 16)
     }
-
-    /// A leader needs three windows of ten seconds to trust a key. Batches reach three times the
-    /// necessary rate with little CPU time, and another process sends them, so that busy test
-    /// threads do not interrupt the load.
-    @Test func aBusyRegionSplitsInTheMiddleOfItsLoad() async throws {
-        try await withThreeNodes(cores: .varying) { nodes in
-            // A cluster splits by load only after its first split.
-            try await nodes.split(at: "z")
-            let load = try Program(
-                "bench", nodes.url(2), "--workload", "batch", "--batch-size", "1000", "--rate",
-                "15",
-                "--connections", "4", "--keys", "1000", "--value-size", "1", "--duration", "600s"
-            ).start()
-            defer { load.kill() }
-            try await nodes.wait("a split", minutes: 3) {
-                try #require(load.isRunning, "\(load.messages)")
-                return try await nodes.regions(at: 1).count > 2
-            }
-            load.kill()
-            let border = try #require(try await nodes.regions(at: 1).first?.end)
-            let keys = try await nodes.rawKeys("", at: 3)
-            #expect(keys.count == 1_000)
-            // The border is the median of only 32 samples.
-            #expect((100...900).contains(keys.count { $0 < border }), "\(border)")
-        }
-    }
 }

@@ -1,6 +1,9 @@
 """Stores with different numbers of event loops, whose connections are on different ones."""
 
+import subprocess
+
 import pytest
+from harness import PROGRAM
 
 pytestmark = pytest.mark.long
 
@@ -30,3 +33,22 @@ def test_connections_on_any_loop_carry_moves_and_survive_faults(cluster, start_l
     load.check()
     for node in cluster.nodes:
         node.stop()
+
+
+def test_reads_that_fill_a_loop_split_their_region_in_the_middle(cluster):
+    """The split depends on CPU time, so the loop needs a core to itself."""
+    cluster.options[cluster.options.index("--cores") + 1] = "2"
+    cluster.create(3)
+    node = cluster.nodes[0]
+    command = [PROGRAM, "bench", node.url, "--load", "--keys", "1000", "--duration", "600s"]
+    command += ["--workload", "scan", "--scan-limit", "10", "--http", "2", "--streams", "32"]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as load:
+        try:
+            cluster.until(
+                lambda: len(node.get("/v1/regions")["regions"]) > 1, "a split", 1, seconds=120
+            )
+        finally:
+            load.kill()
+    border = node.get("/v1/regions")["regions"][0]["end"]
+    # The border is the median of only 32 samples.
+    assert 100 <= node.get(f"/v1/raw/count?end={border}")["count"] <= 900

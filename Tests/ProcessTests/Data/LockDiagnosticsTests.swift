@@ -95,7 +95,9 @@ import Testing
         try withFailpointNode { node, _ in
             let rows = try list(node)
             #expect(rows.status == 0 && rows.text.isEmpty && rows.messages.isEmpty)
-            #expect(try list(node, "--json").text == #"{"locks":[],"truncated":false}"# + "\n")
+            #expect(
+                try list(node, "--json").text
+                    == #"{"locks":[],"open_transactions":[],"truncated":false}"# + "\n")
             #expect(try list(node, "--limit", "501").status == 64)
         }
     }
