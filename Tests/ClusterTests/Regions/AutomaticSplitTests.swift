@@ -1,4 +1,4 @@
-// Three nodes split regions by themselves: by size and by load.
+// Three nodes split regions by themselves when these grow.
 import Base
 import Foundation
 import HTTP

@@ -177,7 +177,7 @@ def broken_rule(case):
         value for name, value in (case.headers or {}).items()
         if name.lower() in ("if-match", "if-none-match")]
     query = {
-        name: {"true": True, "false": False}.get(value, value)
+        name: value == "true" if value in ("true", "false") else value
         for name, value in (case.query or {}).items()}
     try:
         judge_rule(query)

@@ -58,7 +58,8 @@ extension Gateway {
         case .accepted(let exchange, let version):
             beginWatch(exchange, at: version, at: now, into: &effects)
         case .caughtUp(let exchange):
-            guard let watch = watches[exchange], let wait = watch.request.format.wait else {
+            // One that has left the feed in this step still waits for its large commit.
+            guard let watch = watches[exchange], watch.stage == .following, let wait = watch.request.format.wait else {
                 return
             }
             watches[exchange]?.hasCaughtUp = true
