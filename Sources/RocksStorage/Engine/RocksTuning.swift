@@ -158,7 +158,7 @@ struct RocksTuning: ~Copyable {
         // The level sizes depend on the last level, which limits space amplification to about 1.1.
         rocksdb_options_set_level_compaction_dynamic_level_bytes(made, 1)
         // Memtables are small for the sake of scans. Where tables are larger, compactions begin
-        // later and have fewer levels, with which a bulk load writes a quarter less.
+        // later and have fewer levels, with which a bulk load writes up to a quarter less.
         rocksdb_options_set_max_bytes_for_level_base(made, UInt64(options.firstLevelBytes))
         if family == .raw, options.tableBytes >= 2 * options.memtableBytes {
             rocksdb_options_set_level0_file_num_compaction_trigger(made, 8)

@@ -93,7 +93,8 @@ final class ReaderPool: Sendable {
                             sum.flatMap { next.map($0.adding) }
                         })
                 }
-                submit(part, isLong: false)
+                // With large values a piece has few keys, and would pass for a short read.
+                if let part = long.withLock({ $0.wait(part) }) { submit(part, isLong: true) }
             }
         }
     }

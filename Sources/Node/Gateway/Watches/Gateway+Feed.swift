@@ -59,7 +59,9 @@ extension Gateway {
             beginWatch(exchange, at: version, at: now, into: &effects)
         case .caughtUp(let exchange):
             // One that has left the feed in this step still waits for its large commit.
-            guard let watch = watches[exchange], watch.stage == .following, let wait = watch.request.format.wait else {
+            guard let watch = watches[exchange], watch.stage == .following,
+                let wait = watch.request.format.wait
+            else {
                 return
             }
             watches[exchange]?.hasCaughtUp = true

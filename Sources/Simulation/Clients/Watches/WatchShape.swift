@@ -58,7 +58,9 @@ extension FeedLimits {
         for (limit, range) in sizes where generator.chance(1, in: 2) {
             self[keyPath: limit] = generator.pick(range)
         }
-        if roundBytes < largeBytes, roundBytes.isMultiple(of: 2) { encodedInlineBytes = roundBytes / 4 }
+        if roundBytes < largeBytes, roundBytes.isMultiple(of: 2) {
+            encodedInlineBytes = roundBytes / 4
+        }
         let periods: [(WritableKeyPath<FeedLimits, Duration>, ClosedRange<Int>)] = [
             (\.pollWait, 20...300), (\.oldAfter, 0...100), (\.progressPause, 10...300),
             (\.lateness, 1...20), (\.leaderWait, 300...2_000),
