@@ -37,11 +37,10 @@ def test_connections_on_any_loop_carry_moves_and_survive_faults(cluster, start_l
 
 def test_reads_that_fill_a_loop_split_their_region_in_the_middle(cluster):
     """The split depends on CPU time, so the loop needs a core to itself."""
-    cluster.options[cluster.options.index("--cores") + 1] = "2"
     cluster.create(3)
     node = cluster.nodes[0]
     command = [PROGRAM, "bench", node.url, "--load", "--keys", "1000", "--duration", "600s"]
-    command += ["--workload", "scan", "--scan-limit", "10", "--http", "2", "--streams", "32"]
+    command += ["--workload", "get", "--http", "2", "--connections", "8", "--streams", "64"]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as load:
         try:
             cluster.until(
