@@ -3206,6 +3206,8 @@ components:
         countKeys. `delete_range`: as RawRangeDeletion. `touch`: as KvTouch. `increment`: as
         KvIncrement. In a batch `put`, `delete`, `touch` and `increment` also accept if_version and
         if_absent; in a transaction the conditions are in `compare`. `cas` exists only in rawRunBatch.
+        `unlock`: key. It exists only with `txn`, and releases the lock of a key that the transaction
+        has not written. The commit then does not check what was read under that lock.
       required: [op]
       properties:
         op: { $ref: '#/components/schemas/RawOpKind' }
@@ -3386,7 +3388,7 @@ components:
         key: { type: string, minLength: 1, description: 'A key that it will use, which makes the commit faster. By default the first of `ops`.' }
         key_base64: { type: string, minLength: 1 }
         ttl_seconds: { type: integer, format: int32, minimum: 1, maximum: 600, description: It is rolled back after this time without a step; 10 by default. }
-        ends_with_connection: { type: boolean, description: Roll back when the connection of this request closes. }
+        ends_with_connection: { type: boolean, description: Roll back when the connection of this request closes. The connection may then be idle for `open_txn_seconds`. }
         ops:
           type: array
           maxItems: 10000

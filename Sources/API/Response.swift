@@ -116,6 +116,8 @@ package struct Response: Hashable, Sendable {
     package var body: Bytes
     /// The client must not send more requests on this connection: `Connection: close`, or GOAWAY.
     package var closesConnection: Bool
+    /// An open transaction ends with this connection, which therefore gets `ownerIdleTimeout`.
+    package var ownsTransaction = false
     /// The error code for logs and metrics; nil for a success.
     package var problem: ProblemCode?
     package var repetition: Repetition?

@@ -43,6 +43,8 @@ package struct OpenCall: Hashable, Sendable {
     package var work = Transaction(then: [])
     /// The places of the gets that lock their keys.
     package var lockingReads: Set<Int> = []
+    /// The places of the operations that release a lock. Each is a count of its one key.
+    package var unlocks: Set<Int> = []
     package var wait = Duration.seconds(Limits.keyWaitSeconds)
     /// The options of `begin`, which stays on its core.
     package var idleSeconds = Limits.openIdleSeconds
@@ -50,7 +52,9 @@ package struct OpenCall: Hashable, Sendable {
 
     package init(_ kind: Kind, _ id: OpenID) { (self.kind, self.id) = (kind, id) }
 
-    package var isRead: Bool { kind == .step && !work.isWrite }
+    /// An unlock is none. History: (1) it is delayed, (2) the client repeats it, and locks and
+    /// reads the key again, (3) the first one arrives, and the commit does not check that read.
+    package var isRead: Bool { kind == .step && !work.isWrite && unlocks.isEmpty }
 }
 
 /// The outcome of every `OpenStep`.

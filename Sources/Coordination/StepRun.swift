@@ -40,6 +40,8 @@ package struct StepRun: Sendable {
     private var values: [Key: OperationResult] = [:]
     private var busyKeys: Set<Key> = []
     private var newLocks: Set<Key> = []
+    /// The keys of its unlocks, unless it has read them again.
+    private var unlocked: Set<Key> = []
 
     private var outcomes: [Outcome] = []
     private var answerBytes = 0
@@ -104,6 +106,14 @@ package struct StepRun: Sendable {
         for (key, write) in replaced.reversed() { buffer.replace(key, by: write) }
         buffer.forgetLocks(newLocks)
         return newLocks.sorted().map { LockedKey($0) }
+    }
+
+    /// Returns the locks to release after a success. A written key keeps its lock.
+    package func unlock(in buffer: inout OpenBuffer) -> [LockedKey] {
+        guard !unlocked.isEmpty else { return [] }
+        let keys = unlocked.filter { buffer.writes[$0] == nil }
+        defer { buffer.forgetLocks(keys) }
+        return keys.compactMap { buffer.lock(of: $0) }
     }
 
     // MARK: Locks
@@ -204,7 +214,11 @@ package struct StepRun: Sendable {
                 }
                 return [operation] + more
             }
+            unlocked.remove(key)
             add(known)
+        case (.count(let range), _) where call.unlocks.contains(place):
+            unlocked.insert(range.start)
+            add(.deleted(previous: nil))
         case (.scan(let scan), nil) where !buffer.writtenKeys(in: scan.range, limit: 1).isEmpty:
             if !buffer.mayRead(1, limits) { failure = OpenReport(.tooLarge) }
             rangeRead = .scan(MergedScan(scan))

@@ -1,5 +1,5 @@
 /// The responses and the problems of open transactions.
-internal import Base
+package import Base
 internal import Commands
 internal import Transactions
 
@@ -30,7 +30,8 @@ func respond(
     let state =
         report.status == .open
         ? "open" : report.status == .committed ? "committed" : "not_committed"
-    return .json(status: status, pretty: format.isPretty, requestID: requestID) { json in
+    var response = Response.json(status: status, pretty: format.isPretty, requestID: requestID) {
+        json in
         json.beginObject()
         json.member("txn_id", call.id.text)
         json.member("state", state)
@@ -39,6 +40,13 @@ func respond(
         if call.kind == .begin, !report.outcomes.isEmpty { json.write(report.outcomes, of: steps) }
         json.endObject()
     }
+    response.ownsTransaction = call.endsWithConnection
+    return response
+}
+
+extension Limits {
+    /// Replaces `idleTimeout` for a connection with which a transaction ends.
+    package static let ownerIdleTimeout = Duration.seconds(openSecondsMax)
 }
 
 extension OpenCall {

@@ -90,13 +90,18 @@ extension OpenCall {
             try element.read(
                 value, at: .element(.operations, index), allowed: allowed,
                 unnamed: FieldNames(.cursor))
+            if try element.text(.operation, { $0.elementsEqual("unlock".utf8) }) == true {
+                try element.allowOnly(FieldNames(.operation, .key, .keyBase64), with: "op unlock")
+                unlocks.insert(index)
+                return work.then.append(.count(KeyRange(only: try element.key())))
+            }
             let (kind, operation) = try VersionedOperation.read(
                 element, inTransaction: false, mayLock: true)
             guard kind != .deleteRange, kind != .touch, kind != .increment else {
                 throw element.mistake(
                     .invalidArgument, .operation,
-                    "An open transaction takes get, put, delete, scan and count. Read with a lock, "
-                        + "and put what you have computed.")
+                    "An open transaction takes get, put, delete, scan, count and unlock. Read with "
+                        + "a lock, and put what you have computed.")
             }
             try element.refuseInStep(refused)
             if try element.flag(.lock) == true { lockingReads.insert(index) }

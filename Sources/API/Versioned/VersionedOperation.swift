@@ -59,6 +59,11 @@ enum VersionedOperation: String, CaseIterable {
             throw fields.mistake(.invalidArgument, .operation, "Required: one of \(known).")
         }
         guard let operation = Self(rawValue: word) else {
+            guard word != "unlock" else {
+                throw fields.mistake(
+                    .invalidArgument, .operation,
+                    "Is a step of an open transaction. Send it to /v1/batch?txn={txn_id}.")
+            }
             let nearest =
                 namesElsewhere[word.lowercased()]?.rawValue
                 ?? NearestName.find(word, among: allCases.map(\.rawValue))

@@ -33,7 +33,7 @@ extension HTTP1Session {
             refuse(
                 state.requestBytesFit
                     ? FrontProblems.bodyTimeout() : FrontProblems.requestsTakeTooMuchMemory())
-        } else if exchanges.isEmpty, state.has(Limits.idleTimeout, passedSince: since) {
+        } else if exchanges.isEmpty, state.has(idleTimeout, passedSince: since) {
             state.counters.timeouts[.idle] += 1
             closing = .timeout
         }

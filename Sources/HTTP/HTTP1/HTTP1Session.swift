@@ -68,6 +68,7 @@ package final class HTTP1Session {
     var progress = 0
     /// When the stall timeout of the body, or the idle timeout, started.
     var since: UInt32
+    var idleTimeout = Limits.idleTimeout
     /// When an incomplete header section started.
     var headSince: UInt32?
     /// Bytes of that section that are counted as request memory.
@@ -324,6 +325,7 @@ package final class HTTP1Session {
         let index = Int(sequence &- first.sequence)
         guard index >= 0, index < exchanges.count, exchanges[index].isServed else { return }
         endServing(at: index)
+        if response.ownsTransaction { idleTimeout = Limits.ownerIdleTimeout }
         var answer = state.encoded(response, takesGzip: exchanges[index].takesGzip)
         if !exchanges[index].isHead, !state.responses.admits(answer.body, isPreferred: isPreferred)
         {

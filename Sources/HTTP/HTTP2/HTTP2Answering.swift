@@ -19,6 +19,7 @@ extension HTTP2Session {
         submit(
             index, state.encoded(response, takesGzip: slab[index].takesGzip),
             isPreferred: isPreferred)
+        if response.ownsTransaction { idleTimeout = Limits.ownerIdleTimeout }
         if response.closesConnection, peerStreams == 0 { drain() }
     }
 

@@ -62,6 +62,7 @@ package final class HTTP2Session {
     var sender = Sender()
     var credentials = CredentialReader()
     var idleSince: UInt32
+    var idleTimeout = Limits.idleTimeout
     private(set) var drainState = DrainState.serving
     private var drainSince: UInt32 = 0
     /// The connection belongs to another store that does not know yet that this node stops.
@@ -314,7 +315,7 @@ extension HTTP2Session {
             return terminate(NGHTTP2_ENHANCE_YOUR_CALM.rawValue, .timeout)
         }
         if isIdle {
-            if drainState == .serving, state.has(Limits.idleTimeout, passedSince: idleSince) {
+            if drainState == .serving, state.has(idleTimeout, passedSince: idleSince) {
                 state.counters.timeouts[.idle] += 1
                 terminate(NGHTTP2_NO_ERROR.rawValue, .timeout)
             }

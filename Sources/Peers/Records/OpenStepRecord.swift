@@ -18,6 +18,7 @@ enum OpenStepRecord {
                 TransactionRecord.append(call.work, 4, to: &bytes)
                 bytes.appendField(5, packed: call.lockingReads.sorted().map { UInt64($0) })
                 bytes.appendField(6, varint: call.wait.wholeNanoseconds)
+                bytes.appendField(10, packed: call.unlocks.sorted().map { UInt64($0) })
             case .renew(let id, let range, let count):
                 bytes.appendField(1, varint: Kind.renew.rawValue)
                 bytes.appendField(2, use: KeyUse(id, .least))
@@ -41,7 +42,7 @@ enum OpenStepRecord {
         var (kind, callKind): (UInt64, UInt64) = (0, 0)
         var use: KeyUse?
         var (work, wait, range, count) = (Transaction(then: []), Duration.zero, KeyRange.all, 0)
-        var (places, keys): ([UInt64], [Key]) = ([], [])
+        var (places, unlocks, keys): ([UInt64], [UInt64], [Key]) = ([], [], [])
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = try reader.varint(field)
@@ -53,6 +54,7 @@ enum OpenStepRecord {
             case 7: range = try reader.range(field)
             case 8: count = try reader.count(field)
             case 9: keys.append(Key(try reader.copied(field)))
+            case 10: try reader.numbers(field, into: &unlocks)
             default: try reader.skip(field)
             }
         }
@@ -61,6 +63,7 @@ enum OpenStepRecord {
             var call = OpenCall(callKind, use.id)
             (call.work, call.wait) = (work, wait)
             call.lockingReads = Set(places.map { Int(clamping: $0) })
+            call.unlocks = Set(unlocks.map { Int(clamping: $0) })
             return .call(call)
         case (.renew, let use?, _) where !range.isEmpty: return .renew(use.id, range, count: count)
         case (.release, let use?, _) where !range.isEmpty: return .release(use.id, range, keys)

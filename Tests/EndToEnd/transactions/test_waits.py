@@ -169,3 +169,36 @@ def test_an_idle_transaction_expires_and_others_keep_their_locks(cluster):
 
 def test_the_command_lists_open_transactions(cluster):
     assert Txn(cluster, lock("k")).id in cluster.command("txn", "list")
+
+
+def unlock(key):
+    return {"op": "unlock", "key": key}
+
+
+def test_an_unlock_passes_the_key_on_and_forgets_its_read(cluster):
+    holder, waiter = Txn(cluster, lock("k"), lock("l"), put("z")), Txn(cluster)
+    write = holder.blocks(waiter.put, "k", 2)
+    results = ok(holder.batch(unlock("a"), unlock("k"), unlock("z"))).json()["results"]
+    assert results == [{"ok": True}] * 3
+    ok(write.result())
+    for kept in "lz":
+        problem(waiter.lock(kept, wait=0), 409, "lock_timeout")
+    ok(waiter.commit())
+    ok(holder.commit())
+    assert stored(cluster) == {"k": "2", "z": "1"}
+
+
+def test_an_unlock_keeps_the_read_of_the_snapshot(cluster):
+    txn = Txn(cluster, {"op": "get", "key": "k"})
+    ok(txn.batch(lock("k"), unlock("k"), put("z")))
+    store(cluster, k=2)
+    problem(txn.commit(), 409, "txn_conflict")
+
+
+def test_a_lock_stays_if_the_step_of_its_unlock_fails_or_reads_it_again(cluster):
+    txn, other = Txn(cluster, lock("k")), Txn(cluster, lock("z"))
+    problem(txn.batch(unlock("k"), lock("z"), wait=1), 409, "lock_timeout")
+    problem(other.lock("k", wait=0), 409, "lock_timeout")
+    ok(txn.batch(unlock("k"), lock("k")))
+    problem(other.lock("k", wait=0), 409, "lock_timeout")
+    assert "?txn=" in cluster[0].send("POST", "/v1/batch", {"ops": [unlock("k")]}).text

@@ -210,7 +210,10 @@ struct OpenTransaction: Sendable {
             send(commands, .lock, until: call.deadline, &turn)
         case .read(let read)?: turn.actions.append(.read(read, until: call.deadline))
         case .end(let report)? where report.status == .open:
-            run = nil
+            if let unlocked = run.take()?.unlock(in: &buffer), !unlocked.isEmpty {
+                withdraw(.retake, &turn)
+                release(unlocked, isEnd: false, &turn)
+            }
             if call.isStep { complete(report, &turn) } else { commit(&turn) }
         case .end(let report)?: fail(report, &turn)
         case nil: break
