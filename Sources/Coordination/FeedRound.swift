@@ -53,7 +53,9 @@ package struct FeedRound: Sendable {
     package var isDone: Bool { due.isEmpty && asked.isEmpty && resting.isEmpty && found.isEmpty }
 
     /// After `takeCommits`: whether the next commit is larger than an event may be.
-    package var isOversize: Bool { byteCount > limits.roundBytes + limits.commitBytes }
+    package var isOversize: Bool {
+        byteCount > limits.roundBytes + limits.commitBytes(with: detail)
+    }
 
     // MARK: Pages
 

@@ -70,8 +70,12 @@ package struct FeedLimits: Hashable, Sendable {
     /// Bytes of changes that a round keeps while it waits for other regions.
     package var roundBytes = 8 << 20
     /// Maximum size of the changes of one commit: those of the largest open transaction. Only
-    /// range deletes and previous values can exceed it.
+    /// range deletes can exceed it.
     package var commitBytes = OpenLimits().changeBytes
+    /// Previous values get as much again.
+    package func commitBytes(with detail: ChangeDetail) -> Int {
+        detail.hasPrevious ? 2 * commitBytes : commitBytes
+    }
     /// Bytes without a whole commit from which on the rounds of a core take turns, and read pages
     /// of this size. For each page a leader searches all keys of the commit.
     package var largeBytes = Limits.bytesPerPage

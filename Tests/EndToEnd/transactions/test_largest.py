@@ -68,9 +68,9 @@ def test_streams_that_resume_at_different_versions(history):
     assert [stream.result() for stream in streams] == [SIZES] * 8
 
 
-def test_previous_values_count_towards_the_limit_of_an_event(history):
-    (event,) = events(history, 1, NDJSON, previous="true")
-    assert event["problem"]["code"] == "answer_too_large"
+def test_a_stream_with_previous_values(history):
+    found = events(history, 2, NDJSON, previous="true")
+    assert [sum("previous" in change for change in each["changes"]) for each in found] == SIZES
 
 
 def test_long_polls(history):

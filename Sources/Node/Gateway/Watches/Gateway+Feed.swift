@@ -81,7 +81,8 @@ extension Gateway {
                 case .refused(let refusal): Problem(ofWatch: refusal)
                 case .unissued(let last): request.unissuedVersion(last: last)
                 case .commitTooLarge(let version):
-                    .commitTooLarge(at: version, limit: watches.limits.commitBytes)
+                    .commitTooLarge(
+                        at: version, limit: watches.limits.commitBytes(with: request.format.detail))
                 }
             endWatch(exchange, with: problem, at: now, into: &effects)
         }
