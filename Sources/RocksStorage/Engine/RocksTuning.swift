@@ -162,6 +162,9 @@ struct RocksTuning: ~Copyable {
         rocksdb_options_set_max_bytes_for_level_base(made, UInt64(options.firstLevelBytes))
         if family == .raw, options.tableBytes >= 2 * options.memtableBytes {
             rocksdb_options_set_level0_file_num_compaction_trigger(made, 8)
+            // Such a compaction takes twice as long, so twice as many tables arrive meanwhile.
+            rocksdb_options_set_level0_slowdown_writes_trigger(made, 40)
+            rocksdb_options_set_level0_stop_writes_trigger(made, 72)
         }
         rocksdb_options_set_target_file_size_base(made, UInt64(options.tableBytes))
         // RocksDB stops adding inputs to a compaction only after exceeding the limit.
