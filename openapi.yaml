@@ -3763,6 +3763,7 @@ components:
       example: { value: '43', etag: 17e62166fc8586dfa4d1bc0e1742c08b }
     Limits:
       type: object
+      description: docs/limits.md explains each of them.
       required:
         - key_bytes
         - value_bytes
@@ -3831,6 +3832,42 @@ components:
         replace_after_seconds_max: { type: integer, format: int64 }
         move_bytes_per_second_min: { type: integer, format: int64 }
         move_bytes_per_second_max: { type: integer, format: int64 }
+        connections: { type: integer, format: int64 }
+        streams_per_connection: { type: integer, format: int64 }
+        unsent_response_bytes: { type: integer, format: int64 }
+        stall_bytes: { type: integer, format: int64 }
+        stall_seconds: { type: integer, format: int64 }
+        header_timeout_seconds: { type: integer, format: int64 }
+        txn_region_borders: { type: integer, format: int64 }
+        wide_txns_per_region: { type: integer, format: int64 }
+        staleness_seconds: { type: integer, format: int64 }
+        forwarded_bytes: { type: integer, format: int64 }
+        streams_per_core: { type: integer, format: int64 }
+        grouping_queries_per_core: { type: integer, format: int64 }
+        query_columns: { type: integer, format: int64 }
+        column_name_bytes: { type: integer, format: int64 }
+        column_path_parts: { type: integer, format: int64 }
+        row_depth: { type: integer, format: int64 }
+        columns_listed: { type: integer, format: int64 }
+        query_conditions: { type: integer, format: int64 }
+        query_constants: { type: integer, format: int64 }
+        query_constant_bytes: { type: integer, format: int64 }
+        query_groups: { type: integer, format: int64 }
+        query_group_bytes: { type: integer, format: int64 }
+        query_group_columns: { type: integer, format: int64 }
+        query_aggregates: { type: integer, format: int64 }
+        ranges_listed: { type: integer, format: int64 }
+        watch_event_bytes: { type: integer, format: int64 }
+        merge_bytes: { type: integer, format: int64 }
+        tokens: { type: integer, format: int64 }
+        token_table_bytes: { type: integer, format: int64 }
+        token_name_bytes: { type: integer, format: int64 }
+        token_rights: { type: integer, format: int64 }
+        token_prefix_bytes: { type: integer, format: int64 }
+        restores: { type: integer, format: int64 }
+        records_listed: { type: integer, format: int64 }
+        conflicts_listed: { type: integer, format: int64 }
+        size_ranges: { type: integer, format: int64 }
       example:
         key_bytes: 4096
         value_bytes: 4194304

@@ -69,59 +69,6 @@ extension Response {
         }
     }
 
-    /// The limits that clients can reach. Sizes refer to decoded data.
-    package static func limits(pretty: Bool, requestID: Bytes) -> Response {
-        .json(pretty: pretty, requestID: requestID) { json in
-            json.beginObject()
-            json.member("key_bytes", Limits.keyBytes)
-            json.member("value_bytes", Limits.valueBytes)
-            json.member("body_bytes", Limits.bodyBytes)
-            json.member("url_bytes", Limits.targetBytes)
-            json.member("header_bytes", Limits.headerBytes)
-            json.member("header_fields", Limits.headerFields)
-            json.member("batch_operations", Limits.operationsPerBatch)
-            json.member("batch_answer_bytes", Limits.batchAnswerBytes)
-            json.member("range_delete_keys", Limits.keysPerRangeDelete)
-            json.member("range_delete_key_bytes", Limits.keyBytesPerRangeDelete)
-            json.member("page_entries", Limits.entriesPerPage)
-            json.member("page_entries_default", Limits.entriesPerPageDefault)
-            json.member("page_bytes", Limits.bytesPerPage)
-            json.member("ttl_seconds", Limits.timeToLiveSecondsMax)
-            json.member("request_timeout_seconds", Limits.requestTimeoutMax.wholeSeconds)
-            json.member(
-                "request_timeout_seconds_default", Limits.requestTimeoutDefault.wholeSeconds)
-            json.member("json_depth", Limits.jsonDepth)
-            json.member("idle_timeout_seconds", Limits.idleTimeout.wholeSeconds)
-            json.member("undo_keys", Limits.keysPerUndo)
-            json.member("undo_bytes", Limits.undoBytes)
-            json.member("undo_versions", Limits.versionsPerUndo)
-            json.member("undo_changes_listed", Limits.changesListed)
-            json.member("history_seconds_min", Limits.historySeconds.lowerBound)
-            json.member("history_seconds_max", Limits.historySeconds.upperBound)
-            json.member("watches", Limits.watches)
-            json.member("changes_wait_seconds", Limits.changesWaitSecondsMax)
-            json.member("open_txn_seconds", Limits.openSecondsMax)
-            json.member("open_txn_keys", Limits.openKeys)
-            json.member("open_txn_bytes", Limits.openBytes)
-            json.member("open_txn_locks", Limits.openLocks)
-            json.member("open_txn_bytes_per_node", Limits.openBytesPerNode)
-            json.member("lock_wait_seconds", Limits.keyWaitSecondsMax)
-            json.member("idempotency_key_bytes", Limits.idempotencyKeyBytes)
-            json.member("idempotency_answer_bytes", Limits.outcomeBytes)
-            json.member("idempotency_seconds", Limits.outcomeKeptSeconds)
-            json.member("regions", Limits.regionsPerStore)
-            json.member("stores", Limits.storesMax)
-            json.member("replica_count", Limits.replicasMax)
-            json.member("labels", Limits.labelsPerStore)
-            json.member("label_bytes", Limits.labelBytes)
-            json.member("replace_after_seconds_min", Limits.replaceAfterSeconds.lowerBound)
-            json.member("replace_after_seconds_max", Limits.replaceAfterSeconds.upperBound)
-            json.member("move_bytes_per_second_min", Limits.moveBytesPerSecond.lowerBound)
-            json.member("move_bytes_per_second_max", Limits.moveBytesPerSecond.upperBound)
-            json.endObject()
-        }
-    }
-
     package static func status(_ report: NodeReport, pretty: Bool, requestID: Bytes) -> Response {
         .json(pretty: pretty, requestID: requestID) { json in
             json.beginObject()
@@ -131,7 +78,7 @@ extension Response {
             json.member("store_id", "\(report.store)")
             if let leader = report.leader { json.member("leader_store_id", "\(leader)") }
             json.member("started_at", report.startedAt.rfc3339)
-            json.member("uptime_seconds", report.uptime.wholeSeconds)
+            json.member("uptime_seconds", report.uptime.wholeNanoseconds / 1_000_000_000)
             json.member("ready", report.isReady)
             json.name("store")
             json.beginObject()
@@ -244,8 +191,4 @@ extension Bytes {
     fileprivate init(_ document: copenapi_document) {
         self.init(UnsafeBufferPointer(start: document.bytes, count: document.count))
     }
-}
-
-extension Duration {
-    fileprivate var wholeSeconds: UInt64 { wholeNanoseconds / 1_000_000_000 }
 }

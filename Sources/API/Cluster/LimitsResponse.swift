@@ -1,0 +1,101 @@
+/// `GET /v1/limits`: the limits that clients can reach. Sizes refer to decoded data.
+package import Base
+internal import Placement
+internal import Replication
+internal import Rows
+internal import Transactions
+
+extension Response {
+    package static func limits(pretty: Bool, requestID: Bytes) -> Response {
+        .json(pretty: pretty, requestID: requestID) { json in
+            json.beginObject()
+            for (name, value) in Limits.published { json.member(name, UInt64(value)) }
+            json.endObject()
+        }
+    }
+}
+
+extension Limits {
+    fileprivate static let published: KeyValuePairs<StaticString, any BinaryInteger & Sendable> = [
+        "key_bytes": keyBytes,
+        "value_bytes": valueBytes,
+        "body_bytes": bodyBytes,
+        "url_bytes": targetBytes,
+        "header_bytes": headerBytes,
+        "header_fields": headerFields,
+        "batch_operations": operationsPerBatch,
+        "batch_answer_bytes": batchAnswerBytes,
+        "range_delete_keys": keysPerRangeDelete,
+        "range_delete_key_bytes": keyBytesPerRangeDelete,
+        "page_entries": entriesPerPage,
+        "page_entries_default": entriesPerPageDefault,
+        "page_bytes": bytesPerPage,
+        "ttl_seconds": timeToLiveSecondsMax,
+        "request_timeout_seconds": requestTimeoutMax.components.seconds,
+        "request_timeout_seconds_default": requestTimeoutDefault.components.seconds,
+        "json_depth": jsonDepth,
+        "idle_timeout_seconds": idleTimeout.components.seconds,
+        "undo_keys": keysPerUndo,
+        "undo_bytes": undoBytes,
+        "undo_versions": versionsPerUndo,
+        "undo_changes_listed": changesListed,
+        "history_seconds_min": historySeconds.lowerBound,
+        "history_seconds_max": historySeconds.upperBound,
+        "watches": watches,
+        "changes_wait_seconds": changesWaitSecondsMax,
+        "open_txn_seconds": openSecondsMax,
+        "open_txn_keys": openKeys,
+        "open_txn_bytes": openBytes,
+        "open_txn_locks": openLocks,
+        "open_txn_bytes_per_node": openBytesPerNode,
+        "lock_wait_seconds": keyWaitSecondsMax,
+        "idempotency_key_bytes": idempotencyKeyBytes,
+        "idempotency_answer_bytes": outcomeBytes,
+        "idempotency_seconds": outcomeKeptSeconds,
+        "regions": regionsPerStore,
+        "stores": storesMax,
+        "replica_count": replicasMax,
+        "labels": labelsPerStore,
+        "label_bytes": labelBytes,
+        "replace_after_seconds_min": replaceAfterSeconds.lowerBound,
+        "replace_after_seconds_max": replaceAfterSeconds.upperBound,
+        "move_bytes_per_second_min": moveBytesPerSecond.lowerBound,
+        "move_bytes_per_second_max": moveBytesPerSecond.upperBound,
+        "connections": connections,
+        "streams_per_connection": streamsPerConnection,
+        "unsent_response_bytes": responseBytes,
+        "stall_bytes": stallBytes,
+        "stall_seconds": stallTimeout.components.seconds,
+        "header_timeout_seconds": headerTimeout.components.seconds,
+        "txn_region_borders": bordersPerCommit,
+        "wide_txns_per_region": wideTransactions,
+        "staleness_seconds": stalenessSecondsMax,
+        "forwarded_bytes": peerQueueBytes,
+        "streams_per_core": scanStreamsPerCore,
+        "grouping_queries_per_core": groupingQueriesPerCore,
+        "query_columns": columnsPerQuery,
+        "column_name_bytes": columnNameBytes,
+        "column_path_parts": partsPerPath,
+        "row_depth": rowDepth,
+        "columns_listed": listedColumns,
+        "query_conditions": conditionsPerQuery,
+        "query_constants": constantsPerQuery,
+        "query_constant_bytes": constantBytesPerQuery,
+        "query_groups": groupsPerQuery,
+        "query_group_bytes": groupBytesPerQuery,
+        "query_group_columns": groupColumnsPerQuery,
+        "query_aggregates": aggregatesPerQuery,
+        "ranges_listed": rangesPerRequest,
+        "watch_event_bytes": openBytes,
+        "merge_bytes": mergeBytes,
+        "tokens": tokens,
+        "token_table_bytes": tokenTableBytes,
+        "token_name_bytes": tokenNameBytes,
+        "token_rights": rightsPerToken,
+        "token_prefix_bytes": rightPrefixBytes,
+        "restores": restoresAtOnce,
+        "records_listed": inspectedRecords,
+        "conflicts_listed": conflictsNamed,
+        "size_ranges": rangesPerSizeSurvey,
+    ]
+}
