@@ -2813,7 +2813,7 @@ components:
   schemas:
     RawOpKind:
       type: string
-      enum: [get, put, delete, cas, scan, count, delete_range, touch, increment]
+      enum: [get, put, delete, cas, scan, count, delete_range, touch, increment, unlock]
       example: put
     KvEntry:
       type: object

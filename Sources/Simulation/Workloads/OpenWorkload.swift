@@ -46,6 +46,14 @@ struct OpenWorkload {
     mutating func draw(_ name: String, in bank: inout Bank) -> OpenSession {
         let transfer = generator.chance(1, in: 2) ? bank.beginOpenTransfer() : nil
         var plan = transfer.map { steps(ofTransfer: $0.writes) } ?? anySteps()
+        if generator.chance(1, in: 6),
+            let key = VersionedRequest(then: plan[0].operations).footprint.keys.first
+        {
+            for isLocking in [false, true] {
+                plan.insert(OpenRequest(.step, [.get(key)], isLocking: isLocking), at: 0)
+                plan[0].isProvisional = true
+            }
+        }
         if generator.chance(1, in: 3) { plan.insert(OpenRequest(.begin), at: 0) }
         (plan[0].kind, plan[0].idleSeconds) = (.begin, 1)
         var commit = OpenRequest(.commit)

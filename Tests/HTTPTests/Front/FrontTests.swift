@@ -252,6 +252,28 @@ import Testing
         #expect(harness.front.counters.timeouts[.idle] == 1)
     }
 
+    @Test(arguments: [false, true])
+    func aConnectionMayBeIdleForTheLifeOfItsTransaction(http2: Bool) throws {
+        let harness = FrontHarness()
+        let client: EmbeddedClient
+        if http2 {
+            let framed = try EmbeddedHTTP2Client(harness)
+            try framed.send(Frames.get(1, "/hold"))
+            client = framed.client
+        } else {
+            client = try harness.connect()
+            try client.send(hold)
+        }
+        var begun = Response(status: 201, contentType: .json)
+        begun.ownsTransaction = true
+        harness.front.respond(try #require(harness.core.held.first), begun)
+        harness.loop.run()
+        harness.pass(seconds: 599)
+        #expect(!client.isClosed)
+        harness.pass(seconds: 4)
+        #expect(client.isClosed)
+    }
+
     @Test func aRequestThatTheCoreWorksOnIsNotIdle() throws {
         let harness = FrontHarness()
         let client = try harness.connect()

@@ -14,6 +14,9 @@ struct OpenRequest {
     var operations: [VersionedRequest.Operation] = []
     /// Whether its gets lock their keys.
     var isLocking = false
+    /// The two steps of a lock that is released early. Neither is a part of the history.
+    var isProvisional = false
+    var isUnlocking: Bool { isProvisional && !isLocking }
     var waitSeconds: UInt64?
     var hasShortTimeout = false
     var idleSeconds: UInt64 = 10
@@ -41,7 +44,8 @@ struct OpenRequest {
 
     var shown: String {
         let work = operations.isEmpty ? nil : VersionedRequest(then: operations).shown
-        return [kind == .step ? nil : kind.rawValue, isLocking ? "lock" : nil, work]
+        let lock = isLocking ? "lock" : isUnlocking ? "unlock" : nil
+        return [kind == .step ? nil : kind.rawValue, lock, work]
             .compactMap(\.self).joined(separator: " ")
     }
 
@@ -56,7 +60,14 @@ struct OpenRequest {
             if case .increment(let key, let delta) = operation {
                 operation = .put(key, Bytes("\((numbers[key] ?? 0) + delta)".utf8), seconds: nil)
             }
-            operation.write(to: &json, isLocking: isLocking)
+            if isUnlocking, case .get(let key) = operation {
+                json.beginObject()
+                json.member("op", "unlock")
+                json.member("key", key.bytes)
+                json.endObject()
+            } else {
+                operation.write(to: &json, isLocking: isLocking)
+            }
         }
         json.endArray()
         json.endObject()

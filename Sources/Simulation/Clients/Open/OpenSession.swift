@@ -89,6 +89,7 @@ struct OpenSession {
         guard found.count == request.operations.count else {
             throw UnreadableResponse(reason: "\(request.shown) got \(found.count) results")
         }
+        guard !request.isProvisional else { return (.complete, "done") }
         var (effect, shown) = (Effect.complete, [String]())
         for (operation, object) in zip(request.operations, found) {
             if let code = object.objects["error"]?.text("code") {

@@ -43,7 +43,8 @@ extension World {
     private func addOpenClient() {
         var client = OpenClients.Client(
             session: open.workload.draw("t\(open.clients.count)", in: &bank))
-        if client.session.transfer != nil, client.session.plan.contains(where: \.isLocking),
+        if client.session.transfer != nil,
+            client.session.plan.contains(where: { $0.isLocking && !$0.isProvisional }),
             shape.splits.borders.allSatisfy(regions.isBorder), areSplitsDone
         {
             client.leaderCount = groups.leaderCount
