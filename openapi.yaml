@@ -3401,6 +3401,11 @@ components:
       description: Further writes and reads of an open transaction, with the fields of Commit.
       properties:
         read_version: { type: string, description: Required with `read_keys` or `read_ranges`. }
+        compare:
+          type: array
+          maxItems: 10000
+          description: Conditions on the state before this commit. A false one ends it with `txn_conflict`.
+          items: { $ref: '#/components/schemas/KvComparison' }
         ops: { type: array, maxItems: 10000, items: { $ref: '#/components/schemas/KvOp' } }
         read_keys: { type: array, maxItems: 10000, items: { $ref: '#/components/schemas/KvKey' } }
         read_ranges: { type: array, maxItems: 10000, items: { $ref: '#/components/schemas/KvRange' } }

@@ -87,7 +87,8 @@ package struct OpenReport: Hashable, Sendable {
 
     /// How a commit has ended.
     package init(_ outcome: TransactionOutcome) {
-        status = outcome.isCommitted ? .committed : outcome.conflicts.isEmpty ? .expired : .conflict
+        let isOutdated = outcome.mismatch != nil || !outcome.conflicts.isEmpty
+        status = outcome.isCommitted ? .committed : isOutdated ? .conflict : .expired
         (version, conflicts) = (outcome.isCommitted ? outcome.version : nil, outcome.conflicts)
     }
 }

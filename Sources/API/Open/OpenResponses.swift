@@ -102,8 +102,8 @@ extension Problem {
             key = report.uses.first?.key.bytes
             detail =
                 (report.uses.isEmpty
-                    ? "A key that this transaction has read has changed or expired. Reads with "
-                        + "lock=true keep other writers away."
+                    ? "A key that this transaction has read has changed or expired, or a "
+                        + "comparison is false. Reads with lock=true keep other writers away."
                     : "The lock of a key was lost with its leader, and another transaction has it.")
                 + " Nothing was written. Begin again."
         case (.lockTimeout, _): self = .lockTimeout(of: report.uses.first?.key)

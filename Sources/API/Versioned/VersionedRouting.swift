@@ -213,14 +213,7 @@ extension Router {
     private func transaction(_ request: Request) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: FieldNames(.compare, .then, .otherwise)) {
             (body, fields) throws(Problem) in
-            try fields.refuseLostCondition(.compare)
-            var transaction = Transaction(then: [])
-            var element = Fields(.body)
-            try Self.forEachElement(of: body, .compare, fields) { (value, index) throws(Problem) in
-                try element.read(
-                    value, at: .element(.compare, index), allowed: Fields.comparisonNames)
-                transaction.comparisons.append(try element.comparison())
-            }
+            var transaction = Transaction(comparisons: try Self.compare(body, fields), then: [])
             try Self.forEachOperation(of: body, .then, fields, inTransaction: true) {
                 (operation, _) in transaction.then.append(operation)
             }
@@ -255,11 +248,12 @@ extension Router {
     /// The writes of an optimistic transaction, with what its client has read.
     /// - Parameter isOpen: the body adds to an open transaction, and may lack any field.
     func commit(_ request: Request, isOpen: Bool = false) throws(Problem) -> CommandRequest {
-        let allowed = FieldNames(.readVersion, .operations, .readKeys, .readRanges)
+        let reads = FieldNames(.readVersion, .readKeys, .readRanges)
+        let allowed = reads.union(
+            isOpen ? FieldNames(.operations, .compare) : FieldNames(.operations))
         return try Self.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
             let version = try fields.timestamp(.readVersion)
-            guard version != nil || isOpen && fields.names.isSubset(of: FieldNames(.operations))
-            else {
+            guard version != nil || isOpen && fields.names.isDisjoint(with: reads) else {
                 throw fields.mistake(
                     .invalidArgument, .readVersion,
                     "Required: the version at which you have read, as in GET /v1/version.")
@@ -288,12 +282,25 @@ extension Router {
                     value, at: .element(.readRanges, index), allowed: Fields.boundNames)
                 readSet.ranges.append(try element.bounds()?.range ?? .all)
             }
+            var commit = Transaction(then: writes, readSet: version == nil ? nil : readSet)
+            commit.comparisons = try Self.compare(body, fields)
             return CommandRequest(
-                commands: [
-                    .transaction(Transaction(then: writes, readSet: version == nil ? nil : readSet))
-                ],
-                answer: AnswerFormat(.versioned(.committed)))
+                commands: [.transaction(commit)], answer: AnswerFormat(.versioned(.committed)))
         }
+    }
+
+    private static func compare(_ body: JSONValue, _ fields: Fields) throws(Problem)
+        -> [Transaction.Comparison]
+    {
+        try fields.refuseLostCondition(.compare)
+        guard fields.names.contains(.compare) else { return [] }
+        var comparisons: [Transaction.Comparison] = []
+        var element = Fields(.body)
+        try forEachElement(of: body, .compare, fields) { (value, index) throws(Problem) in
+            try element.read(value, at: .element(.compare, index), allowed: Fields.comparisonNames)
+            comparisons.append(try element.comparison())
+        }
+        return comparisons
     }
 
     private static func forEachOperation(

@@ -114,6 +114,7 @@ package struct OpenBuffer: Sendable {
             read.ranges += more.ranges + written.ranges
         }
         var commit = Transaction(then: own + body.then, identity: id.identity)
+        commit.comparisons = body.comparisons
         let set = KeySet(read)
         if set.count > 0, let version = [snapshot, body.readSet?.version].compactMap(\.self).min() {
             commit.readSet = .init(version: version, keys: set.keys, ranges: set.ranges)

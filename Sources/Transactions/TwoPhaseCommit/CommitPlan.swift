@@ -143,7 +143,10 @@ package struct CommitPlan: Sendable {
     package func outcome(
         of prepared: [PreparedPart], _ branch: Branch, at version: Timestamp
     ) -> TransactionOutcome {
-        if identity?.isOpen == true { return TransactionOutcome(version: version, results: []) }
+        if identity?.isOpen == true {
+            return TransactionOutcome(
+                version: version, mismatch: mismatch(in: prepared), results: [])
+        }
         let operations = branch == .then ? transaction.then : transaction.otherwise
         var pieces = [[OperationResult]](repeating: [], count: operations.count)
         for (part, found) in prepared.enumerated() {

@@ -86,7 +86,7 @@ package struct Prewrite: Hashable, Sendable {
         part.validUntil = compared.validUntil
         var writes = PendingWrites()
         var operations = Transaction(then: work.then, readSet: work.readSet)
-        operations.readSet?.keys += work.comparisons.map(\.key)
+        if work.hold?.purpose != .commit { operations.readSet?.keys += work.comparisons.map(\.key) }
         operations.hold = work.hold
         let ruling = try operations.decide(with: reader)
         switch ruling {

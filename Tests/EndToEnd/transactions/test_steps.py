@@ -141,3 +141,17 @@ def test_a_scan_has_read_only_as_far_as_its_page(cluster, own, changed, status):
     assert len(txn.scan(start="a", limit=2)) == 2
     store(cluster, **{changed: 1})
     assert txn.commit().status == status
+
+
+@pytest.mark.parametrize("is_present", [True, False])
+@pytest.mark.parametrize("parent, count", [("b", 0), ("b", 1), ("z", 1), ("z", 1_500)])
+def test_a_commit_compares_the_newest_state(cluster, parent, count, is_present):
+    store(cluster, **{parent: 1})
+    txn = Txn(cluster, {"op": "get", "key": "a"}, *(put(f"a{n}") for n in range(count)))
+    change = put(parent, 2) if is_present else {"op": "delete", "key": parent}
+    cluster.succeed("POST", "/v1/txn", {"then": [change]})
+    for _ in range(2):
+        response = txn.commit({"compare": [{"key": parent, "exists": True}]})
+        assert response.code == (None if is_present else "txn_conflict"), response
+    assert txn.state == ("committed" if is_present else "not_committed")
+    assert cluster.succeed("GET", "/v1/count?prefix=a")["count"] == count * is_present

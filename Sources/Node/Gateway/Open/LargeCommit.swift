@@ -21,7 +21,7 @@ struct CommitDraft: Sendable {
     /// Whether it may have more than one part in a region.
     func isLarge(_ limits: CommitLimits) -> Bool {
         call.kind == .commit
-            && (buffer.count + call.work.then.count > limits.keys
+            && (buffer.count + call.work.then.count + call.work.comparisons.count > limits.keys
                 || buffer.byteCount + call.byteCount > limits.bytes)
     }
 }
@@ -59,7 +59,13 @@ extension OpenCall {
     /// The memory that its operations take, now and in the transaction.
     var byteCount: Int {
         let read = work.readSet.map { $0.keys.map(\.bytes.count) + $0.ranges.map(\.byteCount) }
-        return (work.then.map(\.byteCount) + (read ?? [])).reduce(0) {
+        let compared = work.comparisons.map {
+            switch $0.expectation {
+            case .value(let value), .otherValue(let value): $0.key.bytes.count + value.count
+            default: $0.key.bytes.count
+            }
+        }
+        return (work.then.map(\.byteCount) + compared + (read ?? [])).reduce(0) {
             $0 + $1 + Limits.bytesPerOpenKey
         }
     }
