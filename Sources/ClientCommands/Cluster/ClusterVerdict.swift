@@ -106,14 +106,14 @@ struct ClusterVerdict {
             return "no region needs it any more; unless it is to return: "
                 + command(removal, "forgets it")
         }
-        var repair = "its copies are replaced after replace_after_seconds"
+        var repair = "any spare store gets its copies after replace_after_seconds"
         if let seconds = placed.replacedInSeconds {
-            repair = "its copies are replaced in \(seconds) s"
+            repair = "any spare store gets its copies in \(seconds) s"
         }
         if placed.state == "dead" { repair = "martlet moves shows the repair" }
         if placement.isRepairPaused { repair = "repairs wait, because so many stores are absent" }
         return "start it again as before; \(repair); if it is lost for good: "
-            + command(removal, "replaces its copies now")
+            + command(removal, "ends that wait")
     }
 
     /// Most voters are down, or this store is cut off from them.
