@@ -2,6 +2,7 @@
 package import Base
 package import Commands
 internal import Replication
+internal import Transactions
 
 /// Creates the response to `request` from the outcomes of its commands, in the same order.
 /// - Parameter known: the fingerprint of the read value, if it is already known.
@@ -26,6 +27,10 @@ package func respond(
     let response =
         if case .value(let preconditions) = request.answer.lane {
             valueResponse(outcome, preconditions, requestID: requestID)
+        } else if case .versioned(.value(let preconditions)) = request.answer.lane,
+            case .transaction(let read) = outcome, case .found? = read.results.first
+        {
+            valueResponse(read, preconditions, requestID: requestID)
         } else {
             respond(to: request, with: [outcome], served.stamp, requestID: requestID)
         }

@@ -13,15 +13,15 @@ package enum Operation: Hashable, Sendable {
     case status(pretty: Bool)
     case root(pretty: Bool)
     case openAPI(OpenAPIForm)
-    case page(PageRequest)
+    indirect case page(PageRequest)
     case liveness
     case readiness(verbose: Bool)
     case metrics(ExpositionFormat)
     case problem(ProblemCode)
     indirect case backup(BackupOperation)
-    case stores(StoreCommand, pretty: Bool)
-    case tokens(TokenCommand, pretty: Bool)
-    case failpoints(FailpointCommand, pretty: Bool)
+    indirect case stores(StoreCommand, pretty: Bool)
+    indirect case tokens(TokenCommand, pretty: Bool)
+    indirect case failpoints(FailpointCommand, pretty: Bool)
 }
 
 package enum OpenAPIForm: Hashable, Sendable {

@@ -71,7 +71,7 @@ package struct Transaction: Hashable, Sendable {
 
     package enum Operation: Hashable, Sendable {
         case get(Key)
-        case scan(Scan)
+        indirect case scan(Scan)
         case count(KeyRange)
         case put(Key, Bytes, timeToLive: UInt64?, returnPrevious: Bool)
         case delete(Key, returnPrevious: Bool)
@@ -81,13 +81,13 @@ package struct Transaction: Hashable, Sendable {
         case increment(Key, delta: Int64, timeToLive: UInt64?)
         /// Gives a value that is there another time to live; nil means for ever.
         case touch(Key, timeToLive: UInt64?)
-        case undo(Undo)
+        indirect case undo(Undo)
         /// Changes the settings that are not nil, and reports all.
-        case configure(ClusterSettings)
+        indirect case configure(ClusterSettings)
         /// Replaces an expired value by an expiry record, unless the key was written since. Only
         /// leaders send it, to themselves.
         case expire(ExpiryIndex.Entry)
-        case inspect(Inspection)
+        indirect case inspect(Inspection)
         /// It is the only operation of its transaction.
         indirect case query(QueryStep)
 
@@ -149,9 +149,9 @@ package struct Transaction: Hashable, Sendable {
     /// Decides how long the version in `asOf` stays readable.
     package var use: VersionUse.Kind
     /// Set for an optimistic transaction.
-    package var readSet: ReadSet?
+    @Rare package var readSet: ReadSet?
     /// Set for a request with an `Idempotency-Key`.
-    package var identity: TransactionIdentity?
+    @Rare package var identity: TransactionIdentity?
     /// Set by the coordinator of an open transaction.
     package var hold: KeyHold?
 

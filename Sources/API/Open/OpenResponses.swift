@@ -96,10 +96,10 @@ extension Problem {
             self.init(.transactionExpired, ProblemCode.transactionExpired.advice)
         case (.deadlock, _):
             self.init(.transactionDeadlock, ProblemCode.transactionDeadlock.advice)
-            chain = report.uses
+            self.chain = report.uses
         case (.conflict, _):
             self = .conflicting(report.conflicts)
-            key = report.uses.first?.key.bytes
+            self.key = report.uses.first?.key.bytes
             detail =
                 (report.uses.isEmpty
                     ? "A key that this transaction has read has changed or expired, or a "

@@ -181,6 +181,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     }
 }
 
+@dynamicMemberLookup
 package struct Problem: Error, Hashable, Sendable {
     package struct FieldError: Hashable, Sendable {
         /// A JSON pointer (RFC 6901) into the body, or the name of a parameter or header field.
@@ -193,52 +194,67 @@ package struct Problem: Error, Hashable, Sendable {
         }
     }
 
+    /// What only some problems have. Every request carries the room of a problem in its results.
+    package struct Particulars: Hashable, Sendable {
+        /// For `method_not_allowed`: the methods of the route.
+        package var allow: String?
+        /// For an unsupported content coding: the supported ones (RFC 9110 §12.5.3).
+        package var acceptEncoding: String?
+        /// For an unsupported media type of a PATCH: the supported one (RFC 5789 §2.2).
+        package var acceptPatch: String?
+        /// For `precondition_failed` in the raw space: the entity tag of the current value.
+        package var actualEntityTag: String?
+        /// For `precondition_failed` in the versioned space: the current version.
+        package var actualVersion: String?
+        /// For `snapshot_expired` and `history_lost`: the oldest readable version.
+        package var oldestVersion: String?
+        /// For `txn_conflict`: some of the keys that other clients have changed.
+        package var conflicts: [ConflictingKey] = []
+        /// For a failed increment of a versioned key, and for `type_mismatch`: that key.
+        var key: Bytes?
+        /// For `…_too_large`: the limit and the size of the request.
+        package var limit: Int?
+        package var actual: Int?
+        /// For `txn_deadlock`: each transaction of the cycle, and the key that it waits for.
+        var chain: [KeyUse] = []
+        /// For `outcome_unknown`, if the request had an `Idempotency-Key`: the id for
+        /// `GET /v1/txns/{txn_id}`.
+        package var transactionID: String?
+        /// For `not_leader`: the address of the leader, if it is known.
+        package var leader: String?
+        /// For `rate_limited`: the seconds until the limit allows the next request.
+        package var waitSeconds: Int?
+    }
+
     package var code: ProblemCode
     /// A text for users: the fact, its location and the next step.
     package var detail: String
     package var errors: [FieldError]
-    /// For `method_not_allowed`: the methods of the route.
-    package var allow: String?
-    /// For an unsupported content coding: the supported ones (RFC 9110 §12.5.3).
-    package var acceptEncoding: String?
-    /// For an unsupported media type of a PATCH: the supported one (RFC 5789 §2.2).
-    package var acceptPatch: String?
-    /// For `precondition_failed` in the raw space: the entity tag of the current value.
-    package var actualEntityTag: String?
-    /// For `precondition_failed` in the versioned space: the current version.
-    package var actualVersion: String?
-    /// For `snapshot_expired` and `history_lost`: the oldest readable version.
-    package var oldestVersion: String?
-    /// For `txn_conflict`: some of the keys that other clients have changed.
-    package var conflicts: [ConflictingKey] = []
-    /// For a failed increment of a versioned key, and for `type_mismatch`: that key.
-    var key: Bytes?
     /// `encoding=base64`: keys that are text are encoded too.
     var forcesBase64 = false
-    /// For `…_too_large`: the limit and the size of the request.
-    package var limit: Int?
-    package var actual: Int?
     /// Whether no repetition can succeed, although the code allows one.
     package var isFinal = false
     /// Whether the client may repeat the request, whatever the code says: it takes effect once.
     package var mayRepeat = false
     var needsNewTransaction = false
-    /// For `txn_deadlock`: each transaction of the cycle, and the key that it waits for.
-    var chain: [KeyUse] = []
-    /// For `outcome_unknown`, if the request had an `Idempotency-Key`: the id for
-    /// `GET /v1/txns/{txn_id}`.
-    package var transactionID: String?
-    /// For `not_leader`: the address of the leader, if it is known.
-    package var leader: String?
-    /// For `rate_limited`: the seconds until the limit allows the next request.
-    package var waitSeconds: Int?
+    @Rare private(set) var particulars: Particulars?
+
+    package subscript<Value>(dynamicMember field: WritableKeyPath<Particulars, Value>) -> Value {
+        get { (particulars ?? Particulars())[keyPath: field] }
+        set {
+            var changed = particulars ?? Particulars()
+            changed[keyPath: field] = newValue
+            particulars = changed == Particulars() ? nil : changed
+        }
+    }
 
     package var retry: String {
         if needsNewTransaction { return "new_transaction" }
         return isFinal ? "no" : mayRepeat ? "same_request" : code.retry
     }
     package var retryAfter: Int? {
-        isFinal ? nil : mayRepeat ? Limits.retrySeconds : waitSeconds ?? code.retryAfter
+        isFinal
+            ? nil : mayRepeat ? Limits.retrySeconds : particulars?.waitSeconds ?? code.retryAfter
     }
 
     package init(
@@ -249,10 +265,9 @@ package struct Problem: Error, Hashable, Sendable {
         self.code = code
         self.detail = detail
         self.errors = errors
-        self.allow = allow
-        self.actualEntityTag = actualEntityTag
-        self.limit = limit
-        self.actual = actual
-        self.leader = leader
+        let given = Particulars(
+            allow: allow, actualEntityTag: actualEntityTag, limit: limit, actual: actual,
+            leader: leader)
+        if given != Particulars() { particulars = given }
     }
 }

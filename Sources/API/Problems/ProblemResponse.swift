@@ -184,6 +184,25 @@ extension Problem {
         json.member("detail", detail)
         json.member("retry", retry)
         if let retryAfter { json.member("retry_after", retryAfter) }
+        particulars?.write(to: &json, forcesBase64: forcesBase64)
+        if let requestID { json.member("request_id", requestID) }
+        if !errors.isEmpty {
+            json.name("errors")
+            json.beginArray()
+            for error in errors {
+                json.beginObject()
+                json.member("pointer", error.pointer)
+                json.member("detail", error.detail)
+                json.endObject()
+            }
+            json.endArray()
+        }
+        json.endObject()
+    }
+}
+
+extension Problem.Particulars {
+    fileprivate func write(to json: inout JSONWriter, forcesBase64: Bool) {
         if let actualEntityTag { json.member("actual_etag", actualEntityTag) }
         if let actualVersion { json.member("actual_version", actualVersion) }
         if let oldestVersion { json.member("oldest_version", oldestVersion) }
@@ -210,19 +229,6 @@ extension Problem {
         if let limit { json.member("limit", limit) }
         if let actual { json.member("actual", actual) }
         if let leader { json.member("leader", leader) }
-        if let requestID { json.member("request_id", requestID) }
-        if !errors.isEmpty {
-            json.name("errors")
-            json.beginArray()
-            for error in errors {
-                json.beginObject()
-                json.member("pointer", error.pointer)
-                json.member("detail", error.detail)
-                json.endObject()
-            }
-            json.endArray()
-        }
-        json.endObject()
     }
 }
 
@@ -243,9 +249,10 @@ extension Response {
             set(.retryAfter, text)
         }
         if problem.code == .unauthenticated { set(.challenge, Self.challenges) }
-        if let allow = problem.allow { set(.allow, allow) }
-        if let codings = problem.acceptEncoding { set(.acceptEncoding, codings) }
-        if let type = problem.acceptPatch { set(.acceptPatch, type) }
+        guard let particulars = problem.particulars else { return }
+        if let allow = particulars.allow { set(.allow, allow) }
+        if let codings = particulars.acceptEncoding { set(.acceptEncoding, codings) }
+        if let type = particulars.acceptPatch { set(.acceptPatch, type) }
     }
 
     /// Equals `Response(Problem.valueMissing, requestID: requestID)` byte for byte.

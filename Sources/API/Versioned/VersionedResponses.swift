@@ -113,7 +113,7 @@ private func respond(
 }
 
 // Hot path: the GET of the bytes lane. The value becomes the body without a copy.
-private func valueResponse(
+func valueResponse(
     _ outcome: TransactionOutcome, _ preconditions: Preconditions, requestID: Bytes
 ) -> Response {
     guard case .found(let found)? = outcome.results.first else {
@@ -231,7 +231,14 @@ extension JSONWriter {
 
 extension Timestamp {
     /// With quotes: as the ETag field carries it.
-    fileprivate var quotedTag: Bytes { Bytes("\"\(rawValue)\"".utf8) }
+    fileprivate var quotedTag: Bytes {
+        // The longest number has 20 digits.
+        var tag = Bytes(capacity: 22)
+        tag.append(UInt8(ascii: "\""))
+        tag.appendDecimal(rawValue)
+        tag.append(UInt8(ascii: "\""))
+        return tag
+    }
 }
 
 extension Transaction.Operation {

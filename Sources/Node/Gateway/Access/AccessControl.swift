@@ -13,7 +13,7 @@ package struct Permitted: Sendable {
     package let routed: Routed
     package let context: ExchangeContext
 
-    fileprivate init(_ routed: consuming Routed, _ context: consuming ExchangeContext) {
+    fileprivate init(_ routed: Routed, _ context: ExchangeContext) {
         self.routed = routed
         self.context = context
     }
@@ -70,8 +70,9 @@ package struct AccessControl: Sendable {
     package func caller(
         _ sender: Sender, of route: Route, _ method: Method, at now: Now
     ) throws(Problem) -> Token? {
-        guard state != nil else { return nil }
+        guard let state else { return nil }
         guard route.need(method) == .nothing else {
+            guard state.isEnforced else { return nil }
             return try copy?.caller(sender, of: route, method, at: now)
         }
         return copy?.token(of: sender.credential, at: now.wall)
@@ -81,9 +82,13 @@ package struct AccessControl: Sendable {
     // Hot path: every request.
     @inline(__always)
     package func check(
-        _ routed: consuming Routed, _ context: ExchangeContext, at now: Now
+        _ routed: Routed, _ context: ExchangeContext, at now: Now
     ) throws(Problem) -> Permitted {
-        if state != nil { try check(&routed, context, at: now) }
+        guard let state, state.isEnforced || state.outdatedAt <= now.instant else {
+            return Permitted(routed, context)
+        }
+        var routed = routed
+        try check(&routed, context, at: now)
         return Permitted(routed, context)
     }
 

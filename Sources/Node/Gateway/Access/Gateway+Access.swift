@@ -11,7 +11,7 @@ extension Gateway {
     // Hot path: every request.
     @inline(__always)
     mutating func admit(
-        _ routed: consuming Routed, _ context: consuming ExchangeContext, from sender: Sender,
+        _ routed: Routed, _ context: consuming ExchangeContext, from sender: Sender,
         bodyBytes: Int, at now: Now, into effects: inout Effects
     ) -> Permitted? {
         var context = consume context
