@@ -35,7 +35,7 @@ struct ServeOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Split a region that needs more disk space. A split cannot be undone. "
+            "Split a region that needs more disk space. Only small regions merge again. "
                 + "[10GiB, less on small disks; in an upgraded cluster, once a split has been "
                 + "requested]",
             valueName: "size"))
