@@ -3,30 +3,28 @@
 from __future__ import annotations
 
 import copy
-import functools
 import inspect
 import os
-from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from datetime import timedelta
-from typing import Any, ClassVar, Concatenate, Final, ParamSpec, TypeVar
+from typing import ClassVar, Final, TypeVar
 
 from ._commands import Commands
 from ._credentials import Credentials
 from ._event_loop import EventLoop
+from ._facade import adapted, awaited, blocking, unchanged
 from ._lock import AsyncLock, Lock
 from ._open import AsyncOpenTransaction, OpenTransaction, Steps
 from ._request import Request
 from ._runtime import Blocking, Runtime, iterate, run
-from ._transaction import AsyncTransaction, Transaction
+from ._transaction import AsyncTransaction, Attempt, Transaction
 from ._transport import TIMEOUT_SECONDS_MAX, Transport
 from ._values import Data, Json, Seconds, to_fraction
 from ._watch import AsyncWatch, Follower, Watch
 
 DEFAULT_URL: Final = "http://127.0.0.1:7171"
 
-_P = ParamSpec("_P")
 _T = TypeVar("_T")
-_Result = TypeVar("_Result")
 _Client = TypeVar("_Client", bound="BaseClient")
 
 
@@ -96,36 +94,8 @@ class BaseClient:
         self._runtime = type(self)._new_runtime()
 
     @property
-    def _commands(self) -> Commands:
+    def _rules(self) -> Commands:
         return Commands(self._transport, self._runtime, self.timeout)
-
-
-def _adapted(
-    command: Callable[Concatenate[Commands, _P], _T], adapt: Callable[[_T], _Result]
-) -> Callable[Concatenate[BaseClient, _P], _Result]:
-    """Returns a method with the parameters and the documentation of a command."""
-
-    @functools.wraps(command)
-    def method(self: BaseClient, /, *arguments: _P.args, **options: _P.kwargs) -> _Result:
-        return adapt(command(self._commands, *arguments, **options))
-
-    return method
-
-
-def _blocking(
-    command: Callable[Concatenate[Commands, _P], Coroutine[Any, Any, _T]],
-) -> Callable[Concatenate[BaseClient, _P], _T]:
-    return _adapted(command, run)
-
-
-def _awaited(
-    command: Callable[Concatenate[Commands, _P], Coroutine[Any, Any, _T]],
-) -> Callable[Concatenate[BaseClient, _P], Coroutine[Any, Any, _T]]:
-    @functools.wraps(command)
-    async def method(self: BaseClient, /, *arguments: _P.args, **options: _P.kwargs) -> _T:
-        return await command(self._commands, *arguments, **options)
-
-    return method
 
 
 async def _async_watch(follower: Awaitable[Follower]) -> AsyncWatch:
@@ -148,20 +118,20 @@ class Client(BaseClient):
 
     _new_runtime = Blocking
 
-    version = _blocking(Commands.version)
-    get = _blocking(Commands.get)
-    get_many = _blocking(Commands.get_many)
-    scan = _adapted(Commands.scan, iterate)
-    page = _blocking(Commands.page)
-    count = _blocking(Commands.count)
-    watch = _adapted(Commands.watch, lambda follower: Watch(run(follower)))
-    put = _blocking(Commands.put)
-    delete = _blocking(Commands.delete)
-    delete_range = _blocking(Commands.delete_range)
-    increment = _blocking(Commands.increment)
-    touch = _blocking(Commands.touch)
-    txn = _blocking(Commands.txn)
-    repeat = _blocking(Commands.repeat)
+    version = blocking(Commands.version)
+    get = blocking(Commands.get)
+    get_many = blocking(Commands.get_many)
+    scan = adapted(Commands.scan, iterate)
+    page = blocking(Commands.page)
+    count = blocking(Commands.count)
+    watch = adapted(Commands.watch, lambda follower: Watch(run(follower)))
+    put = blocking(Commands.put)
+    delete = blocking(Commands.delete)
+    delete_range = blocking(Commands.delete_range)
+    increment = blocking(Commands.increment)
+    touch = blocking(Commands.touch)
+    txn = blocking(Commands.txn)
+    repeat = blocking(Commands.repeat)
 
     def __enter__(self) -> Client:
         return self
@@ -176,9 +146,9 @@ class Client(BaseClient):
         most one call take effect, and none if `function` raises an exception.
         """
 
-        async def call(transaction: Transaction) -> _T:
+        async def call(attempt: Attempt) -> _T:
             try:
-                result = function(transaction)
+                result = function(Transaction(attempt))
             except StopIteration as error:
                 raise _Exhausted(error) from None
             is_deferred = inspect.iscoroutine(result) or inspect.isasyncgen(result)
@@ -190,7 +160,7 @@ class Client(BaseClient):
             return result
 
         try:
-            return run(self._commands.transact(Transaction, call))[0]
+            return run(self._rules.transact(call))[0]
         except _Exhausted as carrier:
             raise carrier.args[0] from None
 
@@ -200,20 +170,20 @@ class Client(BaseClient):
         The end of the block commits it, and an exception rolls it back. A step waits up to `wait`
         seconds for its locks. The transaction expires after `ttl` seconds without a step.
         """
-        return OpenTransaction(Steps(self._commands, ttl, wait))
+        return OpenTransaction(Steps(self._rules, ttl, wait))
 
     def lock(self, key: Data, *, ttl: Seconds = 30, wait: float | timedelta = 60) -> Lock:
         """Returns a lock for a `with` statement, which waits up to `wait` seconds for it.
 
         The lock expires `ttl` seconds after its holder has failed.
         """
-        return Lock(self._commands, key, ttl, wait)
+        return Lock(self._rules, key, ttl, wait)
 
     def _get(self, path: str, query: Json | None = None) -> Json:
         return self._send(Request.get(path, query))
 
     def _send(self, request: Request) -> Json:
-        return run(self._commands.send(request))
+        return run(self._rules.send(request))
 
 
 class AsyncClient(BaseClient):
@@ -224,20 +194,20 @@ class AsyncClient(BaseClient):
 
     _new_runtime = EventLoop
 
-    version = _awaited(Commands.version)
-    get = _awaited(Commands.get)
-    get_many = _awaited(Commands.get_many)
-    scan = _adapted(Commands.scan, lambda entries: entries)
-    page = _awaited(Commands.page)
-    count = _awaited(Commands.count)
-    watch = _adapted(Commands.watch, _async_watch)
-    put = _awaited(Commands.put)
-    delete = _awaited(Commands.delete)
-    delete_range = _awaited(Commands.delete_range)
-    increment = _awaited(Commands.increment)
-    touch = _awaited(Commands.touch)
-    txn = _awaited(Commands.txn)
-    repeat = _awaited(Commands.repeat)
+    version = awaited(Commands.version)
+    get = awaited(Commands.get)
+    get_many = awaited(Commands.get_many)
+    scan = unchanged(Commands.scan)
+    page = awaited(Commands.page)
+    count = awaited(Commands.count)
+    watch = adapted(Commands.watch, _async_watch)
+    put = awaited(Commands.put)
+    delete = awaited(Commands.delete)
+    delete_range = awaited(Commands.delete_range)
+    increment = awaited(Commands.increment)
+    touch = awaited(Commands.touch)
+    txn = awaited(Commands.txn)
+    repeat = awaited(Commands.repeat)
 
     async def __aenter__(self) -> AsyncClient:
         return self
@@ -248,21 +218,21 @@ class AsyncClient(BaseClient):
     async def transact(self, function: Callable[[AsyncTransaction], Awaitable[_T]]) -> _T:
         """Awaits `function` with a serializable transaction, as `Client.transact` calls it."""
 
-        def call(transaction: AsyncTransaction) -> Awaitable[_T]:
+        def call(attempt: Attempt) -> Awaitable[_T]:
             # A plain function would take the coroutine of each read for an entry.
-            if not inspect.isawaitable(result := function(transaction)):
+            if not inspect.isawaitable(result := function(AsyncTransaction(attempt))):
                 raise TypeError("transact needs a coroutine function. Define it with async def.")
             return result
 
-        return (await self._commands.transact(AsyncTransaction, call))[0]
+        return (await self._rules.transact(call))[0]
 
     def transaction(self, *, ttl: Seconds = 10, wait: Seconds = 20) -> AsyncOpenTransaction:
         """Returns a transaction for an `async with` statement, as `Client.transaction` does."""
-        return AsyncOpenTransaction(Steps(self._commands, ttl, wait))
+        return AsyncOpenTransaction(Steps(self._rules, ttl, wait))
 
     def lock(self, key: Data, *, ttl: Seconds = 30, wait: float | timedelta = 60) -> AsyncLock:
         """Returns a lock for an `async with` statement, as `Client.lock` does."""
-        return AsyncLock(self._commands, key, ttl, wait)
+        return AsyncLock(self._rules, key, ttl, wait)
 
 
 def _checked_timeout(timeout: float | timedelta) -> float:

@@ -10,7 +10,7 @@ from ._errors import Conflict, OutcomeUnknown, PreconditionFailed, SnapshotExpir
 from ._operations import Compare, DeleteRange, Increment, Operation, Touch, TxnResult
 from ._reads import Reads, flags
 from ._request import IdempotencyKey, Request
-from ._transaction import AsyncTransaction, BaseTransaction
+from ._transaction import Attempt
 from ._transport import encode_body, pauses, write_request
 from ._values import (
     KEEP,
@@ -36,7 +36,6 @@ from ._watch import Follower
 REPEAT_SECONDS_MAX: Final = 23 * 3600
 
 _T = TypeVar("_T")
-_Transaction = TypeVar("_Transaction", bound=BaseTransaction)
 
 
 class Commands(Reads):
@@ -156,20 +155,18 @@ class Commands(Reads):
             response.get("failed_compare"),
         )
 
-    async def transact(
-        self, kind: type[_Transaction], function: Callable[[_Transaction], Awaitable[_T]]
-    ) -> tuple[_T, int]:
+    async def transact(self, function: Callable[[Attempt], Awaitable[_T]]) -> tuple[_T, int]:
         """Returns the result of the function, and the version of its writes or else its reads."""
         deadline = time.monotonic() + self.timeout
         waits = pauses()
         while True:
-            transaction = kind(self, await self.version())
+            transaction = Attempt(self, await self.version())
             try:
                 result = await function(transaction)
             finally:
-                transaction._is_open = False
+                transaction.is_open = False
             try:
-                if (body := await transaction._commit_body()) is None:
+                if (body := await transaction.commit_body()) is None:
                     return result, transaction.version
                 response = await self.send(write_request("POST", "/v1/commit", body, None))
                 return result, int(response["version"])
@@ -200,7 +197,7 @@ class Commands(Reads):
     ) -> int:
         """Writes a value with the expiry that its key has."""
 
-        async def replace(transaction: AsyncTransaction) -> None:
+        async def replace(transaction: Attempt) -> None:
             entry = await transaction.get(key)
             version = entry.version if entry else 0
             if (entry and if_absent) or if_version not in (UNSET, version):
@@ -211,7 +208,7 @@ class Commands(Reads):
                 )
             transaction.put(key, value, ttl=KEEP)
 
-        return (await self.transact(AsyncTransaction, replace))[1]
+        return (await self.transact(replace))[1]
 
 
 def _if(version: int | Unset) -> Json:

@@ -23,6 +23,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Concatenate, Final, ParamSpec, TypeVar
 
 from ._errors import MartletError, OutcomeUnknown, TransactionAborted, error_of
+from ._facade import adapted, awaited, blocking, unchanged
 from ._operations import Delete, Get, Put
 from ._reads import PAGE_ENTRIES, Reads, keys_of
 from ._request import Request, target_of
@@ -34,8 +35,6 @@ from ._values import Data, Entry, Json, Seconds, Value, encode, to_bytes, to_fla
 ANCHOR_BYTES: Final = 256
 
 _P = ParamSpec("_P")
-_T = TypeVar("_T")
-_Result = TypeVar("_Result")
 _Key = TypeVar("_Key", bound=Data)
 _log = logging.getLogger("martlet")
 
@@ -227,40 +226,18 @@ def _batches(ops: Iterable[Json]) -> Iterator[list[Json]]:
 
 class BaseOpenTransaction:
     def __init__(self, steps: Steps) -> None:
-        self._steps = steps
+        self._rules = steps
         self._unawaited_writes = 0
 
     @property
     def id(self) -> str | None:
         """Its `txn_id`, as `/v1/locks` shows it. It is None before the first step."""
-        return self._steps.id
+        return self._rules.id
 
     @property
     def version(self) -> int | None:
         """The version of its commit. It is None before that, and for an empty transaction."""
-        return self._steps.version
-
-
-def _adapted(
-    step: Callable[Concatenate[Steps, _P], _T], adapt: Callable[[_T], _Result]
-) -> Callable[Concatenate[BaseOpenTransaction, _P], _Result]:
-    @functools.wraps(step)
-    def method(self: BaseOpenTransaction, /, *arguments: _P.args, **options: _P.kwargs) -> _Result:
-        return adapt(step(self._steps, *arguments, **options))
-
-    return method
-
-
-def _blocking(
-    step: Callable[Concatenate[Steps, _P], Coroutine[Any, Any, _T]],
-) -> Callable[Concatenate[BaseOpenTransaction, _P], _T]:
-    return _adapted(step, run)
-
-
-def _unchanged(
-    step: Callable[Concatenate[Steps, _P], _T],
-) -> Callable[Concatenate[BaseOpenTransaction, _P], _T]:
-    return _adapted(step, lambda result: result)
+        return self._rules.version
 
 
 def _write(
@@ -274,7 +251,7 @@ def _write(
     ) -> Coroutine[Any, Any, None]:
         async def write() -> None:
             self._unawaited_writes -= 1
-            await step(self._steps, *arguments, **options)
+            await step(self._rules, *arguments, **options)
 
         self._unawaited_writes += 1
         return write()
@@ -285,41 +262,41 @@ def _write(
 class OpenTransaction(BaseOpenTransaction):
     """The result of `Client.transaction`. Its reads see its own writes."""
 
-    get = _blocking(Steps.get)
-    get_many = _blocking(Steps.get_many)
-    scan = _adapted(Steps.scan, iterate)
-    count = _blocking(Steps.count)
-    put = _blocking(Steps.put)
-    put_many = _blocking(Steps.put_many)
-    delete = _blocking(Steps.delete)
-    keepalive = _blocking(Steps.keepalive)
+    get = blocking(Steps.get)
+    get_many = blocking(Steps.get_many)
+    scan = adapted(Steps.scan, iterate)
+    count = blocking(Steps.count)
+    put = blocking(Steps.put)
+    put_many = blocking(Steps.put_many)
+    delete = blocking(Steps.delete)
+    keepalive = blocking(Steps.keepalive)
 
     def __enter__(self) -> OpenTransaction:
-        self._steps.enter()
+        self._rules.enter()
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        run(self._steps.exit(should_commit=kind is None))
+        run(self._rules.exit(should_commit=kind is None))
 
 
 class AsyncOpenTransaction(BaseOpenTransaction):
     """The result of `AsyncClient.transaction`. Its writes wait for locks, so they are awaited."""
 
-    get = _unchanged(Steps.get)
-    get_many = _unchanged(Steps.get_many)
-    scan = _unchanged(Steps.scan)
-    count = _unchanged(Steps.count)
+    get = awaited(Steps.get)
+    get_many = awaited(Steps.get_many)
+    scan = unchanged(Steps.scan)
+    count = awaited(Steps.count)
     put = _write(Steps.put)
     put_many = _write(Steps.put_many)
     delete = _write(Steps.delete)
-    keepalive = _unchanged(Steps.keepalive)
+    keepalive = awaited(Steps.keepalive)
 
     async def __aenter__(self) -> AsyncOpenTransaction:
-        self._steps.enter()
+        self._rules.enter()
         return self
 
     async def __aexit__(self, kind: object, *_: object) -> None:
         is_incomplete = kind is None and self._unawaited_writes > 0
-        await self._steps.exit(should_commit=kind is None and not is_incomplete)
+        await self._rules.exit(should_commit=kind is None and not is_incomplete)
         if is_incomplete:
             raise RuntimeError("A write was not awaited. Nothing was written. Add await to it.")

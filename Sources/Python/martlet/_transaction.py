@@ -8,13 +8,14 @@ from __future__ import annotations
 import math
 import weakref
 from collections import deque
-from collections.abc import AsyncIterator, Iterable, Iterator
+from collections.abc import AsyncIterator, Iterable
 from dataclasses import dataclass
 from typing import Final
 
+from ._facade import adapted, awaited, blocking, unchanged
 from ._operations import Delete, DeleteRange, Operation, Put
 from ._reads import Reads, checked_limit, keys_of
-from ._runtime import iterate, run
+from ._runtime import iterate
 from ._values import (
     KEEP,
     Data,
@@ -97,14 +98,13 @@ class _Scan(AsyncIterator[Entry]):
         return entry
 
 
-class BaseTransaction:
-    """The rules of `Transaction` and `AsyncTransaction`."""
+class Attempt:
+    """The rules of `Transaction` and `AsyncTransaction`, for one call of their function."""
 
     def __init__(self, reads: Reads, version: int) -> None:
-        #: The version of all reads.
         self.version = version
         self._reads = reads
-        self._is_open = True
+        self.is_open = True
         self._read: dict[bytes, Entry | None] = {}
         self._scans: list[tuple[_Progress, weakref.ref[_Scan]]] = []
         #: The last write of each key. All of them are later than the deletions of their ranges.
@@ -138,7 +138,12 @@ class BaseTransaction:
         for key in [key for key in self._written if key in deletion.range]:
             del self._written[key]
 
-    async def _get_many(self, keys: Iterable[Data]) -> list[Entry | None]:
+    async def get(self, key: Data) -> Entry | None:
+        """Returns the entry of a key, or None if it has no value."""
+        return (await self.get_many([key]))[0]
+
+    async def get_many(self, keys: Iterable[Data]) -> list[Entry | None]:
+        """Returns the entry of each key or None, in the order of the keys."""
         self._check_open()
         wanted = keys_of(keys)
         own = {key: None for key in wanted if self._is_deleted(key)} | {
@@ -152,7 +157,21 @@ class BaseTransaction:
         found = await self._reads.get_many(missing, at=self.version)
         self._read.update(zip(missing, found, strict=True))
 
-    def _scan(self, keys: KeyRange, limit: int | None, reverse: bool) -> AsyncIterator[Entry]:
+    def scan(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        limit: int | None = None,
+        reverse: bool = False,
+    ) -> AsyncIterator[Entry]:
+        """Yields the entries of a range, without writes that follow this call.
+
+        A change is a conflict up to the last entry that was taken, or anywhere in the range once
+        the scan has found its end.
+        """
+        keys = KeyRange.of(prefix, start, end)
         self._check_open()
         limit = checked_limit(limit)
         written = {key: write.entry for key, write in self._written.items() if key in keys}
@@ -169,7 +188,7 @@ class BaseTransaction:
         self._scans.append((progress, weakref.ref(scan)))
         return scan
 
-    async def _commit_body(self) -> Json | None:
+    async def commit_body(self) -> Json | None:
         """Returns None if the function has not written."""
         if not self._written and not self._deleted:
             return None
@@ -207,57 +226,32 @@ class BaseTransaction:
         return any(key in deletion.range for deletion in self._deleted)
 
     def _check_open(self) -> None:
-        if not self._is_open:
+        if not self.is_open:
             raise RuntimeError("The transaction has ended. Use it only inside its function.")
+
+
+class BaseTransaction:
+    put = unchanged(Attempt.put)
+    delete = unchanged(Attempt.delete)
+    delete_range = unchanged(Attempt.delete_range)
+
+    def __init__(self, attempt: Attempt) -> None:
+        #: The version of all reads.
+        self.version = attempt.version
+        self._rules = attempt
 
 
 class Transaction(BaseTransaction):
     """The argument of a function in `Client.transact`. Its reads see its own writes."""
 
-    def get(self, key: Data) -> Entry | None:
-        """Returns the entry of a key, or None if it has no value."""
-        return self.get_many([key])[0]
-
-    def get_many(self, keys: Iterable[Data]) -> list[Entry | None]:
-        """Returns the entry of each key or None, in the order of the keys."""
-        return run(self._get_many(keys))
-
-    def scan(
-        self,
-        prefix: Data | None = None,
-        *,
-        start: Data | None = None,
-        end: Data | None = None,
-        limit: int | None = None,
-        reverse: bool = False,
-    ) -> Iterator[Entry]:
-        """Yields the entries of a range, without writes that follow this call.
-
-        A change is a conflict up to the last entry that was taken, or anywhere in the range once
-        the scan has found its end.
-        """
-        return iterate(self._scan(KeyRange.of(prefix, start, end), limit, reverse))
+    get = blocking(Attempt.get)
+    get_many = blocking(Attempt.get_many)
+    scan = adapted(Attempt.scan, iterate)
 
 
 class AsyncTransaction(BaseTransaction):
     """The argument of a function in `AsyncClient.transact`. Only its reads are awaited."""
 
-    async def get(self, key: Data) -> Entry | None:
-        """Returns the entry of a key, or None if it has no value."""
-        return (await self._get_many([key]))[0]
-
-    async def get_many(self, keys: Iterable[Data]) -> list[Entry | None]:
-        """Returns the entry of each key or None, in the order of the keys."""
-        return await self._get_many(keys)
-
-    def scan(
-        self,
-        prefix: Data | None = None,
-        *,
-        start: Data | None = None,
-        end: Data | None = None,
-        limit: int | None = None,
-        reverse: bool = False,
-    ) -> AsyncIterator[Entry]:
-        """Yields the entries of a range, as `Transaction.scan` does."""
-        return self._scan(KeyRange.of(prefix, start, end), limit, reverse)
+    get = awaited(Attempt.get)
+    get_many = awaited(Attempt.get_many)
+    scan = unchanged(Attempt.scan)
