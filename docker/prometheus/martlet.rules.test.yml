@@ -42,7 +42,7 @@ tests:
           - exp_labels: {severity: warning, job: martlet}
             exp_annotations:
               summary: "a store of martlet has 14000 of at most 16384 regions"
-              runbook: "Raise --region-size on all nodes, or use more stores than copies (docs/scaling.md). martlet region merge joins small regions."
+              runbook: "Raise --region-size on all nodes, or use more stores than replicas (docs/scaling.md). martlet region merge joins small regions."
   # Ten regions are spread, and node b has fewer than a. Two regions lose their leader for ten
   # minutes. Later region 1 does, and with it the number of regions is unknown.
   - interval: 1m
@@ -188,7 +188,7 @@ tests:
           - exp_labels: {severity: critical, job: martlet, instance: a}
             exp_annotations:
               summary: "14% of the disk is available"
-              runbook: "When the disk is nearly full, writes return 507 disk_full; reads and deletes continue."
+              runbook: "Enlarge the volume, add nodes or delete keys before writes return 507 disk_full. Never delete files in the data directory."
       - {eval_time: 30m, alertname: MartletDiskFull, exp_alerts: []}
       - eval_time: 31m
         alertname: MartletDiskFull
@@ -259,7 +259,7 @@ tests:
           - exp_labels: {severity: warning, job: martlet, instance: a}
             exp_annotations:
               summary: "the disk will be full within 24 h"
-              runbook: "Find the growing prefix with /v1/raw/count. Delete keys, use shorter TTLs, or enlarge the volume."
+              runbook: "Find the growing prefix with martlet du. Delete keys, use shorter TTLs, or enlarge the volume."
       - {eval_time: 1h, alertname: MartletVersionSkew, exp_alerts: []}
       - eval_time: 4h
         alertname: MartletVersionSkew

@@ -68,7 +68,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a store of {{ $labels.job }} has {{ $value }} of at most 16384 regions"
-          runbook: "Raise --region-size on all nodes, or use more stores than copies (docs/scaling.md). martlet region merge joins small regions."
+          runbook: "Raise --region-size on all nodes, or use more stores than replicas (docs/scaling.md). martlet region merge joins small regions."
 
       # A restart or a repair takes some minutes. With the default replace_after_seconds, a repair
       # begins after ten.
@@ -172,7 +172,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the disk will be full within 24 h"
-          runbook: "Find the growing prefix with /v1/raw/count. Delete keys, use shorter TTLs, or enlarge the volume."
+          runbook: "Find the growing prefix with martlet du. Delete keys, use shorter TTLs, or enlarge the volume."
 
       - alert: MartletDiskLow
         expr: martlet_store_disk_available_bytes / martlet_store_disk_capacity_bytes < 0.15
@@ -180,7 +180,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the disk is available"
-          runbook: "When the disk is nearly full, writes return 507 disk_full; reads and deletes continue."
+          runbook: "Enlarge the volume, add nodes or delete keys before writes return 507 disk_full. Never delete files in the data directory."
 
       - alert: MartletDiskFull
         expr: martlet_store_disk_full == 1
