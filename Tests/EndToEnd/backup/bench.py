@@ -1,39 +1,29 @@
 """Measures a backup and a restore on three nodes, beside etcd's snapshot and restore.
 
-    make bench-backup OPTIONS=--quick           20,000 keys
-    make bench-backup OPTIONS="--keys 10000000 --without-etcd"    the memory at a larger size
+    make bench PARTS=backup
 
-The keys are versioned and have values of 100 bytes. It prints a Markdown table.
+The keys are versioned and have values of 100 bytes. A restore includes the start of its cluster.
 """
 
-import argparse
 import contextlib
-import itertools
+import functools
 import os
-import re
 import subprocess
 import tempfile
-import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import SimpleNamespace
 
-from backups import arguments, encoded, put
-from harness import MIB, Client, Cluster, free_port, require, until
+import results
+from backups import encoded, put
+from harness import Client, Cluster, free_port, require, until
+from results import ROWS
 
-OPTIONS = ("--cores", "1", "--cache-size", "16MiB")
 VALUE = b"v" * 100
 LOADERS = 8
 # etcd's limit of operations in a transaction.
 ETCD_OPERATIONS = 128
-PUT_PAUSE_SECONDS = 0.002
-
-
-def timed(work):
-    start = time.perf_counter()
-    work()
-    return time.perf_counter() - start
 
 
 def load(count, size, write):
@@ -44,70 +34,13 @@ def load(count, size, write):
         list(pool.map(some, range(0, count, size)))
 
 
-def p99_during(work, node, *request):
-    """The 99th percentile of one client's puts in ms, while the work runs three times."""
-    durations = []
-    with ThreadPoolExecutor(1) as pool, Client(node.url) as client:
-        running = pool.submit(lambda: [work() for _ in range(3)])
-        while not durations or not running.done():
-            durations.append(timed(lambda: client.succeed(*request)))
-            time.sleep(PUT_PAUSE_SECONDS)
-        running.result()
-    return sorted(durations)[len(durations) * 99 // 100] * 1000
-
-
-def resident(pid):
-    """The memory of a process without its mapped files, in MiB."""
-    found = re.search(r"RssAnon:\s+(\d+)", Path(f"/proc/{pid}/status").read_text())
-    return int(found[1]) * 1024 / MIB if found else 0
-
-
-def watched(node, *words):
-    """Runs a command. Returns its seconds, its peak memory, and what its node has added."""
-    before = resident(node.process.pid)
-    peaks, ended = [0, before], threading.Event()
-    start = time.perf_counter()
-    with subprocess.Popen(arguments([node], *words), stdout=subprocess.DEVNULL) as command:
-
-        def watch():
-            while not ended.wait(0.02):
-                # The command may have ended since the last look.
-                with contextlib.suppress(OSError):
-                    peaks[0] = max(peaks[0], resident(command.pid))
-                peaks[1] = max(peaks[1], resident(node.process.pid))
-
-        watcher = threading.Thread(target=watch)
-        watcher.start()
-        status = command.wait()
-        seconds = time.perf_counter() - start
-        ended.set()
-        watcher.join()
-    require(status == 0, f"{words} ended with status {status}")
-    return seconds, peaks[0], peaks[1] - before
-
-
-def martlet(folder):
-    return Cluster(3, replicas=3, options=OPTIONS, folder=folder)
-
-
-def measure_martlet(folder, count):
-    file, rows = folder / "backup.ndjson", {}
-    with martlet(folder / "source") as cluster:
-        node = cluster.leader()
-        load(count, 1000, lambda values: put(node, "kv", values))
-        rows["backup, s"], *memory = watched(node, "backup", file)
-        rows["backup, MiB of the command"], rows["backup, MiB more on the node"] = memory
-        rows["p99 of puts during a backup, ms"] = p99_during(
-            lambda: watched(node, "backup", folder / "other"), node, "PUT", "/v1/kv/put", VALUE
-        )
-    rows["file, MiB"] = file.stat().st_size / MIB
-    with martlet(folder / "goal") as cluster:
-        rows["restore, s"], *memory = watched(cluster.leader(), "restore", file)
-        rows["restore, MiB of the command"] = memory[0]
-        rows["restore, MiB more on the node, with the memtables of its writes"] = memory[1]
-        for node in cluster.nodes:
-            require(node.get("/v1/count")["count"] == count, "keys are missing")
-    return rows
+@contextlib.contextmanager
+def martlet(folder, backup=None):
+    with Cluster(3, replicas=3, folder=folder) as cluster:
+        if backup:
+            cluster.command("restore", backup)
+        yield cluster
+        require(cluster[0].get("/v1/count")["count"] == ROWS, "keys are missing")
 
 
 def etcdctl(*words):
@@ -147,45 +80,47 @@ def etcd(folder, snapshot=None):
         yield members
 
 
-def measure_etcd(folder, count):
-    file, rows = folder / "snapshot.db", {}
-    with etcd(folder / "etcd-source") as members:
-        turns = itertools.cycle(members)
+def measure_backups(folder):
+    """Leaves one file of each system in the folder."""
+    with martlet(folder / "nodes") as cluster, etcd(folder / "members") as members:
 
         def write(values):
             puts = [{"key": encoded(key), "value": encoded(value)} for key, value in values.items()]
-            with Client(next(turns).url) as client:
+            with Client(members[0].url) as client:
                 client.succeed("POST", "/v3/kv/txn", {"success": [{"requestPut": p} for p in puts]})
 
-        def save(name):
-            etcdctl("--endpoints", members[0].url, "snapshot", "save", name)
-
-        rows["loading by transactions, s"] = timed(lambda: load(count, ETCD_OPERATIONS, write))
-        rows["backup, s"] = timed(lambda: save(file))
-        body = {"key": encoded(b"put"), "value": encoded(VALUE)}
-        rows["p99 of puts during a backup, ms"] = p99_during(
-            lambda: save(folder / "other.db"), members[0], "POST", "/v3/kv/put", body
+        load(ROWS, 1000, lambda values: put(cluster[0], "kv", values))
+        load(ROWS, ETCD_OPERATIONS, write)
+        save = ["--endpoints", members[0].url, "snapshot", "save", folder / "snapshot"]
+        ways = {
+            "Martlet": lambda: cluster.command("backup", folder / "backup"),
+            "etcd": lambda: etcdctl(*save),
+        }
+        return results.compare(
+            f"backup of {ROWS:,} keys, ms",
+            lambda work: 1000 * results.repeat(lambda: results.timed(work)),
+            ways,
         )
-    rows["file, MiB"] = file.stat().st_size / MIB
-    start = time.perf_counter()
-    with etcd(folder / "etcd-goal", file):
-        rows["restore, s"] = time.perf_counter() - start
-    return rows
+
+
+def restore(system, file):
+    with tempfile.TemporaryDirectory(dir=file.parent) as folder:
+        start = time.monotonic()
+        with system(Path(folder), file):
+            return 1000 * (time.monotonic() - start)
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--keys", type=int, default=1_000_000)
-    parser.add_argument("--quick", dest="keys", action="store_const", const=20_000)
-    parser.add_argument("--without-etcd", action="store_true")
-    options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="martlet-") as folder:
-        own = measure_martlet(Path(folder), options.keys)
-        other = {} if options.without_etcd else measure_etcd(Path(folder), options.keys)
-    print(f"| {options.keys:,} keys, three nodes | Martlet | etcd |\n|---|---:|---:|")
-    for name in own | other:
-        cells = (f"{rows[name]:.2f}" if name in rows else "" for rows in (own, other))
-        print(f"| {name} | {' | '.join(cells)} |")
+    with tempfile.TemporaryDirectory(dir=results.FOLDER) as name:
+        folder = Path(name)
+        rows = [measure_backups(folder)]
+        ways = {
+            "Martlet": functools.partial(restore, martlet, folder / "backup"),
+            "etcd": functools.partial(restore, etcd, folder / "snapshot"),
+        }
+        rows.append(results.compare(f"restore of {ROWS:,} keys, ms", results.repeat, ways))
+    caption = "A restore includes the start of a new cluster."
+    results.save("backup", ["three nodes", *ways, "ratio"], rows, caption)
 
 
 if __name__ == "__main__":

@@ -1,16 +1,8 @@
-# Compares three nodes of Martlet with three members of etcd on this machine.
-#
-#   make bench PARTS=cluster
-#
-# Writes are synced on a majority, and reads are linearizable. Requests go to the leader, and reads
-# also to a follower. across.py measures writes over HTTP/1.1.
-import contextlib
+# Three nodes of Martlet and three members of etcd, whose `port` is that of the leader.
 import json
 import os
 import time
 
-import bench
-import load
 import peers
 
 NODES = (1, 2, 3)
@@ -54,7 +46,7 @@ class EtcdCluster(peers.Etcd):
     port_offset = 60
 
     def start(self):
-        ports = {node: self.port + node * 2 for node in NODES}
+        self.ports = ports = {node: self.port + node * 2 for node in NODES}
         members = ",".join(f"m{n}=http://127.0.0.1:{p + 1}" for n, p in ports.items())
         for node, port in ports.items():
             client, peer = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{port + 1}"
@@ -94,30 +86,7 @@ def wait(what, holds, seconds=30):
     raise RuntimeError(f"waited in vain for {what}")
 
 
-def rows():
-    def from_follower(server):
-        return load.wrk(server.follower, server.requests["get"], bench.SECONDS)
-
-    stores = [bench.KV, bench.RAW, bench.ETCD]
-    return [
-        bench.Row("get-h1", "GET from the leader", bench.over_h1("get"), stores),
-        bench.Row("get-follower", "GET from a follower", from_follower, stores),
-        bench.Row("put-h2", "PUT to the leader, HTTP/2", bench.over_h2("put"), stores),
-    ]
-
-
 def processor_seconds(process):
     with open(f"/proc/{process.pid}/stat") as file:
         fields = file.read().rsplit(")", 1)[1].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
-def run():
-    kinds = {bench.RAW: MartletCluster, bench.ETCD: EtcdCluster}
-    with contextlib.ExitStack() as stack:
-        servers = bench.start_servers(stack, kinds)
-        bench.measure_rates("cluster", rows(), servers, [bench.KV, *kinds])
-
-
-if __name__ == "__main__":
-    run()

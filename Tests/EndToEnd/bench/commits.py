@@ -1,13 +1,12 @@
-# The cost of commits: one and two phases, contention, the largest transactions, a lost coordinator.
+# The cost of commits: one and two phases, the largest transactions, a lost coordinator.
 #
-#   make bench-commits                    `make bench` includes only the contention
-#   python3 commits.py large  some of: phases, small, contention, large, crash
+#   make bench-commits
+#   python3 commits.py large  some of: phases, small, large, crash
 #
 # Run it in this folder, with PYTHONPATH=.. for the harness.
 #
 # Each measurement starts new nodes and prints a Markdown table. Requests go to the leader.
 import base64
-import contextlib
 import itertools
 import json
 import os
@@ -15,7 +14,6 @@ import queue
 import random
 import statistics
 import sys
-import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -27,8 +25,6 @@ import results
 from peers import JSON, KEYS, VALUE, Client, Request, key
 
 ONE_PHASE_KEYS = 1000  # the most keys that commit in one phase
-CONTENDING_CLIENTS = 16
-ZIPF_EXPONENT = 0.99
 LARGE_CLIENTS = 10
 LARGE_KEYS = 10_000
 LARGE_VALUE_BYTES = 1632  # with keys and JSON, a body of just under 16 MiB
@@ -42,15 +38,8 @@ class ClusterWithFailpoints(cluster.MartletCluster):
         super().serve(node, "--enable-failpoints", *options)
 
 
-@contextlib.contextmanager
 def running(nodes):
-    with tempfile.TemporaryDirectory(dir=bench.FOLDER) as work:
-        server = (peers.Martlet if nodes == 1 else ClusterWithFailpoints)(work, bench.PORT)
-        try:
-            server.start()
-            yield server
-        finally:
-            server.stop()
+    return bench.running(peers.Martlet if nodes == 1 else ClusterWithFailpoints)
 
 
 def puts(indexes, value=VALUE.decode):
@@ -87,46 +76,6 @@ def measure_small():
         with running(nodes) as server:
             figure = transact(server, bodies, 64)
         yield nodes, figure["rate"], figure["p99"], figure["per_core"]
-
-
-ZIPF_WEIGHTS = list(itertools.accumulate(rank**-ZIPF_EXPONENT for rank in range(1, KEYS + 1)))
-
-
-def zipfian_keys(count):
-    chosen = set()
-    while len(chosen) < count:
-        chosen.update(random.choices(range(KEYS), cum_weights=ZIPF_WEIGHTS))
-    return [key(index) for index in chosen]
-
-
-def increment_optimistically(port, size, end):
-    """Reads `size` numbers and writes their successors until `end`. Returns the statuses."""
-    client, statuses = Client(port), []
-    while time.monotonic() < end:
-        keys = zipfian_keys(size)
-        read = client.call("POST", "/v1/txn", {"then": [{"op": "get", "key": k} for k in keys]})
-        numbers = [int(got["entry"]["value"]) if got["found"] else 0 for got in read["results"]]
-        ops = [{"op": "put", "key": k, "value": str(n + 1)} for k, n in zip(keys, numbers)]
-        body = {"read_version": read["version"], "ops": ops}
-        statuses.append(client.send("POST", "/v1/commit", body, expected=(200, 409))[0])
-    return statuses
-
-
-def measure_contention():
-    yield "keys", "`/v1/commit`: commits/s", "aborts, %", "`/v1/txn`: commits/s", "p99, ms"
-    seconds = bench.ROUNDS * bench.SECONDS
-    for size in (2, 4, 16):
-        with running(1) as server, ThreadPoolExecutor(CONTENDING_CLIENTS) as pool:
-            end = time.monotonic() + seconds
-            clients = [pool.submit(increment_optimistically, server.port, size, end)
-                       for _ in range(CONTENDING_CLIENTS)]
-            statuses = [status for client in clients for status in client.result()]
-            bodies = [json.dumps({"then": [
-                {"op": "increment", "key": k, "delta": 1} for k in zipfian_keys(size)]}).encode()
-                for _ in range(KEYS // 4)]
-            figure = transact(server, bodies, CONTENDING_CLIENTS)
-        aborts = 100 * statuses.count(409) / len(statuses)
-        yield size, statuses.count(200) / seconds, aborts, figure["rate"], figure["p99"]
 
 
 def commit_large(port, body):
@@ -232,7 +181,7 @@ def measure_crash():
 def run():
     os.makedirs(bench.FOLDER, exist_ok=True)
     measurements = {
-        "phases": measure_phases, "small": measure_small, "contention": measure_contention,
+        "phases": measure_phases, "small": measure_small,
         "large": measure_large, "crash": measure_crash}
     print(f"{bench.machine()}; ROUNDS={bench.ROUNDS} SECONDS={bench.SECONDS}, medians.")
     for name in sys.argv[1:] or measurements:

@@ -1,6 +1,6 @@
 # How long three nodes of Martlet accept no writes after kill -9 or a graceful stop of the leader.
 #
-#   FAILOVERS=20 make bench PARTS=failover
+#   make bench PARTS=failover
 #
 # Four clients write continuously through the two followers. The result is the longest time between
 # two successful responses after the signal. It includes the election, the waiting requests and one
@@ -8,11 +8,8 @@
 # fail. The node restarts before the next round.
 import http.client
 import json
-import os
-import shutil
 import signal
 import statistics
-import tempfile
 import threading
 import time
 
@@ -20,7 +17,6 @@ import bench
 import cluster
 import results
 
-FAILOVERS = int(os.environ.get("FAILOVERS", bench.ROUNDS + 2))
 CLIENTS = 4
 PAUSE_SECONDS = 0.001
 LIMITS = {signal.SIGKILL: 2000, signal.SIGTERM: 100}  # milliseconds, at worst
@@ -115,29 +111,22 @@ class Nodes(cluster.MartletCluster):
 
 def measure(nodes, kind):
     gaps, refused = [], []
-    for number in range(FAILOVERS):
+    for number in range(bench.ROUNDS):
         gap, failed = one_round(nodes, kind)
         gaps.append(gap)
         refused += failed
-        bench.say(f"{number + 1}/{FAILOVERS}  {kind.name}  {gap:.0f} ms  {len(failed)} failed")
+        bench.say(f"{number + 1}/{bench.ROUNDS}  {kind.name}  {gap:.0f} ms  {len(failed)} failed")
     return gaps, refused
 
 
 def run():
-    os.makedirs(bench.FOLDER, exist_ok=True)
-    work = tempfile.mkdtemp(dir=bench.FOLDER)
-    nodes = Nodes(work, bench.PORT)
     lines = []
-    try:
-        nodes.start()
+    with bench.running(Nodes) as nodes:
         for kind, limit in LIMITS.items():
             gaps, refused = measure(nodes, kind)
             why = ", ".join(f"{refused.count(code)} `{code}`" for code in sorted(set(refused)))
             lines.append([TITLES[kind], len(gaps), round(statistics.median(gaps)), round(max(gaps)),
                           why or "none"])
-    finally:
-        nodes.kill()
-        shutil.rmtree(work)
     results.save("failover", ["time without a write, ms", "rounds", "median", "maximum",
                               "failed writes"], lines)
 

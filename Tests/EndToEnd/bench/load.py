@@ -45,21 +45,27 @@ def wrk(server, request, seconds, connections=64, script=""):
     `script` is Lua code that may replace the function `request`.
     """
     with tempfile.TemporaryDirectory() as folder:
-        targets = os.path.join(folder, "targets")
-        with open(targets, "wb") as file:
-            for index in range(request.count):
-                body = request.body(index)
-                file.write(
-                    f"{request.method} {request.target(index)} ".encode() + body + b"\n")
-        headers = ", ".join(f'["{k}"]="{v}"' for k, v in request.headers.items())
-        path = os.path.join(folder, "load.lua")
-        with open(path, "w") as file:
-            file.write(WRK_SCRIPT % {"targets": json.dumps(targets), "headers": "{%s}" % headers})
-            file.write(script)
-        output = subprocess.run(
-            [find("wrk"), "-t1", f"-c{connections}", f"-d{seconds}s", "-s", path,
-             f"http://127.0.0.1:{server.port}"],
-            capture_output=True, text=True, timeout=seconds + 60).stdout
+        return run_wrk(server, write_script(folder, request, script), seconds, connections)
+
+
+def write_script(folder, request, script=""):
+    targets, path = os.path.join(folder, "targets"), os.path.join(folder, "load.lua")
+    with open(targets, "wb") as file:
+        for index in range(request.count):
+            start = f"{request.method} {request.target(index)} "
+            file.write(start.encode() + request.body(index) + b"\n")
+    headers = ", ".join(f'["{k}"]="{v}"' for k, v in request.headers.items())
+    with open(path, "w") as file:
+        file.write(WRK_SCRIPT % {"targets": json.dumps(targets), "headers": "{%s}" % headers})
+        file.write(script)
+    return path
+
+
+def run_wrk(server, path, seconds, connections, *options):
+    output = subprocess.run(
+        [find("wrk"), "-t1", f"-c{connections}", f"-d{seconds}s", "-s", path, *options,
+         f"http://127.0.0.1:{server.port}"],
+        capture_output=True, text=True, timeout=seconds + 60).stdout
     match = re.search(r"^RESULT (\d+) (\d+) (\d+) (\S+) (\S+)$", output, re.M)
     if not match:
         raise RuntimeError(f"wrk said: {output}")
@@ -70,13 +76,13 @@ def wrk(server, request, seconds, connections=64, script=""):
         "p99": float(match.group(5)) / 1e3, "count": done}
 
 
-def h2load(server, request, seconds, connections=16, streams=32):
+def h2load(server, request, seconds, connections=16, streams=32, scheme="http"):
     """Requests per second over HTTP/2."""
     with tempfile.TemporaryDirectory() as folder:
         uris = os.path.join(folder, "uris")
         with open(uris, "w") as file:
             for index in range(min(request.count, URIS)):
-                file.write(f"http://127.0.0.1:{server.port}{request.target(index)}\n")
+                file.write(f"{scheme}://127.0.0.1:{server.port}{request.target(index)}\n")
         command = [
             find("h2load"), "-t1", f"-c{connections}", f"-m{streams}", f"-D{seconds}", "-i", uris,
             "-H", f":method: {request.method}"]
@@ -96,7 +102,7 @@ def h2load(server, request, seconds, connections=16, streams=32):
         raise RuntimeError(f"h2load said: {output}")
     done, failed = int(codes.group(1)), int(counts.group(2)) + int(counts.group(3))
     check(done, failed, f"h2load against {server.name}", output)
-    return {"rate": float(rate.group(1))}
+    return {"rate": float(rate.group(1)), "count": done}
 
 
 def open_loop(server, kind, rate, seconds, load_keys):

@@ -6,19 +6,29 @@
 # one event loop, because threads would take more processor time than the servers.
 import asyncio
 import base64
-import contextlib
+import itertools
 import json
+import random
 import time
 import uuid
 
 import bench
 import cluster
-import commits
 import results
-from peers import b64
+from peers import KEYS, b64
 
 CLIENTS = 64
+CONTENDING_CLIENTS = 16
 CONTENDED_KEYS = 16
+ZIPF_EXPONENT = 0.99
+ZIPF_WEIGHTS = list(itertools.accumulate(rank**-ZIPF_EXPONENT for rank in range(1, KEYS + 1)))
+
+
+def zipfian_keys(count):
+    chosen = set()
+    while len(chosen) < count:
+        chosen.update(random.choices(range(KEYS), cum_weights=ZIPF_WEIGHTS))
+    return [f"{index:07}" for index in chosen]
 
 
 class Aborted(Exception):
@@ -77,6 +87,10 @@ async def optimistically(link, keys):
     await link.post("/v1/commit", {"read_version": read["version"], "ops": successors(keys, read)})
 
 
+async def in_one_request(link, keys):
+    await link.post("/v1/txn", {"then": [{"op": "increment", "key": key} for key in keys]})
+
+
 async def in_etcd(link, keys):
     (key,) = keys
     lock = await link.post("/v3/lock/lock", {"name": b64(f"lock/{key}"), "lease": link.lease})
@@ -129,37 +143,39 @@ def abort_percentage(rounds):
     return 100 * aborts / (aborts + sum(each["commits"] for each in rounds))
 
 
+def under(*load):
+    return lambda way: asyncio.run(measure(*way, *load))
+
+
+def measure_contention(nodes):
+    ways = {
+        "`/v1/txn`": (nodes, in_one_request),
+        "open, locked in order": (nodes, in_two_requests),
+        "`/v1/commit`": (nodes, optimistically),
+    }
+    load = under(CONTENDING_CLIENTS, lambda _: zipfian_keys(CONTENDED_KEYS))
+    rounds = results.alternate("contention", load, ways)
+    base = rounds["`/v1/commit`"]
+    results.save("contention", ["transaction", "commits/s", "aborts, %", "÷ `/v1/commit`"], [
+        [title, results.median(own), abort_percentage(own), results.ratio(own, base)]
+        for title, own in rounds.items()])
+
+
+def measure_locks(nodes, etcd):
+    ways = {"Martlet": (nodes, in_four_requests), "etcd": (etcd, in_etcd)}
+    rows = [
+        results.compare(f"locked increments of {title}", under(CLIENTS, keys_of), ways)
+        for title, keys_of in (("one key", lambda _: [0]), ("one key each", lambda own: [own]))]
+    caption = (f"Each of {CLIENTS} clients sends four requests: begin, get, put and commit, or in "
+               "etcd lock, get, put and unlock.")
+    results.save("locks", ["per second", *ways, "ratio"], rows, caption)
+
+
 def run():
-    kinds = {bench.RAW: cluster.MartletCluster, bench.ETCD: cluster.EtcdCluster}
-    with contextlib.ExitStack() as stack:
-        servers = bench.start_servers(stack, kinds)
-
-        def compare(increments, *load):
-            """The rounds of each way to increment. They take turns."""
-            rounds = {increment: [] for increment in increments}
-            for increment in increments * bench.ROUNDS:
-                if server := servers.get(bench.ETCD if increment is in_etcd else bench.RAW):
-                    rounds[increment].append(asyncio.run(measure(server, increment, *load)))
-            return rounds.values()
-
-        rows = []
-        for title, keys_of in (("one key", lambda _: [0]), ("one key each", lambda own: [own])):
-            two, four, etcd = compare(
-                [in_two_requests, in_four_requests, in_etcd], CLIENTS, keys_of)
-            rows.append([title, *map(results.median, (two, four, etcd)),
-                         results.ratio(two, etcd), results.ratio(four, etcd)])
-        results.save("locks", [
-            f"increments/s of {CLIENTS} clients", "in two requests", "in four requests",
-            "etcd: lock, get, put, unlock", "two ÷ etcd", "four ÷ etcd"], rows)
-
-        locked, optimistic = compare(
-            [in_two_requests, optimistically], commits.CONTENDING_CLIENTS,
-            lambda _: commits.zipfian_keys(CONTENDED_KEYS))
-        rows = [
-            [title, results.median(own), abort_percentage(own), results.ratio(own, optimistic)]
-            for title, own in (("open, locked in order", locked), ("`/v1/commit`", optimistic))]
-        titles = [f"{CONTENDED_KEYS} keys", "commits/s", "aborts, %", "÷ `/v1/commit`"]
-        results.save("locks-contention", titles, rows)
+    with bench.running(cluster.MartletCluster) as nodes:
+        measure_contention(nodes)
+        with bench.running(cluster.EtcdCluster) as etcd:
+            measure_locks(nodes, etcd)
 
 
 if __name__ == "__main__":

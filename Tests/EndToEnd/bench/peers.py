@@ -17,7 +17,7 @@ from harness import PROGRAM, ROOT, Node
 
 KEYS = 20_000
 VALUE = b"v" * 100
-SCAN_LIMIT = 1000
+BATCH = 1000
 JSON = {"Content-Type": "application/json"}
 
 
@@ -154,17 +154,14 @@ class Martlet(Server):
         self.requests = {
             "get": Request("GET", lambda i: f"/v1/raw/kv/{key(i)}"),
             "put": Request("PUT", lambda i: f"/v1/raw/kv/{key(i)}", lambda i: VALUE),
-            "scan": Request(
-                "GET", lambda i: f"/v1/raw/scan?start={key(i * 10)}&limit={SCAN_LIMIT}",
-                count=(KEYS - SCAN_LIMIT) // 10),
         }
         self.h2 = {"get": self.requests["get"], "put": self.requests["put"]}
 
     def fill(self, count=KEYS):
-        for start in range(0, count, SCAN_LIMIT):
+        for start in range(0, count, BATCH):
             ops = [
                 {"op": "put", "key": key(i), "value": VALUE.decode()}
-                for i in range(start, min(start + SCAN_LIMIT, count))]
+                for i in range(start, min(start + BATCH, count))]
             self.call(
                 "POST", "/v1/raw/batch", json.dumps({"ops": ops}).encode(),
                 {"Content-Type": "application/json"})
@@ -197,19 +194,10 @@ class Etcd(Server):
                 "POST", lambda i: "/v3/kv/put",
                 lambda i: json.dumps({"key": b64(key(i)), "value": b64(VALUE)}).encode(),
                 json_type),
-            "scan": Request(
-                "POST", lambda i: "/v3/kv/range",
-                lambda i: json.dumps(
-                    {"key": b64(key(i * 10)), "range_end": b64("l"),
-                     "limit": SCAN_LIMIT}).encode(),
-                json_type, count=(KEYS - SCAN_LIMIT) // 10),
         }
         # gRPC: h2load sends one prepared message, so all requests use one key.
         grpc = {"content-type": "application/grpc", "te": "trailers"}
         self.h2 = {
-            "get": Request(
-                "POST", lambda i: "/etcdserverpb.KV/Range",
-                lambda i: grpc_message((1, key(0).encode())), grpc, count=1),
             "put": Request(
                 "POST", lambda i: "/etcdserverpb.KV/Put",
                 lambda i: grpc_message((1, key(0).encode()), (2, VALUE)), grpc, count=1),

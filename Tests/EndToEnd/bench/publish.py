@@ -9,37 +9,44 @@ from pathlib import Path
 
 import chart
 import results
+from across import MANY, ONE, TITLES
 from bench import ETCD, KV, RAW, WEBDIS
 from peers import ROOT
 
 BLOCK = re.compile(r"(<!-- bench (\S+) -->\n).*?(<!-- end -->)", re.S)
 COLUMNS = [KV, RAW, ETCD, WEBDIS]
+HEADLINES = [
+    "one node: GET", "one node: PUT", "three nodes: PUT", f"three nodes: {TITLES['within']}",
+    f"{MANY}: {TITLES['across']}"]
+
+
+def comparisons(tables):
+    """Yields each comparison with etcd: its title, and its figures in the order of `COLUMNS`."""
+    def rows(name):
+        table = tables.get(name, {"rows": []})
+        return [(row[0], dict(zip(table["titles"], row, strict=True))) for row in table["rows"]]
+
+    for title, row in rows("node"):
+        yield f"one node: {title}", [row[column] for column in COLUMNS]
+    for title, row in rows("latency"):
+        yield f"one node: {title}", [None, row[RAW], row[ETCD], None]
+    for title, row in rows("across-rates") + rows("across-latency"):
+        for place, column in (("three nodes", ONE), (MANY, MANY)):
+            yield f"{place}: {title}", [row[column], None, row[ETCD], None]
+    for title, row in rows("locks") + rows("watches") + rows("backup"):
+        yield title, [row["Martlet"], None, row[ETCD], None]
+
+
+def is_peer_faster(title, figures):
+    """The title of a duration ends with its unit. All other figures are rates."""
+    pairs = [(own, other) for own in figures[:2] for other in figures[2:] if own and other]
+    return any(other < own if title.endswith(", ms") else other > own for own, other in pairs)
 
 
 def summary(tables):
-    """The rates for the README and the chart, in the order of `COLUMNS`."""
-    def cell(name, row, column):
-        table = tables.get(name, {"rows": []})
-        found = [cells for cells in table["rows"] if cells[0] == row]
-        return dict(zip(table["titles"], found[0], strict=True)).get(column) if found else None
-
-    def line(name, row):
-        return [cell(name, row, column) for column in COLUMNS]
-
-    def spread(row, column, raw_row=None):
-        places = [(row, column), (raw_row, column), (row, ETCD)]
-        return [*(cell("across-rates", *place) for place in places), None]
-
-    within, across = "transaction, two keys in one region", "transaction, two keys in two regions"
-    return {
-        "one node: GET": line("node", "GET"),
-        "one node: PUT": line("node", "PUT"),
-        "one node: transaction with two keys": line("node", "transaction, two keys"),
-        "three nodes: GET": line("cluster", "GET from the leader"),
-        "three nodes: PUT": spread(f"PUT {KV}", "one region", f"PUT {RAW}"),
-        "three nodes: transaction with two keys": spread(within, "one region"),
-        "three nodes: transaction across two of 50 regions": spread(across, "50 regions"),
-    }
+    """The rows of the README: the headlines, and each row in which a peer is faster."""
+    return {title: figures for title, figures in comparisons(tables)
+            if title in HEADLINES or is_peer_faster(title, figures)}
 
 
 def write_chart(rates):
@@ -47,7 +54,7 @@ def write_chart(rates):
     groups = {
         title: [(name, rate, name.startswith("Martlet"))
                 for name, rate in zip(names, line, strict=True) if rate]
-        for title, line in rates.items()}
+        for title, line in rates.items() if title in HEADLINES}
     picture = chart.draw("Requests per second over HTTP/1.1 with 64 connections", groups)
     Path(ROOT, "docs/performance.svg").write_text(picture)
 
@@ -56,12 +63,12 @@ def main():
     tables = {file.stem: json.loads(file.read_text())
               for file in Path(results.FOLDER).glob("*.json")}
     if "method" not in tables:
-        sys.exit("There are no results. Run make bench first.")
+        sys.exit("There are no results for these ROUNDS, SECONDS and ROWS. Run make bench first.")
     texts = {"method": tables.pop("method")}
     texts |= {name: results.markdown(**table) for name, table in tables.items()}
-    rates = {title: line for title, line in summary(tables).items() if any(line)}
+    rates = summary(tables)
     texts["summary"] = results.markdown(
-        ["requests/s", *COLUMNS], [[title, *line] for title, line in rates.items()])
+        ["per second, or ms", *COLUMNS], [[title, *line] for title, line in rates.items()])
 
     def block(match):
         if match[2] not in texts:

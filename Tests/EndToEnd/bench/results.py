@@ -1,11 +1,50 @@
-# The tables of a run. Each is printed as Markdown and kept as .build/bench/results/NAME.json.
+# The rounds and tables of all benchmarks. A table is printed as Markdown, and kept as JSON.
 import json
 import os
 import statistics
+import sys
+import time
 
-import peers
+from harness import ROOT
 
-FOLDER = os.path.join(peers.ROOT, ".build", "bench", "results")
+ROUNDS = int(os.environ.get("ROUNDS", "5"))
+SECONDS = int(os.environ.get("SECONDS", "3"))
+ROWS = int(os.environ.get("ROWS", "200000"))
+# Fast operations need more data, or their fixed costs would decide the comparison.
+MANY_ROWS = 5 * ROWS
+ONLY = [name for name in os.environ.get("ONLY", "").split(",") if name]
+# Each choice of settings has a folder, so that a short trial replaces no table of a full run.
+FOLDER = ROOT / ".build/bench/results" / "-".join([f"{ROUNDS}x{SECONDS}s", str(ROWS), *ONLY])
+
+
+def alternate(title, measure, subjects):
+    """Returns the rounds of each subject by its name. The subjects take turns in running first.
+
+    `measure` takes a subject, and returns a number, or several by their names.
+    """
+    rounds, names = {name: [] for name in subjects}, list(subjects)
+    for number in range(ROUNDS):
+        turn = number % len(names)
+        for name in names[turn:] + names[:turn]:
+            figure = measure(subjects[name])
+            rounds[name].append(figure)
+            first = next(iter(figure.values())) if isinstance(figure, dict) else figure
+            print(f"{number + 1}/{ROUNDS}  {title}, {name}: {cell(first)}", file=sys.stderr)
+    return rounds
+
+
+def timed(work, clock=time.monotonic):
+    start = clock()
+    work()
+    return clock() - start
+
+
+def repeat(measure):
+    """Fills a round with work of a fixed size, and returns the mean of its results."""
+    end, figures = time.monotonic() + SECONDS, []
+    while not figures or time.monotonic() < end:
+        figures.append(measure())
+    return statistics.mean(figures)
 
 
 def cell(value):
@@ -16,28 +55,41 @@ def cell(value):
     return f"{value:.1f}" if abs(value) >= 10 else f"{value:.2f}"
 
 
-def markdown(titles, rows):
+def markdown(titles, rows, caption=""):
     def line(cells):
         return "| " + " | ".join(cells) + " |"
 
     is_text = [any(isinstance(row[n], str) for row in rows) for n in range(len(titles))]
     rule = "|" + "".join("---|" if text else "---:|" for text in is_text)
-    return "\n".join([line(titles), rule, *(line(map(cell, row)) for row in rows)])
+    lines = [caption, "", line(titles), rule, *(line(map(cell, row)) for row in rows)]
+    return "\n".join(lines).lstrip()
 
 
-def save(name, titles, rows):
-    rows = [list(row) for row in rows]
-    os.makedirs(FOLDER, exist_ok=True)
-    with open(os.path.join(FOLDER, f"{name}.json"), "w") as file:
-        json.dump({"titles": list(titles), "rows": rows}, file, indent=1)
-    print("\n" + markdown(titles, rows), flush=True)
+def save(name, titles, rows, caption=""):
+    table = {"titles": list(titles), "rows": [list(row) for row in rows], "caption": caption}
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    (FOLDER / f"{name}.json").write_text(json.dumps(table, indent=1))
+    print(f"\n{markdown(**table)}\n", flush=True)
+
+
+def numbers(rounds, what):
+    return [figure[what] if isinstance(figure, dict) else figure for figure in rounds or []]
 
 
 def median(rounds, what="rate"):
-    return statistics.median(figure[what] for figure in rounds) if rounds else None
+    return statistics.median(numbers(rounds, what)) if rounds else None
 
 
 def ratio(ours, theirs, what="rate"):
     """The median ratio within a round, because the speed of a machine varies between rounds."""
-    ratios = [a[what] / b[what] for a, b in zip(ours, theirs, strict=False)]
-    return statistics.median(ratios) if ratios else None
+    pairs = zip(numbers(ours, what), numbers(theirs, what), strict=False)
+    return median([own / other for own, other in pairs])
+
+
+def row(title, ours, theirs):
+    return [title, median(ours), median(theirs), ratio(ours, theirs)]
+
+
+def compare(title, measure, subjects):
+    """Measures two subjects, and returns the row with their medians and their ratio."""
+    return row(title, *alternate(title, measure, subjects).values())

@@ -3,10 +3,14 @@
 #   make bench                      all parts; forgets the results of the previous run
 #   make bench PARTS="tls across"   repeats some parts, and keeps the results of the others
 #   make bench-docs                 writes the results into docs/performance.md and README.md
+#
+# ROUNDS and SECONDS set the length of each measurement. ROWS sets the size of the data that is
+# resumed, backed up, queried and copied. BENCH_PORT is the first of 200 ports.
 import contextlib
 import datetime
 import json
 import os
+import shlex
 import shutil
 import signal
 import subprocess
@@ -15,38 +19,48 @@ import time
 
 import bench
 import results
+from harness import ROOT, patience
+from results import ROUNDS, ROWS, SECONDS
 
-# The command of each part, and the seconds that it may take: once, and per second of each round.
-# That is about twice what it needs.
+SUITES = ROOT / "Tests/EndToEnd"
+# The script of each part, and the number of measurements in one of its rounds.
 PARTS = {
-    "across": (["across.py"], 80, 50),
-    "node": (["bench.py"], 60, 75),
-    "cluster": (["cluster.py"], 30, 22),
-    "failover": (["failover.py"], 40, 14),
-    "contention": (["commits.py", "contention"], 20, 14),
-    "locks": (["locks.py"], 60, 24),
-    "tls": (["tls.py"], 20, 20),
+    "node": ("bench/bench.py", 14),
+    "across": ("bench/across.py", 12),
+    "locks": ("bench/locks.py", 7),
+    "failover": ("bench/failover.py", 2),
+    "tls": ("bench/tls.py", 2),
+    "tokens": ("bench/tokens.py", 4),
+    "watches": ("bench/watches.py", 7),
+    "backup": ("backup/bench.py", 4),
+    "queries": ("package/bench_queries.py", 5),
+    "sql": ("postgres/bench.py", 8),
+    "scaling": ("scaling/bench.py", 3),
 }
 
 
 def run_part(name):
     """Returns why the part failed, or nothing. Its servers end with it."""
-    (script, *arguments), once, each = PARTS[name]
-    seconds = once + each * bench.ROUNDS * bench.SECONDS + 14 * int(os.environ.get("FAILOVERS", 0))
-    path = os.path.join(os.path.dirname(__file__), script)
-    process = subprocess.Popen([sys.executable, "-B", path, *arguments], start_new_session=True)
+    script, measurements = PARTS[name]
+    # Only a part that hangs reaches this limit.
+    seconds = patience(400 + ROUNDS * (2 * measurements * SECONDS + ROWS // 5000))
+    python = os.environ["BENCH_PYTHON"] if name == "queries" else sys.executable
+    sandbox = shlex.split(os.environ["BENCH_SANDBOX"]) if name == "sql" else []
+    path = f"PYTHONPATH={SUITES}:{SUITES / 'bench'}:{ROOT / 'Sources/Python'}"
+    process = subprocess.Popen(
+        ["env", path, *sandbox, python, "-B", SUITES / script],
+        stdin=subprocess.DEVNULL, start_new_session=True)
     try:
         status = process.wait(seconds)
         return f"it ended with status {status}" if status else None
     except subprocess.TimeoutExpired:
         return f"it took more than {seconds} s"
     finally:
-        # An interrupt lets the part remove its data.
-        process.send_signal(signal.SIGINT)
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            process.wait(5)
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
+        # An interrupt lets the part remove its data, and the sandbox end its servers.
+        for how in (signal.SIGINT, signal.SIGKILL):
+            with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):
+                os.killpg(process.pid, how)
+                process.wait(30)
 
 
 def main(names):
@@ -55,11 +69,12 @@ def main(names):
     if not names and os.path.exists(results.FOLDER):
         shutil.rmtree(results.FOLDER)
     os.makedirs(results.FOLDER, exist_ok=True)
-    method = (f"`ROUNDS={bench.ROUNDS} SECONDS={bench.SECONDS} make bench` on "
+    for how in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(how, signal.default_int_handler)
+    method = (f"`make bench ROUNDS={ROUNDS} SECONDS={SECONDS}` on "
               f"{datetime.date.today()}: {bench.machine()}; {bench.versions()}.")
     print(method, flush=True)
-    with open(os.path.join(results.FOLDER, "method.json"), "w") as file:
-        json.dump(method, file)
+    (results.FOLDER / "method.json").write_text(json.dumps(method))
     failures = []
     for name in names or PARTS:
         start = time.monotonic()

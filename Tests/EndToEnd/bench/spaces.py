@@ -1,11 +1,7 @@
 # Requests for versioned keys, and the same transactions for etcd's JSON gateway.
 import json
 
-from peers import JSON, KEYS, SCAN_LIMIT, VALUE, Request, b64, key
-
-
-def alone(index):
-    return [key(index)]
+from peers import JSON, KEYS, VALUE, Request, b64, key
 
 
 def neighbours(index):
@@ -45,16 +41,8 @@ def etcd_transaction(keys_of):
     return Request("POST", lambda index: "/v3/kv/txn", body, JSON)
 
 
-def etcd_transactions():
-    return {"compare": etcd_transaction(alone), "transfer": etcd_transaction(far_apart)}
-
-
 GET = Request("GET", lambda index: f"/v1/kv/{key(index)}")
 PUT = Request("PUT", GET.target, lambda index: VALUE)
-SCAN = Request("GET", lambda index: f"/v1/scan?start={key(index * 10)}&limit={SCAN_LIMIT}",
-               count=(KEYS - SCAN_LIMIT) // 10)
-ETCD_PUT = Request("POST", lambda index: "/v3/kv/put",
-                   lambda index: json.dumps(etcd_put(key(index))).encode(), JSON)
 
 
 def fill(server):
@@ -66,11 +54,8 @@ def fill(server):
 class Versioned:
     """The versioned keys of a running node or cluster, as a target of load."""
 
-    h2 = {"get": GET, "put": PUT}
-    requests = h2 | {
-        "scan": SCAN, "compare": transaction(alone), "transfer": transaction(far_apart)}
+    requests = h2 = {"get": GET, "put": PUT}
 
     def __init__(self, server):
         fill(server)
         self.name, self.port = server.name, server.port
-        self.follower = getattr(server, "follower", None)

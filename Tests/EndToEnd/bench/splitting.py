@@ -1,10 +1,7 @@
 # Nodes for the benchmarks of regions: splits in parallel, spread leaders, and waits for elections.
 import concurrent.futures
-import contextlib
 import json
 import os
-import shutil
-import tempfile
 import threading
 import time
 
@@ -18,8 +15,10 @@ ELECTION_SECONDS = 30  # three times the goal for a start
 class Nodes(cluster.MartletCluster):
     """One node or a cluster. The number of a node is also the id of its store."""
 
-    def __init__(self, work, count, options):
-        super().__init__(work, bench.PORT)
+    space = "raw"
+
+    def __init__(self, work, port, count=3, options=()):
+        super().__init__(work, port)
         self.ports = {node: self.port + node for node in range(1, count + 1)}
         self.port = self.ports[1]
         self.options = options
@@ -33,6 +32,7 @@ class Nodes(cluster.MartletCluster):
             cluster.wait(f"node {node} to vote", lambda: sum(
                 store["role"] != "learner" for store in self.stores()) == node)
         self.ask()
+        self.follower = cluster.View(self, self.ports.get(2))
 
     def send(self, node, method, target, body=None):
         """Returns the JSON of a response, or None if the request is worth repeating."""
@@ -56,7 +56,7 @@ class Nodes(cluster.MartletCluster):
     def change(self, key, action, body):
         """Sends a split or a transfer to the leader of the key's region."""
         def attempt():
-            page = self.send(1, "GET", f"/v1/regions?key={key}")
+            page = self.send(1, "GET", f"/v1/regions?space={self.space}&key={key}")
             region = page["regions"][0] if page and page["regions"] else {}
             target = f"/v1/regions/{region.get('region_id')}/{action}"
             leader = region.get("leader_store_id")
@@ -64,16 +64,17 @@ class Nodes(cluster.MartletCluster):
         cluster.wait(f"{action} at {key}", attempt, seconds=120)
 
     def split(self, key):
-        self.change(key, "split", {"key": key})
+        self.change(key, "split", {"space": self.space, "key": key})
 
     def divide(self, borders):
         """Gives each node an equal part of the regions, which the nodes themselves begin to do only
         after 30 seconds. A store runs one split at a time, so each node splits its own part."""
         def split_part(node, part):
             # The region keeps its id and its leader if the keys ascend.
-            region = self.send(node, "GET", f"/v1/regions?key={part[0]}")["regions"][0]["region_id"]
+            page = self.send(node, "GET", f"/v1/regions?space={self.space}&key={part[0]}")
+            target = f"/v1/regions/{page['regions'][0]['region_id']}/split"
             for key in part:
-                if not self.send(node, "POST", f"/v1/regions/{region}/split", {"key": key}):
+                if not self.send(node, "POST", target, {"space": self.space, "key": key}):
                     self.split(key)
 
         # Node 1 gets the last part, because it leads region 1.
@@ -107,14 +108,12 @@ class Nodes(cluster.MartletCluster):
         return f"{time.monotonic() - start:.1f} s"
 
 
-@contextlib.contextmanager
+class Versioned(Nodes):
+    """Nodes whose borders are versioned keys."""
+
+    space = "kv"
+
+
 def running(count, *options):
-    work = tempfile.mkdtemp(prefix="martlet-regions-")
     cores = ["--cores", os.environ["CORES"]] if "CORES" in os.environ else []
-    nodes = Nodes(work, count, [*options, *cores])
-    try:
-        nodes.start()
-        yield nodes
-    finally:
-        nodes.stop()
-        shutil.rmtree(work)
+    return bench.running(lambda work, port: Nodes(work, port, count, [*options, *cores]))

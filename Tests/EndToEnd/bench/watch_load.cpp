@@ -4,19 +4,17 @@
 // the generator searches the received bytes for markers. So an event costs it the same with both
 // servers. It fails unless every watch receives exactly the expected number of events.
 //
-//   watch_load SERVER MODE [NAME=NUMBER | prefix=TEXT]...      prints one JSON object
+//   watch_load SERVER MODE [NAME=NUMBER | prefix=TEXT]...      prints one number
 #include "watch_client.h"
 
 #include <algorithm>
 #include <map>
 #include <random>
-#include <sys/resource.h>
 
 namespace {
 
 constexpr int streamsPerConnection = 100;
 constexpr int keysPerTransaction = 100;
-constexpr int etcdPageKeys = 10000;
 constexpr size_t valueBytes = 100;
 
 bool isEtcd = false;
@@ -101,13 +99,13 @@ int64_t closedLoop(Client &client, int64_t count, int64_t end,
     return sent;
 }
 
-// Opens the watches, each on `name(index)`, and returns when all have begun.
-std::vector<Stream *> openWatches(Client &client, const std::function<std::string(int)> &name) {
+// Opens the watches, and returns when all have begun.
+std::vector<Stream *> openWatches(Client &client) {
     std::vector<Stream *> watches;
     Connection *connection = nullptr;
     for (int index = 0; index < options["watches"]; index++) {
-        if (index % streamsPerConnection == 0) connection = client.connect(options["watch_port"]);
-        watches.push_back(connection->submit(watch(name(index), options["since"]), true));
+        if (index % streamsPerConnection == 0) connection = client.connect(options["port"]);
+        watches.push_back(connection->submit(watch(prefix, options["since"]), true));
     }
     client.runUntil([&] { return client.begun == int64_t(watches.size()); });
     return watches;
@@ -118,9 +116,9 @@ void awaitEvents(Client &client, int64_t expected) {
     if (client.events != expected) fail("more events than changes");
 }
 
-// Puts at a fixed rate. Each latency counts from the time at which the put was due.
-void latency(Client &client) {
-    openWatches(client, [](int) { return prefix; });
+// Puts at a fixed rate. Returns the p99 in ms, counted from the time at which each put was due.
+double latency(Client &client) {
+    openWatches(client);
     Connection *connection = client.connect(options["port"]);
     client.recordsLatency = true;
     std::mt19937 chance(1);
@@ -135,82 +133,45 @@ void latency(Client &client) {
     });
     awaitEvents(client, count);
     std::sort(client.latencies.begin(), client.latencies.end());
-    printf("\"p50\":%f,\"p99\":%f", client.latencies[count / 2] / 1e6,
-           client.latencies[count * 99 / 100] / 1e6);
+    return client.latencies[count * 99 / 100] / 1e6;
 }
 
-// Puts for some seconds, to keys of which each has one watch or none. The time ends with the last
-// event, so that a server gains nothing by delaying its watches.
-void puts(Client &client) {
-    auto watches = openWatches(client, [](int index) { return key(index) + "/"; });
-    std::vector<int64_t> written(options["keys"]);
-    std::mt19937 chance(1);
+// Every put goes to all watches. Returns the events per second. The time ends with the last event,
+// so that a server gains nothing by delaying its watches.
+double fanOut(Client &client) {
+    auto watches = openWatches(client);
     int64_t began = now(), end = began + options["seconds"] * second;
-    int64_t count = closedLoop(client, INT64_MAX, end, [&](int64_t) {
-        int64_t index = chance() % written.size();
-        written[index]++;
-        return put(key(index) + "/k", 0);
-    });
-    awaitEvents(client, watches.empty() ? 0 : count);
-    for (size_t index = 0; index < watches.size(); index++) {
-        if (watches[index]->events != written[index]) fail("a watch has the events of another");
-    }
-    printf("\"rate\":%f", count * 1e9 / (now() - began));
-}
-
-// Every put goes to all watches.
-void fanOut(Client &client) {
-    auto watches = openWatches(client, [](int) { return prefix; });
-    int64_t began = now(), count = options["count"];
-    closedLoop(client, count, INT64_MAX, [](int64_t index) { return put(key(index), 0); });
+    auto write = [](int64_t index) { return put(key(index), 0); };
+    int64_t count = closedLoop(client, INT64_MAX, end, write);
     awaitEvents(client, count * watches.size());
     for (Stream *each : watches) {
         if (each->events != count) fail("the watches differ");
     }
-    printf("\"rate\":%f", client.events * 1e9 / (now() - began));
+    return client.events * 1e9 / (now() - began);
 }
 
-// Writes every `step`th key.
-void fill(Client &client) {
+// Writes every `step`th key, and returns the keys per second.
+double fill(Client &client) {
     int64_t began = now(), count = options["count"];
     closedLoop(client, count / keysPerTransaction, INT64_MAX, [](int64_t index) {
         return transaction(index * keysPerTransaction, options["step"]);
     });
-    printf("\"rate\":%f", count * 1e9 / (now() - began));
+    return count * 1e9 / (now() - began);
 }
 
-void resume(Client &client) {
+// Returns the milliseconds until a watch has received all earlier changes.
+double resume(Client &client) {
     int64_t began = now();
-    openWatches(client, [](int) { return prefix; });
+    openWatches(client);
     awaitEvents(client, options["count"]);
-    printf("\"seconds\":%f", (now() - began) / 1e9);
-}
-
-// Reads all keys at the version `since`: in one stream, or in etcd's pages.
-void scan(Client &client) {
-    Connection *connection = client.connect(options["port"]);
-    int64_t began = now(), count = options["count"], sent = 0;
-    while (client.events < count) {
-        int64_t before = client.events;
-        std::string range = field(1, key(before)) + field(2, prefixEnd(prefix));
-        std::string at = std::to_string(options["since"]);
-        connection->submit(
-            isEtcd ? grpc("KV/Range", range + field(3, etcdPageKeys) + field(4, options["since"]))
-                   : Request{"GET", "/v1/scan?stream=true&prefix=" + prefix + "&at=" + at, "", "",
-                             false});
-        sent++;
-        client.runUntil([&] { return client.completed == sent; });
-        if (isEtcd ? client.events == before : client.events != count) fail("keys are missing");
-    }
-    printf("\"rate\":%f", count * 1e9 / (now() - began));
+    return (now() - began) / 1e6;
 }
 
 }  // namespace
 
 int main(int count, char **words) {
-    const std::map<std::string, void (*)(Client &)> modes = {
-        {"latency", latency}, {"puts", puts}, {"fan-out", fanOut},
-        {"fill", fill},       {"resume", resume}, {"scan", scan}};
+    const std::map<std::string, double (*)(Client &)> modes = {
+        {"latency", latency}, {"fan-out", fanOut}, {"fill", fill}, {"resume", resume}};
     if (count < 3 || !modes.count(words[2])) fail("usage: watch_load SERVER MODE NAME=VALUE...");
     isEtcd = std::string(words[1]) == "etcd";
     for (int index = 3; index < count; index++) {
@@ -219,12 +180,5 @@ int main(int count, char **words) {
         if (name == "prefix") prefix = text; else options[name] = std::stoll(text);
     }
     Client client;
-    int64_t began = now();
-    printf("{");
-    modes.at(words[2])(client);
-    rusage usage;
-    getrusage(RUSAGE_SELF, &usage);
-    double used = usage.ru_utime.tv_sec + usage.ru_stime.tv_sec +
-                  (usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
-    printf(",\"generator\":%f}\n", used * 1e9 / (now() - began));
+    printf("%f\n", modes.at(words[2])(client));
 }

@@ -1,22 +1,23 @@
-"""Runs pgbench on Martlet, on local tables and through postgres_fdw, and prints the ratios.
+"""Compares SQL on Martlet with local tables and with postgres_fdw. It runs in the sandbox.
 
-It runs in the sandbox. The attempts alternate, so a change of the machine's load affects all alike.
+    make bench PARTS=sql
+
 postgres_fdw reaches its second server through a Unix socket, and the extension its node by TCP.
 """
 
-import argparse
 import os
 import re
-import statistics
 import subprocess
+import time
 
-from pgbench import environment
-from servers import Server
+import results
+from harness import send
+from pgbench import CLIENTS, environment
+from results import ROWS, SECONDS
+from servers import Server, private_folder
 from sessions import Session
 
-# pgbench's script, the schema for comparison, and the ratio that Martlet should reach.
-COMPARISONS = [("select-only", "fdw", 1.5), ("simple-update", "local", 0.5)]
-COMPARISONS += [("tpcb-like", "local", 0.5)]
+SCALE = max(1, min(CLIENTS, ROWS // 50_000))
 
 
 def pgbench(schema, *arguments):
@@ -43,41 +44,70 @@ def load(scale, remote):
         )
 
 
-def rate(schema, script, options):
-    threads = min(options.clients, os.cpu_count())
-    report = pgbench(
-        schema, "-n", "-b", script, "-c", options.clients, "-j", threads, "-T", options.seconds
-    )
-    assert "number of failed transactions: 0 " in report, report
-    return float(re.search(r"tps = ([\d.]+)", report)[1])
+def compare(script, other, name):
+    def rate(schema):
+        threads = min(CLIENTS, os.cpu_count())
+        report = pgbench(schema, "-n", "-b", script, "-c", CLIENTS, "-j", threads, "-T", SECONDS)
+        assert "number of failed transactions: 0 " in report, report
+        return float(re.search(r"tps = ([\d.]+)", report)[1])
+
+    return results.compare(f"`{script}`, beside {name}", rate, {"Martlet": "shop", name: other})
+
+
+def node_seconds():
+    metrics = send(os.environ["MARTLET_URL"], "GET", "/metrics").text
+    return float(re.search(r"(?m)^process_cpu_seconds_total (\S+)", metrics)[1])
+
+
+def fill_and_index(schema, file):
+    """The CPU seconds of both statements in the session's process, and for Martlet on the node."""
+    with Session() as sql:
+        process = int(sql.value("SELECT pg_backend_pid()"))
+
+        def clock():
+            # This is the clock that clock_getcpuclockid returns on Linux.
+            own = time.clock_gettime(~process << 3 | 2)
+            return own + (node_seconds() if schema == "shop" else 0)
+
+        # No table is dropped, because its deletion would count towards the next round.
+        table = f"{schema}.bulk_{process}"
+        sql.run("SET max_parallel_maintenance_workers = 0; SET martlet.batch_rows = 5000")
+        sql.run(f"CREATE TABLE {table} (id bigint PRIMARY KEY, customer int, note text)")
+        copy, index = f"COPY {table} FROM '{file}'", f"CREATE INDEX ON {table} (customer)"
+        return {
+            "COPY": results.timed(lambda: sql.run(copy), clock),
+            "CREATE INDEX": results.timed(lambda: sql.run(index), clock),
+        }
+
+
+def measure_bulk():
+    file = private_folder() / "rows"
+    file.write_text("".join(f"{n}\t{n * 7919 % 100_000}\tnote {n:040}\n" for n in range(ROWS)))
+    file.chmod(0o644)
+    schemas = {"Martlet": "shop", "local table": "local"}
+    rounds = results.alternate("COPY", lambda schema: fill_and_index(schema, file), schemas)
+    own, local = rounds.values()
+    rows = [
+        [f"`{what}`", results.median(own, what), results.median(local, what),
+         results.ratio(own, results.numbers(local, "COPY"), what)]
+        for what in own[0]
+    ]
+    titles = [f"CPU seconds for {ROWS:,} rows", *schemas, "Martlet ÷ local `COPY`"]
+    caption = "The CPU time includes the node's. A round runs each statement once."
+    results.save("sql-bulk", titles, rows, caption)
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--scale", type=int, default=4)
-    parser.add_argument("--clients", type=int, default=4)
-    parser.add_argument("--seconds", type=int, default=10)
-    parser.add_argument("--attempts", type=int, default=3)
-    parser.add_argument("--quick", action="store_true", help="scale 1 and 3 seconds")
-    options = parser.parse_args()
-    if options.quick:
-        options.scale, options.seconds = 1, 3
     # The extension's hooks must not slow down the server behind postgres_fdw.
     with Server(session_preload_libraries="") as remote:
-        load(options.scale, remote)
-        print(f"Scale {options.scale}, {options.clients} clients, {options.seconds} s each.\n")
-        print("| script | Martlet, per second | compared with | ratio of the medians | target |")
-        print("|---|---|---|---:|---:|")
-        for script, other, target in COMPARISONS:
-            pairs = [
-                [rate(schema, script, options) for schema in ("shop", other)]
-                for _ in range(options.attempts)
-            ]
-            own, theirs = zip(*pairs, strict=True)
-            ratio = statistics.median(own) / statistics.median(theirs)
-            lists = [", ".join(f"{value:.0f}" for value in rates) for rates in (own, theirs)]
-            row = f"| {script} | {lists[0]} | {other}: {lists[1]} | {ratio:.2f} | {target} |"
-            print(row, flush=True)
+        load(SCALE, remote)
+        rows = [compare("select-only", "fdw", "`postgres_fdw`")]
+        rows.append(compare("tpcb-like", "local", "local tables"))
+    with Session() as sql:
+        version = sql.value("SHOW server_version").split()[0]
+    caption = f"pgbench has scale {SCALE} and {CLIENTS} clients, on PostgreSQL {version}."
+    results.save("sql", ["transactions/s", "one node", "PostgreSQL", "ratio"], rows, caption)
+    measure_bulk()
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """Measures whether six stores even out a skewed load, and whether they then stay as they are.
 
-    make bench-scaling OPTIONS='--only heat'
+    make bench PARTS=scaling ONLY=heat
 
 The stores are in balance by size, but the first three have all busy regions. Every node gets the
 same share of the requests. It ends after five minutes, or after a good minute without a move.
@@ -12,12 +12,14 @@ import statistics
 import time
 
 from harness import is_system, require, voters
-from measuring import cpu_during, generate_everywhere, print_table, running, write_bench_keys
+from measuring import cpu_during, generate_everywhere, running, write_bench_keys
+from results import save
 
 STORES = 6
 REGIONS = 36
 BUSY_REGIONS = 12
 KEYS_PER_REGION = 100
+RATE = 1200
 SECONDS = 300
 # One sample takes a second of warm-up longer.
 SAMPLE_SECONDS = 14
@@ -86,8 +88,8 @@ def imbalance(samples):
     return max(seconds) / statistics.mean(seconds)
 
 
-def measure_heat(options):
-    shape = [SAMPLE_SECONDS, options.heat_rate, "--keys", BUSY_REGIONS * KEYS_PER_REGION]
+def measure_heat():
+    shape = [SAMPLE_SECONDS, RATE, "--keys", BUSY_REGIONS * KEYS_PER_REGION]
     minute = collections.deque(maxlen=SAMPLES_PER_MINUTE)
     rows, calm_samples = [], 0
     with running() as cluster:
@@ -109,7 +111,7 @@ def measure_heat(options):
                 break
         stores = [f"store {node.id}" for node in cluster.nodes]
         titles = ["second", "requests/s", *stores, "busiest / mean", "new replicas and leaders"]
-        print_table(titles, rows)
+        save("heat", titles, rows)
         print("", *logged_moves(cluster), sep="\n")
     print(
         f"\nIn the last minute the busiest store had "

@@ -1,9 +1,8 @@
-"""What the measurements of `make bench-scaling` share: a cluster, its load, and tables."""
+"""What the measurements of scaling share: a cluster and its load."""
 
 import concurrent.futures
 import json
 import os
-import statistics
 import subprocess
 
 from harness import PROGRAM, Cluster, patience, require
@@ -15,17 +14,6 @@ WARMUP_SECONDS = 1
 
 def running(region_size="1GiB"):
     return Cluster(replicas=3, options=[*OPTIONS, "--region-size", region_size])
-
-
-def print_table(titles, rows):
-    print("\n| " + " | ".join(titles) + " |\n|---|" + "---:|" * (len(titles) - 1))
-    for cells in rows:
-        print("| " + " | ".join(map(str, cells)) + " |", flush=True)
-
-
-def medians(attempts):
-    """The median of each position in equally long lists."""
-    return [statistics.median(column) for column in zip(*attempts, strict=True)]
 
 
 def generate(url, seconds, *options):
