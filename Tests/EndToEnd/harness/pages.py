@@ -13,6 +13,15 @@ def blocks(page, *languages):
     return [block for language, block in found if language in languages]
 
 
+def first_block(page, replacements=()):
+    """The first shell block of a page. Each pair replaces a text that the block must contain."""
+    block = blocks(page, "sh")[0]
+    for old, new in replacements:
+        assert old in block, f"{page} lacks {old}"
+        block = block.replace(old, str(new))
+    return block
+
+
 def check_examples(page, url, folder, python=sys.executable, env=None):
     """The Python blocks form one program, and the text blocks are its output."""
     program = "".join(blocks(page, "python")).replace("http://127.0.0.1:7171", url)

@@ -3,6 +3,7 @@
 import re
 
 import pytest
+import yaml
 from harness import ROOT, SMALL, Node
 from harness.pages import check_console, check_examples
 
@@ -23,6 +24,7 @@ def node(tmp_path_factory):
         "import.md",
         "limits.md",
         "locks.md",
+        "metrics.md",
         "operations.md",
         "reads.md",
         "settings.md",
@@ -42,6 +44,9 @@ def test_every_alert_has_an_entry():
     rules = (ROOT / "docker/prometheus/martlet.rules.yml").read_text("utf-8")
     entries = re.findall(r"`(Martlet\w+)`", (ROOT / "docs/alerts.md").read_text("utf-8"))
     assert sorted(entries) == sorted(re.findall(r"- alert: (\w+)", rules))
+    for group in yaml.safe_load(rules)["groups"]:
+        for rule in group["rules"]:
+            assert "record" in rule or rule["annotations"].get("runbook"), rule["alert"]
 
 
 def prose(page):
@@ -55,7 +60,7 @@ def anchors(page):
 
 def test_every_link_has_a_target():
     broken = []
-    for page in [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]:
+    for page in [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), ROOT / "codegen/README.md"]:
         for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", prose(page)):
             path, _, anchor = link.partition("#")
             target = page.parent / path if path else page

@@ -1,0 +1,106 @@
+"""The first examples of the pages that install, start or stop nodes. They get free ports."""
+
+import contextlib
+import re
+import shutil
+
+import pytest
+import yaml
+from harness import ROOT, Client, Programs, free_port, send
+from harness.pages import blocks, first_block
+
+ADDRESS = "http://127.0.0.1:7171"
+
+
+@pytest.fixture
+def shell(tmp_path):
+    """Its `url` has no node yet."""
+    with contextlib.closing(Programs(tmp_path, f"http://127.0.0.1:{free_port()}")) as programs:
+        programs.variables = {"MARTLET_CORES": "1", "MARTLET_CACHE_SIZE": "64MiB"}
+        yield programs
+
+
+def port_of(shell):
+    return shell.url.rpartition(":")[2]
+
+
+def test_an_unpacked_archive_serves(shell):
+    """This archive has only a link to the program. `make test-dist` tests the real one."""
+    name = "martlet-1-linux-any"
+    pack = f"mkdir {name} && mv bin {name} && tar -czf {name}.tar.gz {name}"
+    shell.run("bash", "-ec", f"{pack} && sha256sum {name}.tar.gz > {name}.tar.gz.sha256")
+    shell.variables["MARTLET_LISTEN"] = shell.url.removeprefix("http://")
+    script = first_block("install.md", [("sudo ", ""), ("/usr/local", ".")])
+    node = shell.start("bash", "-ec", script)
+    node.await_that(lambda: '"event":"ready"' in node.messages, "a node")
+    assert (shell.folder / "bin/martlet").exists() and (shell.folder / "martlet-data").is_dir()
+
+
+def test_the_playground_serves_the_web_page(shell):
+    script = first_block("page.md", [("playground", f"playground --port {port_of(shell)}")])
+    nodes = shell.start("bash", "-ec", f"exec {script}")
+    try:
+        nodes.await_that(lambda: f"{shell.url}/ui/" in nodes.text + nodes.messages, "the address")
+        assert send(shell.url, "GET", "/ui/").status == 200
+    finally:
+        nodes.process.terminate()
+        nodes.wait()
+
+
+def test_three_stores_grow_to_six(shell):
+    ports = {"7171": port_of(shell)} | {f"717{n}": str(free_port()) for n in range(2, 7)}
+    script = re.sub(r"717\d", lambda found: ports[found[0]], first_block("scaling.md"))
+    nodes = shell.start("bash", "-ec", f"trap 'kill -9 $(jobs -p)' EXIT\n{script}echo END; wait")
+    nodes.await_that(lambda: "END" in nodes.text, "the end of the commands")
+
+    def stores_with_keys():
+        with Client(shell.url) as client:
+            regions = client.succeed("GET", "/v1/regions")["regions"]
+        return {replica["store_id"] for region in regions for replica in region["replicas"]}
+
+    nodes.await_that(lambda: len(stores_with_keys()) == 6, "regions on all stores")
+
+
+def test_the_survivor_of_three_is_recovered(cluster, shell):
+    survivor = cluster[0]
+    survivor.succeed("PUT", "/v1/kv/a", b"1")
+    identity = survivor.get("/v1/stores")["cluster_id"]
+    for node in cluster.nodes[::-1]:
+        node.kill()
+    script = first_block("recovery.md", [("n1", survivor.data), ("CLUSTER_ID", identity)])
+    look, confirm = script.splitlines()
+    assert identity in shell.run("bash", "-ec", f"exec 2>&1; {look}").text
+    shell.run("bash", "-ec", confirm)
+    cluster.start([survivor])
+    assert survivor.succeed("POST", "/v1/increment", {"key": "a"})["value"] == "2"
+
+
+def test_an_upgrade_begins_once_the_node_may_stop(cluster, shell):
+    shell.url = cluster[1].url
+    script = first_block("upgrades.md", [("sudo ", "echo ")])
+    assert "may be stopped\napt install" in shell.run("bash", "-ec", script).text
+
+
+def test_a_cluster_is_measured(start, shell):
+    node = start()
+    briefly = f"{node.url} --keys 100 --warmup 0s --duration 1s --rate 100"
+    shell.run("bash", "-ec", first_block("performance.md", [(ADDRESS, briefly)]))
+    assert node.get("/v1/raw/count?prefix=bench:")["count"] == 100
+
+
+def test_prometheus_takes_the_targets_and_the_alerts(shell):
+    settings = blocks("metrics.md", "yaml") + blocks("alerts.md", "yaml")
+    (shell.folder / "prometheus.yml").write_text("".join(settings))
+    shutil.copy(ROOT / "docker/prometheus/martlet.rules.yml", shell.folder)
+    assert "1 rule files found" in shell.run("promtool", "check", "config", "prometheus.yml").text
+
+
+def test_kubectl_names_what_the_manifests_define():
+    """This needs no Kubernetes. scaling/test_kubernetes.py runs the command of the pods."""
+    apply, create, wait = first_block("kubernetes.md").splitlines()
+    manifests = yaml.safe_load_all((ROOT / apply.split()[-1]).read_text())
+    (pods,) = (each for each in manifests if each["kind"] == "StatefulSet")
+    (container,) = pods["spec"]["template"]["spec"]["containers"]
+    (file,) = (each["value"] for each in container["env"] if each["name"] == "CREATE_FILE")
+    assert create.startswith(f"kubectl exec {pods['metadata']['name']}-0 -- touch {file} ")
+    assert wait == f"kubectl rollout status statefulset {pods['metadata']['name']}"
