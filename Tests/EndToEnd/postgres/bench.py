@@ -18,6 +18,7 @@ from servers import Server, private_folder
 from sessions import Session
 
 SCALE = max(1, min(CLIENTS, ROWS // 50_000))
+COPIED = ROWS // 2
 
 
 def pgbench(schema, *arguments):
@@ -82,7 +83,7 @@ def fill_and_index(schema, file):
 
 def measure_bulk():
     file = private_folder() / "rows"
-    file.write_text("".join(f"{n}\t{n * 7919 % 100_000}\tnote {n:040}\n" for n in range(ROWS)))
+    file.write_text("".join(f"{n}\t{n * 7919 % 100_000}\tnote {n:040}\n" for n in range(COPIED)))
     file.chmod(0o644)
     schemas = {"Martlet": "shop", "local table": "local"}
     rounds = results.alternate("COPY", lambda schema: fill_and_index(schema, file), schemas)
@@ -92,7 +93,7 @@ def measure_bulk():
          results.ratio(own, results.numbers(local, "COPY"), what)]
         for what in own[0]
     ]
-    titles = [f"CPU seconds for {ROWS:,} rows", *schemas, "Martlet ÷ local `COPY`"]
+    titles = [f"CPU seconds for {COPIED:,} rows", *schemas, "Martlet ÷ local `COPY`"]
     caption = "The CPU time includes the node's. A round runs each statement once."
     results.save("sql-bulk", titles, rows, caption)
 
