@@ -173,7 +173,15 @@ struct RocksTuning: ~Copyable {
         // Filters on the last level too: reads of missing keys (put-if-absent, 404) are common, and
         // each would need a disk read.
         rocksdb_options_set_optimize_filters_for_hits(made, 0)
+        setTableOptions(of: made, cache: cache)
+        guard crocks_set_family_options(made) else {
+            fatalError("RocksDB's options are not where this program expects them")
+        }
+        if family == .raw { crocks_filter_groups(made) }
+        return made
+    }
 
+    private static func setTableOptions(of made: OpaquePointer, cache: OpaquePointer) {
         guard let table = rocksdb_block_based_options_create() else { fatalError("out of memory") }
         defer { rocksdb_block_based_options_destroy(table) }
         rocksdb_block_based_options_set_block_cache(table, cache)
@@ -193,10 +201,5 @@ struct RocksTuning: ~Copyable {
         rocksdb_block_based_options_set_block_size(table, 16 << 10)
         rocksdb_block_based_options_set_format_version(table, 5)
         rocksdb_options_set_block_based_table_factory(made, table)
-        guard crocks_set_family_options(made) else {
-            fatalError("RocksDB's options are not where this program expects them")
-        }
-        if family == .raw { crocks_filter_groups(made) }
-        return made
     }
 }
