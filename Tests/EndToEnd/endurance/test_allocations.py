@@ -112,9 +112,9 @@ def counting_cluster(stores, folder):
 def test_one_node(tmp_path):
     limits = {
         "raw GET": (get("/v1/raw/kv/a"), 11),
-        "versioned GET": (get("/v1/kv/a"), 24),
+        "versioned GET": (get("/v1/kv/a"), 22),
         "raw PUT": (put("/v1/raw/kv/a"), 13),
-        "versioned PUT": (put("/v1/kv/a"), 28),
+        "versioned PUT": (put("/v1/kv/a"), 26),
         "two keys": (two_keys, 68),
     }
     with counting_cluster(1, tmp_path) as (_, per_request):
