@@ -23,7 +23,8 @@ extension Region {
             return refuse(request, from: requester, refusal, on: &shard)
         }
         let waiting = IndexedRead(shard.insert(request, from: requester), request, at: now.instant)
-        if isFresh(rule, at: now) && has(rule) || rule.isLastResort {
+        if isFresh(rule, at: now) && has(rule) && !isBehind(request, on: shard) || rule.isLastResort
+        {
             readWhenThere(waiting, at: now, on: &shard)
         } else {
             reads.awaitIndex(.request(waiting))

@@ -50,6 +50,25 @@ extension Region {
 
     // MARK: Any replica
 
+    /// Whether a read that no leader may take over should first let this follower catch up. History
+    /// otherwise: (1) a write is acknowledged, (2) a read at its version arrives before the news of
+    /// the commit, and is refused.
+    func isBehind(_ request: RegionRequest, on shard: borrowing ShardState) -> Bool {
+        guard let rule = request.rule, rule.replica == .follower, standing.place != .unknown,
+            case .transaction(let read) = request.commands[0]
+        else { return false }
+        let wanted = read.namedVersion ?? rule.minTimestamp
+        guard wanted > .zero else { return false }
+        do throws(StorageError) {
+            let key = ClosedVersion.key(of: group)
+            let closed = try ClosedVersion(shard.engine.latest.get(.raw, key, tier: .cached))
+            return closed?.version ?? .zero < wanted
+        } catch {
+            // The read that follows reports the storage error.
+            return false
+        }
+    }
+
     /// Runs the reads of a request on the local data, which is readable.
     mutating func readVersions(
         _ waiting: IndexedRead, by rule: ReadRule, at now: Now, on shard: inout ShardState
