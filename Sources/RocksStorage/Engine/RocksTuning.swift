@@ -58,7 +58,10 @@ struct RocksTuning: ~Copyable {
     }
 
     private static func makeDatabaseOptions(_ options: RocksOptions) -> OpaquePointer {
-        let made = makeCommonOptions(ownLogBytes: options.ownLogBytes)
+        // Bytes per second while compactions are behind. RocksDB hardly lowers its default of
+        // 16 MiB, and one thread of a busy machine falls further behind until all writes stop.
+        let throttle = "delayed_write_rate=8M"
+        let made = makeCommonOptions(ownLogBytes: options.ownLogBytes, and: throttle)
         rocksdb_options_set_create_missing_column_families(made, 1)
         // RocksDB's own flushes include all families and are added to the manifest in one step.
         // `AtomicFlush` contains the manual flushes.
@@ -69,7 +72,7 @@ struct RocksTuning: ~Copyable {
     }
 
     /// The options that the databases of the data and of the Raft logs share.
-    static func makeCommonOptions(ownLogBytes: Int) -> OpaquePointer {
+    static func makeCommonOptions(ownLogBytes: Int, and text: String = "") -> OpaquePointer {
         guard let made = rocksdb_options_create() else { fatalError("out of memory") }
         // Verifies checksums of reads and stops writes after background errors. This is the
         // default, and the store relies on it.
@@ -108,7 +111,7 @@ struct RocksTuning: ~Copyable {
         rocksdb_options_set_keep_log_file_num(made, 4)
         rocksdb_options_set_stats_dump_period_sec(made, 0)
         rocksdb_options_set_stats_persist_period_sec(made, 0)
-        let complete = withTextOptions(made)
+        let complete = withTextOptions(made, and: text)
         guard crocks_guard_files(complete) else {
             fatalError("RocksDB's options are not where this program expects them")
         }
@@ -116,10 +119,10 @@ struct RocksTuning: ~Copyable {
     }
 
     /// Sets options that the C interface accepts only by name.
-    private static func withTextOptions(_ base: OpaquePointer) -> OpaquePointer {
+    private static func withTextOptions(_ base: OpaquePointer, and more: String) -> OpaquePointer {
         // A restart keeps replayed data in memory and does not flush it at once. It is faster and
         // needs no free space.
-        let text = "avoid_flush_during_recovery=true"
+        let text = "avoid_flush_during_recovery=true;" + more
         guard let made = rocksdb_options_create() else { fatalError("out of memory") }
         var error: ErrorText = nil
         rocksdb_get_options_from_string(base, text, made, &error)
@@ -162,9 +165,9 @@ struct RocksTuning: ~Copyable {
         rocksdb_options_set_max_bytes_for_level_base(made, UInt64(options.firstLevelBytes))
         if family == .raw, options.tableBytes >= 2 * options.memtableBytes {
             rocksdb_options_set_level0_file_num_compaction_trigger(made, 8)
-            // Such a compaction takes twice as long, so twice as many tables arrive meanwhile.
-            rocksdb_options_set_level0_slowdown_writes_trigger(made, 40)
-            rocksdb_options_set_level0_stop_writes_trigger(made, 72)
+            // Throttled writes can go on beside a compaction that takes three minutes.
+            rocksdb_options_set_level0_slowdown_writes_trigger(made, 32)
+            rocksdb_options_set_level0_stop_writes_trigger(made, 128)
         }
         rocksdb_options_set_target_file_size_base(made, UInt64(options.tableBytes))
         // RocksDB stops adding inputs to a compaction only after exceeding the limit.
