@@ -82,4 +82,4 @@ test-postgres-versions: setup-test setup-postgres $(BUILT_PROGRAM) ## SQL on Pos
 
 test-postgres-version: $(EXTENSION)
 	$(IN_SANDBOX) $(call pytest,.venv,postgres,not long)
-	$(IN_SANDBOX) .venv/bin/pytest --quiet --tb=short $(SUITES)/postgres/test_dumps.py -m long
+	$(IN_SANDBOX) .venv/bin/pytest --quiet --tb=short $(SUITES)/postgres/schemas/test_dumps.py -m long

@@ -5,6 +5,7 @@ import os
 import re
 import select
 import subprocess
+from pathlib import Path
 
 from harness import patience, send, until
 
@@ -12,6 +13,9 @@ from harness import patience, send, until
 PATIENCE = patience(600)
 # The major version of the servers.
 VERSION = int(re.search(rb"\d+", subprocess.check_output(["pg_config", "--version"]))[0])
+LEVELS = ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"]
+REFRESH = "CALL martlet.refresh(current_schema)"
+STATEMENTS = Path(__file__).with_name("statements")
 
 libpq = ctypes.CDLL("libpq.so.5")
 POINTER, TEXT, NUMBER = ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int
@@ -139,6 +143,20 @@ def _row(result, number):
         else libpq.PQgetvalue(result, number, column).decode()
         for column in range(libpq.PQnfields(result))
     )
+
+
+def psql(script, schema, *options):
+    settings = f"-c search_path={schema} -c martlet.timeout={PATIENCE // 2}s"
+    return subprocess.run(
+        ["psql", "-X", *options],
+        input=script,
+        env={**os.environ, "PGOPTIONS": settings, "PGCLIENTENCODING": "UTF8"},
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        encoding="utf-8",
+        timeout=PATIENCE,
+        check=True,
+    ).stdout
 
 
 def literal(text):

@@ -8,9 +8,8 @@ from collections import namedtuple
 
 import pytest
 from harness import until
-from sessions import Session
+from sessions import LEVELS, Session
 
-LEVELS = ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"]
 # The values that the queries have returned, the transactions without an error, and the last state.
 Seen = namedtuple("Seen", "reads committed final")
 Case = namedtuple("Case", "prevented_from steps is_anomaly")

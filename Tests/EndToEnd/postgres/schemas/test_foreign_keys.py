@@ -7,11 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from harness import until
 from migrating import expire_leases
-from sessions import PATIENCE, Session, request
-from test_statements import FOLDER, psql
+from sessions import LEVELS, PATIENCE, REFRESH, STATEMENTS, Session, psql, request
 
-LEVELS = ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"]
-REFRESH = "CALL martlet.refresh(current_schema)"
 INSERT, DELETE = "INSERT INTO c VALUES (1, 1)", "DELETE FROM p WHERE id = 1"
 LISTED = (
     "SELECT conrelid::regclass, conname, pg_get_constraintdef(oid) FROM pg_constraint "
@@ -36,7 +33,7 @@ def create(sql, other):
 
 def test_messages_are_those_of_local_tables(sql, schema):
     sql.run(f"CREATE SCHEMA local_{schema}")
-    script = (FOLDER / "statements/references.sql").read_text("utf-8")
+    script = (STATEMENTS / "references.sql").read_text("utf-8")
     local, stored = (
         psql(script, name, "-aA", "-v", "SHOW_CONTEXT=never").splitlines()
         for name in (f"local_{schema}", schema)

@@ -10,8 +10,7 @@ from harness import until
 from migrating import checksum, count_keys, expire_leases, fill, stored_keys
 from relay import Relay
 from servers import Server
-from sessions import Session, request
-from test_foreign_keys import LEVELS, REFRESH
+from sessions import LEVELS, REFRESH, Session, request
 
 # More than a change of a schema writes in its commit.
 ROWS = 5100

@@ -2,14 +2,11 @@
 
 import os
 import re
-import subprocess
-from pathlib import Path
 
 import pytest
 from harness import ROOT
-from sessions import PATIENCE, Session, identifier, literal
+from sessions import STATEMENTS, Session, identifier, literal, psql
 
-FOLDER = Path(__file__).parent
 TEXTS = [
     *"/.%\\\"' \n\t\x01\x7f?#&+~é🐦\u2028\ufeff",
     *["a", "A", "a/b", "a%2Fb", "a.b", "..", "../a", ".tables", "null", "e\u0301", "%s", "$$"],
@@ -17,21 +14,7 @@ TEXTS = [
 ]
 
 
-def psql(script, schema, *options):
-    settings = f"-c search_path={schema} -c martlet.timeout={PATIENCE // 2}s"
-    return subprocess.run(
-        ["psql", "-X", *options],
-        input=script,
-        env={**os.environ, "PGOPTIONS": settings, "PGCLIENTENCODING": "UTF8"},
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        encoding="utf-8",
-        timeout=PATIENCE,
-        check=True,
-    ).stdout
-
-
-@pytest.mark.parametrize("path", sorted(FOLDER.glob("statements/*.sql")), ids=lambda p: p.stem)
+@pytest.mark.parametrize("path", sorted(STATEMENTS.glob("*.sql")), ids=lambda p: p.stem)
 def test_same_output_as_local_tables(sql, other, schema, path):
     sql.run(f"CREATE SCHEMA local_{schema}")
     local, stored = (

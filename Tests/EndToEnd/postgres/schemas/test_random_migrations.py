@@ -4,7 +4,7 @@ import random
 
 import pytest
 from migrating import checksum, count_keys, fill, stored_keys
-from test_foreign_keys import REFRESH
+from sessions import REFRESH
 
 SEEDS = [*range(3), *(pytest.param(seed, marks=pytest.mark.long) for seed in range(3, 24))]
 # The second size fits into a commit only until the table has an index.
