@@ -140,7 +140,7 @@ final class ScriptedTransport: Transport {
     }
 
     func exchange(
-        _ sent: Bytes, count: Int, with node: NodeAddress, until deadline: Int
+        _ sent: Bytes, count: Int, with node: NodeAddress, on line: Line, until deadline: Int
     ) throws(TransportFailure) -> [Reply] {
         let end = sent.firstRange(of: bytes("\r\n\r\n")) ?? 0..<0
         let head = text(sent[..<end.lowerBound]).split(separator: "\r\n").map(String.init)
@@ -158,6 +158,8 @@ final class ScriptedTransport: Transport {
         }
         throw TransportFailure("reset", wasSent: true)
     }
+
+    func closeOwner() {}
 
     func read(file: Bytes, limit: Int) -> Bytes {
         Bytes(bytes(tokens.count > 1 ? tokens.removeFirst() : tokens[0]).prefix(limit))
@@ -178,7 +180,7 @@ extension SQLTransaction {
         -> TableWriter
     {
         let writer = try TableWriter(table ?? Users.table(), in: self, command: 0)
-        _ = try writer.prepare(cells, replacing: old)
+        try writer.prepare(cells, replacing: old)
         try writer.apply(subtransaction: 0)
         return writer
     }

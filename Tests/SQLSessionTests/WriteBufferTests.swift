@@ -68,18 +68,18 @@ struct WriteBufferTests {
         }
     }
 
-    @Test func holdsTenThousandDifferentKeys() throws {
+    @Test func holdsAHundredThousandDifferentKeys() throws {
         var buffer = WriteBuffer()
         func write(_ number: Int, in subtransaction: UInt32) throws {
-            let key = Key([UInt8(number >> 8), UInt8(number & 255)])
+            let key = Key([UInt8(number >> 16), UInt8(number >> 8 & 255), UInt8(number & 255)])
             try buffer.append(.write(key, []), at: Stamp(subtransaction: subtransaction))
         }
-        for number in 0..<9_999 { try write(number, in: 0) }
-        try write(9_999, in: 1)
-        #expect(state { try write(10_000, in: 1) } == "54000")
+        for number in 0..<99_999 { try write(number, in: 0) }
+        try write(99_999, in: 1)
+        #expect(state { try write(100_000, in: 1) } == "54000")
         #expect(state { try write(5, in: 1) } == nil)
         buffer.rollBack(subtransaction: 1)
-        #expect(state { try write(10_000, in: 2) } == nil)
+        #expect(state { try write(100_000, in: 2) } == nil)
     }
 
     @Test func limitsTheBytesOfKeysValuesAndTheWhole() throws {

@@ -115,6 +115,8 @@ void require(bool succeeded) {
     int code = MAKE_SQLSTATE(state[0], state[1], state[2], state[3], state[4]);
     // PostgreSQL knows why the statement was cancelled. But its message would tell the client that
     // a commit has failed whose outcome is unknown.
+    ErrorData *lock_error = take_lock_error();
+    if (code == ERRCODE_QUERY_CANCELED && lock_error) ReThrowError(lock_error);
     if (code == ERRCODE_QUERY_CANCELED) CHECK_FOR_INTERRUPTS();
     if (code == ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN) QueryCancelPending = false;
     if (error.shown.count > 0 && !may_select(error.shown)) error.detail = NULL;

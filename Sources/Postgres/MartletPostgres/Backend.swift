@@ -119,7 +119,8 @@ final class Backend {
             case 1: .repeatableRead
             default: .serializable
             }
-        return SQLTransaction(cluster: nodes, isolation: isolation)
+        return SQLTransaction(
+            cluster: nodes, isolation: isolation, lockTable: PostgresLocks(beside: sockets))
     }
 
     func statement(_ number: Int64, in transaction: SQLTransaction) -> Statement {

@@ -118,6 +118,3 @@ func exported(_ table: Table, number: Int64) throws(SQLError) -> MartletDescript
 func positions(_ values: UnsafePointer<Int32>, count: Int32) -> [Int] {
     UnsafeBufferPointer(start: values, count: Int(count)).map { Int($0) }
 }
-
-/// The number of a key's lock, which is never 0.
-func lockHash(_ key: Key) -> UInt64 { Fingerprint(of: key.bytes).low | 1 }

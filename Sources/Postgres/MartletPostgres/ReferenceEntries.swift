@@ -76,15 +76,13 @@ func hasForeignKey(
     }
 }
 
-@_cdecl("martlet_reference_hash")
-func hashOfReference(
-    _ pointer: UnsafePointer<MartletLink>, _ cells: UnsafePointer<MartletCell>,
-    _ hash: UnsafeMutablePointer<UInt64>
+@_cdecl("martlet_lock_reference")
+func lockReference(
+    _ pointer: UnsafePointer<MartletLink>, _ cells: UnsafePointer<MartletCell>, _ isShared: Bool
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let key = try backend.open(pointer.pointee).0.parentKey(pointer.pointee.values(cells))
-        // The lock of the key itself would also block updates of the parent's other columns.
-        hash.pointee = lockHash(key.successor)
+        let (link, transaction) = try backend.open(pointer.pointee)
+        try transaction.lockReference(pointer.pointee.values(cells), in: link, isShared: isShared)
     }
 }
 

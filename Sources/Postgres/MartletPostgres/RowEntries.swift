@@ -73,13 +73,6 @@ func aggregateRows(
     }
 }
 
-@_cdecl("martlet_scan_first_lookup")
-func firstLookup(_ reference: MartletRef) -> UInt64 {
-    guard let statement = Backend.shared.statements[reference.statement], !statement.view.hasVersion
-    else { return 0 }
-    return statement.scans[reference.number]?.rows.onlyRowKey.map(lockHash) ?? 0
-}
-
 @_cdecl("martlet_scan_next")
 func nextRow(_ reference: MartletRef, _ result: UnsafeMutablePointer<MartletRow>) -> Bool {
     succeeds { backend throws(SQLError) in
@@ -130,31 +123,27 @@ func openWriter(
 
 @_cdecl("martlet_writer_prepare")
 func prepareChange(
-    _ reference: MartletRef, _ cells: UnsafePointer<MartletCell>?, _ handle: Int64,
-    _ hashes: UnsafeMutablePointer<UInt64>, _ hashCount: UnsafeMutablePointer<Int32>
+    _ reference: MartletRef, _ cells: UnsafePointer<MartletCell>?, _ handle: Int64
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let (statement, writer) = try backend.writer(reference)
         let count = writer.table.description.columns.count
-        let keys = try writer.prepare(
+        try writer.prepare(
             cells.map { UnsafeBufferPointer(start: $0, count: count).map(SQLCell.init) },
             replacing: handle < 0 ? nil : try statement.handles.row(Int(handle)))
-        for (offset, key) in keys.enumerated() { hashes[offset] = lockHash(key) }
-        hashCount.pointee = Int32(keys.count)
     }
 }
 
 @_cdecl("martlet_writer_find_conflict")
 func findConflict(
-    _ reference: MartletRef, _ arbiters: UnsafePointer<Int32>, _ count: Int32,
+    _ reference: MartletRef, _ arbiters: UnsafePointer<Int32>, _ count: Int32, _ updates: Bool,
     _ handle: UnsafeMutablePointer<Int64>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let (statement, writer) = try backend.writer(reference)
         handle.pointee = Int64(NO_HANDLE)
-        guard let row = try writer.findConflict(in: positions(arbiters, count: count)) else {
-            return
-        }
+        let paths = positions(arbiters, count: count)
+        guard let row = try writer.findConflict(in: paths, updates: updates) else { return }
         handle.pointee = Int64(try statement.handles.add(row))
     }
 }
@@ -174,26 +163,25 @@ func finishChanges(_ reference: MartletRef, _ commits: Bool) -> Bool {
     }
 }
 
-@_cdecl("martlet_row_hash")
-func hashOfRow(_ reference: MartletRef, _ handle: Int64, _ hash: UnsafeMutablePointer<UInt64>)
-    -> Bool
-{
-    succeeds { backend throws(SQLError) in
-        hash.pointee = lockHash(try backend.writer(reference).0.handles.row(Int(handle)).key)
-    }
-}
-
 @_cdecl("martlet_row_refresh")
 func refreshRow(
-    _ reference: MartletRef, _ handle: UnsafeMutablePointer<Int64>, _ readsAgain: Bool,
-    _ result: UnsafeMutablePointer<MartletFreshness>
+    _ reference: MartletRef, _ handle: UnsafeMutablePointer<Int64>, _ lock: MartletRowLock,
+    _ waits: Bool, _ result: UnsafeMutablePointer<MartletFreshness>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let (statement, writer) = try backend.writer(reference)
         let old = try statement.handles.row(Int(handle.pointee))
         var row = old
+        let mode: RowLocks.Mode? =
+            switch lock {
+            case TAKE_FOR_WRITE: .write
+            case TAKE_FOR_UPDATE: .forUpdate
+            case TAKE_FOR_SHARE: .forShare
+            default: nil
+            }
         result.pointee =
-            switch try writer.refresh(&row, readsAgain: readsAgain) {
+            switch try writer.refresh(&row, locking: mode, waits: waits) {
+            case .busy: ROW_BUSY
             case .unchanged: ROW_UNCHANGED
             case .changed: ROW_CHANGED
             case .deleted: ROW_DELETED

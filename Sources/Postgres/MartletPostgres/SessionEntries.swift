@@ -49,6 +49,16 @@ func rollBack(_ subtransaction: UInt32) {
     Backend.shared.current?.transaction.buffer.rollBack(subtransaction: subtransaction)
 }
 
+@_cdecl("martlet_roll_back_locks")
+func rollBackLocks(_ subtransaction: UInt32) -> Bool {
+    succeeds { backend throws(SQLError) in
+        try backend.current?.transaction.locks?.rollBack(subtransaction: subtransaction)
+    }
+}
+
+@_cdecl("martlet_release_locks")
+func releaseLocks() { Backend.shared.current?.transaction.locks?.end() }
+
 @_cdecl("martlet_take_snapshot")
 func takeSnapshot(_ cluster: UnsafePointer<MartletCluster>) -> Bool {
     succeeds { backend throws(SQLError) in

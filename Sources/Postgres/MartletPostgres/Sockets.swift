@@ -10,10 +10,15 @@ internal import SQLSession
 final class Sockets: Transport {
     /// How often a wait looks for a cancellation whose signal came just before it began.
     private static let sliceMilliseconds = 100
-    /// Open connections. PostgreSQL leaves only a few descriptors to libraries.
+    /// How long a request waits for a lock before it looks for a holder on this server again.
+    private static let lockSliceMilliseconds: Int32 = 20
+    /// Pooled connections. PostgreSQL leaves only a few descriptors to libraries.
     private static let connectionsMax = 4
 
     private var connections: [NodeAddress: NodeSocket] = [:]
+    private var owner: (node: NodeAddress, link: NodeSocket)?
+    /// The socket of the request that waits for a lock.
+    private(set) var waitingSocket: Int32?
     private var chunk = Bytes(repeating: 0, count: 64 << 10)
 
     var milliseconds: Int { Self.microseconds(of: CLOCK_MONOTONIC) / 1000 }
@@ -48,23 +53,55 @@ final class Sockets: Transport {
     /// A connection that fails is not kept: a late response must not be taken for the answer to the
     /// next request.
     func exchange(
-        _ requests: Bytes, count: Int, with node: NodeAddress, until deadline: Int
+        _ requests: Bytes, count: Int, with node: NodeAddress, on line: Line, until deadline: Int
     ) throws(TransportFailure) -> [Reply] {
-        let link = try connection(to: node, until: deadline)
-        let replies = try transfer(requests, on: link, expecting: count, until: deadline)
-        if connections.count == Self.connectionsMax { _ = connections.popFirst() }
-        connections[node] = link
+        let idle =
+            line.isOwner
+            ? owner.take().flatMap { $0.node == node ? $0.link : nil }
+            : connections.removeValue(forKey: node)
+        let link = try connection(to: node, reusing: idle, until: deadline)
+        let replies = try transfer(requests, on: link, line, expecting: count, until: deadline)
+        if line.isOwner {
+            owner = (node, link)
+        } else {
+            if connections.count == Self.connectionsMax { _ = connections.popFirst() }
+            connections[node] = link
+        }
         return replies
+    }
+
+    func closeOwner() { owner = nil }
+
+    private func waitForLock(on socket: Int32, while goesOn: () -> Bool) throws(TransportFailure) {
+        waitingSocket = socket
+        defer {
+            waitingSocket = nil
+            martlet_host_report_wait(false)
+        }
+        var state = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
+        repeat {
+            martlet_host_report_wait(true)
+            let ready = poll(&state, 1, Self.lockSliceMilliseconds)
+            if ready > 0 { return }
+            guard ready == 0 || errno == EINTR else { throw .system(wasSent: true) }
+        } while !isInterrupted && goesOn()
+        throw TransportFailure("the wait was given up", wasSent: true)
     }
 
     /// Reads while it writes, because a node stops reading when its responses are not taken.
     private func transfer(
-        _ output: Bytes, on link: NodeSocket, expecting count: Int, until deadline: Int
+        _ output: Bytes, on link: NodeSocket, _ line: Line, expecting count: Int, until end: Int
     ) throws(TransportFailure) -> [Reply] {
         var (sent, parser, replies) = (0, ReplyParser(), [Reply]())
+        var deadline = end
         while replies.count < count {
             if sent < output.count { sent += try link.write(output[sent...], wasSent: sent > 0) }
             let events = sent < output.count ? POLLIN | POLLOUT : POLLIN
+            if case .waiting(let goesOn) = line, sent == output.count {
+                let start = milliseconds
+                try waitForLock(on: link.socket, while: goesOn)
+                deadline += milliseconds - start
+            }
             try wait(for: events, on: link.socket, until: deadline, wasSent: sent > 0)
             let received = try link.read(into: &chunk, wasSent: sent > 0)
             do { replies += try parser.feed(chunk[..<received]) } catch {
@@ -78,9 +115,9 @@ final class Sockets: Transport {
     }
 
     private func connection(
-        to node: NodeAddress, until deadline: Int
+        to node: NodeAddress, reusing idle: NodeSocket?, until deadline: Int
     ) throws(TransportFailure) -> NodeSocket {
-        if let link = connections.removeValue(forKey: node) {
+        if let link = idle {
             // An idle connection is only readable after the node has closed it.
             var state = pollfd(fd: link.socket, events: Int16(POLLIN), revents: 0)
             if poll(&state, 1, 0) == 0 { return link }

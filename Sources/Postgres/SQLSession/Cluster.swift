@@ -10,19 +10,33 @@ package protocol Transport: AnyObject {
     var milliseconds: Int { get }
     /// How long a request is repeated.
     var timeoutMilliseconds: Int { get }
-    /// How long a statement waits for a migration; 0 for no limit.
+    /// How long a statement waits for a lock or a migration; 0 for no limit.
     var lockTimeoutMilliseconds: Int { get }
     /// Whether the statement has been cancelled.
     var isInterrupted: Bool { get }
     /// Sends requests on one connection, and waits for their replies until a deadline.
     func exchange(
-        _ requests: Bytes, count: Int, with node: NodeAddress, until deadline: Int
+        _ requests: Bytes, count: Int, with node: NodeAddress, on line: Line, until deadline: Int
     ) throws(TransportFailure) -> [Reply]
+    /// Closes the connection of `Line.owner`, which ends its open transaction.
+    func closeOwner()
     /// The beginning of a file.
     func read(file: Bytes, limit: Int) throws(TransportFailure) -> Bytes
     func pause(milliseconds: Int)
     /// Letters and digits that no session has used before. Later names mostly sort after earlier.
     func uniqueName() -> Bytes
+}
+
+/// The connection that a request takes.
+package enum Line {
+    case pooled
+    /// The one with which the open transaction ends. Steps take others, because a cancellation
+    /// closes their connection.
+    case owner
+    /// A pooled one that waits for a lock, beyond the deadline, while the function returns true.
+    case waiting(() -> Bool)
+
+    package var isOwner: Bool { if case .owner = self { true } else { false } }
 }
 
 package struct TransportFailure: Error {
@@ -52,6 +66,11 @@ package final class Cluster {
     var sizes: [Key: (rows: Int64, expiry: Int)] = [:]
     /// The migration of the session, while it has something to renew.
     weak var migration: Migration?
+    /// The keys that announce shared locks, each with the time at which it is written again.
+    var announcements: [Key: Int] = [:]
+    /// The number of writes so far of which a copy has had no outcome.
+    private(set) var uncertainWrites = 0
+    private var outdatedUntil = Int.min
 
     package init(_ access: ClusterAccess, transport: any Transport) throws(SQLError) {
         nodes = try NodeAddress.list(access)
@@ -60,24 +79,66 @@ package final class Cluster {
         token = try readToken()
     }
 
+    var mayHaveOpenTransactions: Bool { transport.milliseconds >= outdatedUntil }
+
+    func noteLackOfOpenTransactions() {
+        outdatedUntil = transport.milliseconds + Limits.sqlOutdatedMilliseconds
+    }
+
     /// The body of a successful response.
     func send(_ call: HTTPCall) throws(SQLError) -> JSONMembers {
         try Self.body(of: try exchange([call])[0])
     }
 
     /// Returns one reply for each call. Only that of an optional call may ask for a repetition.
-    package func exchange(_ calls: [HTTPCall]) throws(SQLError) -> [Reply] {
+    package func exchange(_ calls: [HTTPCall], on line: Line = .pooled) throws(SQLError) -> [Reply]
+    {
         try migration?.renewIfDue()
-        let replies = try repeatUntilAnswered(calls)
+        let replies = try repeatUntilAnswered(calls, on: line)
         // The token may have been rotated. It never changes while a write is uncertain. History:
         // (1) a commit with token A succeeds, and its response is lost; (2) the copy with token B
         // finds no outcome, because outcomes belong to their token; (3) it reports a conflict.
-        guard replies.contains(where: { $0.status == 401 || $0.status == 403 }) else {
-            return replies
-        }
+        guard replies.contains(where: \.isDenied) else { return replies }
+        if line.isOwner { transport.closeOwner() }
         let refused = token
         token = try readToken()
-        return token == refused ? replies : try repeatUntilAnswered(calls)
+        return token == refused ? replies : try repeatUntilAnswered(calls, on: line)
+    }
+
+    /// Sends a call once, for a caller that has another way if there is no response.
+    func attempt(_ call: HTTPCall, on line: Line = .pooled) -> Reply? {
+        var request = Bytes()
+        call.append(to: &request, for: nodes[current], token: token)
+        let end = transport.milliseconds + Limits.sqlFirstAttemptMilliseconds
+        // A lasting failure is reported by the next request that has to succeed.
+        return try? transport.exchange(
+            request, count: 1, with: nodes[current], on: line, until: end)[0]
+    }
+
+    /// Keeps one request pending. A silent node looks like a long wait, so a probe tests it.
+    func wait(
+        for call: HTTPCall, probing probe: HTTPCall,
+        _ meanwhile: @escaping () throws(SQLError) -> Void
+    ) throws(SQLError) -> Reply? {
+        let node = current
+        var (lastProbe, failure) = (transport.milliseconds, SQLError?.none)
+        func goesOn() -> Bool {
+            do throws(SQLError) {
+                guard transport.milliseconds - lastProbe < Limits.sqlLockProbeMilliseconds else {
+                    let state = Self.member("state", of: try exchange([probe])[0])
+                    lastProbe = transport.milliseconds
+                    return state == "open" && current == node
+                }
+                try meanwhile()
+            } catch { failure = error }
+            return failure == nil
+        }
+        let reply = attempt(call, on: .waiting(goesOn))
+        if let failure { throw failure }
+        if reply.map({ Self.isTemporary($0, to: call, false) }) ?? true {
+            transport.pause(milliseconds: Limits.sqlLeasePollMilliseconds)
+        }
+        return reply
     }
 
     private func readToken() throws(SQLError) -> Bytes? {
@@ -95,11 +156,13 @@ package final class Cluster {
         throw error
     }
 
-    private func repeatUntilAnswered(_ calls: [HTTPCall]) throws(SQLError) -> [Reply] {
+    private func repeatUntilAnswered(_ calls: [HTTPCall], on line: Line) throws(SQLError) -> [Reply]
+    {
         let deadline = transport.milliseconds + transport.timeoutMilliseconds
-        let isWrite = calls.contains { $0.idempotencyKey != nil }
+        let isWrite = calls.contains { $0.idempotencyKey != nil || $0.isOpenCommit }
         let work = calls.reduce(0) { $0 + $1.workMilliseconds }
         var (isUncertain, isDiskFull, reason, attempt, lasting) = (false, false, "", 0, 0)
+        defer { if isUncertain { uncertainWrites += 1 } }
         while !transport.isInterrupted, attempt == 0 || transport.milliseconds < deadline {
             let (node, round) = (nodes[current], min(attempt / nodes.count, 10))
             let limit = transport.milliseconds + work + Limits.sqlFirstAttemptMilliseconds << round
@@ -107,10 +170,12 @@ package final class Cluster {
             for call in calls { call.append(to: &requests, for: node, token: token) }
             do throws(TransportFailure) {
                 let replies = try transport.exchange(
-                    requests, count: calls.count, with: node,
+                    requests, count: calls.count, with: node, on: line,
                     until: nodes.count > 1 ? min(limit, deadline) : deadline)
                 let first = zip(replies, calls).first { Self.isTemporary($0, to: $1, isUncertain) }
                 guard let refusal = first?.0 else { return replies }
+                // The transaction may have begun, and its next copy would wait for it.
+                if line.isOwner { transport.closeOwner() }
                 let code = Self.member("code", of: refusal)
                 let didNothing = refusal.status == 429 || Self.codesWithoutEffect(refusal, code)
                 if isWrite, !didNothing { isUncertain = true }
@@ -129,12 +194,7 @@ package final class Cluster {
                 transport.pause(milliseconds: min(10 << round, Limits.sqlRetryPauseMilliseconds))
             }
         }
-        if isUncertain {
-            throw SQLError(
-                .transactionResolutionUnknown, "the transaction may or may not have committed",
-                detail: reason,
-                hint: "Read a row that it wrote before you repeat it. It may still commit.")
-        }
+        if isUncertain { throw .unknownOutcome(reason) }
         if transport.isInterrupted { throw SQLError(.queryCanceled, "canceling statement") }
         if isDiskFull {
             throw SQLError(
@@ -157,13 +217,14 @@ package final class Cluster {
     private static func isTemporary(_ reply: Reply, to call: HTTPCall, _ isUncertain: Bool) -> Bool
     {
         if isUncertain { return ![200, 409, 410, 413].contains(reply.status) }
+        if call.isBegin, reply.status == 503, isOutdated(reply) { return false }
         if call.isOptional {
             return reply.status == 429 || (reply.status == 503 && !isOutdated(reply))
         }
         return reply.status >= 500 || reply.status == 429 || reply.status == 408
     }
 
-    private static func isOutdated(_ reply: Reply) -> Bool {
+    static func isOutdated(_ reply: Reply) -> Bool {
         member("code", of: reply) == "store_outdated"
     }
 
@@ -179,7 +240,9 @@ package final class Cluster {
     }
 
     static func body(of reply: Reply) throws(SQLError) -> JSONMembers {
-        if reply.status == 200, let object = JSON(reply.body).object { return object }
+        if reply.status == 200 || reply.status == 201, let object = JSON(reply.body).object {
+            return object
+        }
         let detail = member("detail", of: reply)
         var error: SQLError
         switch reply.status {
@@ -192,7 +255,7 @@ package final class Cluster {
                 .insufficientPrivilege, "Martlet has refused the request",
                 hint: "Give martlet.attach a token_file whose token may read and write the keys "
                     + "that begin with the schema's name and a slash.")
-        case _ where JSON(reply.body).object?["limit"] != nil, 413, 414:
+        case _ where reply.exceedsLimit:
             error = WriteBuffer.tooLarge("exceeds a limit of Martlet")
         default: error = .unexpectedResponse("status \(reply.status)")
         }

@@ -79,6 +79,19 @@ package struct HTTPCall: Hashable, Sendable {
     var isOptional = false
     /// How long a healthy node may work on it, beyond the usual.
     var workMilliseconds = 0
+    /// Whether it begins an open transaction, which an outdated cluster cannot do.
+    var isBegin = false
+    /// Whether it commits an open transaction, whose id serves as its idempotency key.
+    var isOpenCommit = false
+
+    /// The same call with the time that the coordinator of an open transaction may need.
+    var forCoordinator: HTTPCall {
+        var call = self
+        call.workMilliseconds = Limits.sqlCoordinatorMilliseconds
+        return call
+    }
+
+    static func entry(_ key: Key) -> HTTPCall { get("/v1/entry", [("key", key.bytes)]) }
 
     static func get(_ path: String, _ query: [(String, Bytes)] = []) -> HTTPCall {
         var target = Bytes(path.utf8)
@@ -120,6 +133,12 @@ package struct Reply: Equatable, Sendable {
     package init(status: Int, body: Bytes) {
         self.status = status
         self.body = body
+    }
+
+    var isDenied: Bool { status == 401 || status == 403 }
+
+    var exceedsLimit: Bool {
+        status == 413 || status == 414 || (status >= 400 && JSON(body).object?["limit"] != nil)
     }
 }
 

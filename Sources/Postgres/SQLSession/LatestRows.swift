@@ -46,7 +46,7 @@ extension SQLTransaction {
 
     /// The version of the description in a reply, which has to be that of the table. Nearly always
     /// the reply is the same as before, and need not be parsed.
-    private func version(of table: Table, in reply: Reply) throws(SQLError) -> UInt64 {
+    func version(of table: Table, in reply: Reply) throws(SQLError) -> UInt64 {
         if let version = cluster.descriptions.version(of: table, in: reply) { return version }
         guard let description = try Self.row(in: reply), description.value == table.text,
             let version = description.version
@@ -56,10 +56,10 @@ extension SQLTransaction {
     }
 
     private func entries(_ keys: [Key]) throws(SQLError) -> [Reply] {
-        try cluster.exchange(keys.map { .get("/v1/entry", [("key", $0.bytes)]) })
+        try cluster.exchange(keys.map(HTTPCall.entry))
     }
 
-    private static func row(in reply: Reply) throws(SQLError) -> StoredRow? {
+    static func row(in reply: Reply) throws(SQLError) -> StoredRow? {
         isMissing(reply) ? nil : try StoredRow(entry: try Cluster.body(of: reply))
     }
 }

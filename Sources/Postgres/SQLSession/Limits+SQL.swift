@@ -2,8 +2,48 @@
 package import Base
 
 extension Limits {
-    /// Keys that one SQL transaction writes, index entries included: its commit is one request.
-    package static let sqlKeysPerTransaction = operationsPerBatch
+    /// Keys that one SQL transaction writes, index entries included: as an open transaction.
+    package static let sqlKeysPerTransaction = 100_000
+    /// Bytes of these keys and their values: as an open transaction.
+    static let sqlBytesPerTransaction = 64 << 20
+    /// Keys in one step of an open transaction. The longest ones still fit into a request.
+    static let sqlKeysPerStep = 1_000
+    /// Locks up to which `FOR UPDATE` and `FOR SHARE` take more. The rest of the cluster's 10,000
+    /// is for slots and for the waits of the commit.
+    static let sqlLocksForClauses = 9_900
+    /// The same for written rows, which leaves some to these clauses.
+    static let sqlLocksForWrites = 9_000
+    /// The same for unique keys and referenced values, so that a bulk load leaves most to rows.
+    static let sqlLocksForKeys = 2_000
+    /// Locks that the steps of a large commit leave for its waits.
+    static let sqlSpareLocks = 64
+    /// Further time for a request of an open transaction. If the node on which that began has
+    /// failed, another one needs three seconds to say so.
+    static let sqlCoordinatorMilliseconds = 2_000
+    /// Mirrors of locks that no clause has asked for, and that were free. By default PostgreSQL
+    /// has room for 64 locks per connection.
+    static let sqlMirroredWrites = 64
+    /// How long the new holder of a lock waits until the last one has released its mirror too.
+    static let sqlMirrorWaitMilliseconds = 200
+    /// Slots of a shared lock. The removal of a parent locks all. This number is frozen.
+    static let sqlSharedHolders = 16
+    /// Slots that a child tries one by one. Trying all at once takes as many requests.
+    static let sqlSlotAttempts = 3
+    /// How often a waiting session asks whether its node still answers. That also renews leases.
+    static let sqlLockProbeMilliseconds = sqlLeaseRenewalMilliseconds
+    /// Bytes of a key that its slots repeat, which leaves room for a hash. This number is frozen.
+    static let sqlLockStemBytes = 1_024
+    /// How long the cluster keeps locks: the life of an open transaction.
+    static let sqlLockSeconds = 600
+    /// How long one request waits for a lock: the most that it may ask for.
+    static let sqlLockWaitSeconds = 300
+    /// How often a session with shared locks announces them. Each time costs a commit.
+    static let sqlAnnouncementSeconds = 60
+    /// Open transactions that a SQL transaction, or its commit, loses before it begins no more.
+    /// Behind a proxy that closes connections, each is lost at once.
+    static let sqlLockLosses = 4
+    /// How long a session remembers that its cluster has no open transactions.
+    static let sqlOutdatedMilliseconds = 10_000
     /// Bytes of the write buffer. Swift ends the process when memory runs out, and PostgreSQL then
     /// ends all sessions.
     static let sqlBufferBytes = 256 << 20
@@ -24,8 +64,8 @@ extension Limits {
     static let sqlComparisonsAtOnce = 1_000
     /// New keys whose uniqueness is checked with one request.
     static let sqlUniqueChecksAtOnce = 500
-    /// Keys that one change of a schema adds to its commit: half of what that may write.
-    static let sqlKeysRewrittenAtOnce = sqlKeysPerTransaction / 2
+    /// Keys that one change of a schema adds to its commit: half of what one request writes.
+    static let sqlKeysRewrittenAtOnce = operationsPerBatch / 2
     /// Keys of a commit that such changes leave free: the descriptions and guards of 60 tables.
     static let sqlKeysKeptForDefinitions = 2_000
     /// Bytes up to which such changes fill a commit. Escaping may double them.

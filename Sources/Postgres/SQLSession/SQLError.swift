@@ -16,6 +16,7 @@ package struct SQLError: Error, Sendable {
         case notNullViolation = "23502"
         case uniqueViolation = "23505"
         case serializationFailure = "40001"
+        case deadlockDetected = "40P01"
         case insufficientPrivilege = "42501"
         case undefinedColumn = "42703"
         case duplicateTable = "42P07"
@@ -69,6 +70,13 @@ package struct SQLError: Error, Sendable {
             hint: "Repeat the transaction. If this error persists, run CALL martlet.refresh().")
         error.staleTable = table
         return error
+    }
+
+    static func unknownOutcome(_ reason: String) -> SQLError {
+        SQLError(
+            .transactionResolutionUnknown, "the transaction may or may not have committed",
+            detail: reason,
+            hint: "Read a row that it wrote before you repeat it. It may still commit.")
     }
 
     static func unexpectedResponse(_ problem: String) -> SQLError {

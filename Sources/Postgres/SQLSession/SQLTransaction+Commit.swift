@@ -1,62 +1,23 @@
-/// The commit: the buffer as one request.
+/// The commit: the buffer, with the conditions under which it may be written.
 ///
-/// READ COMMITTED reads at many versions, so it sends `/v1/txn` and compares each key with what it
-/// has read. The other levels send `/v1/commit` with their snapshot. READ COMMITTED does so too if
-/// it depends on a whole range, which a comparison cannot express. A commit with checks of
-/// foreign keys prefers comparisons at every level, because only they can ask for mere existence.
+/// READ COMMITTED reads at many versions, so it compares each key with what it has read. The other
+/// levels name their snapshot. READ COMMITTED names a version too if it depends on a whole range,
+/// or exceeds one request. A commit with checks of foreign keys or with locked rows prefers
+/// comparisons at every level, because only they can ask for mere existence or for a value.
 internal import Base
-
-private struct CommitBody {
-    var clears: [Key] = []
-    var writes: [(key: Key, value: Bytes?)] = []
-    var comparisons: [Comparison] = []
-    /// The version from which each prefix has to be unchanged.
-    var watched: [Key: UInt64] = [:]
-    /// Further keys and ranges that have to be unchanged since the read version.
-    var reads: (keys: [Key], ranges: Set<KeyRange>) = ([], [])
-
-    init(_ buffer: WriteBuffer) {
-        writes = buffer.changes(in: .all, before: .max)
-        comparisons = buffer.comparisons
-        var (held, prefixes) = (Set<Key>(), Set<Key>())
-        for entry in buffer.entries {
-            switch entry {
-            case .write, .expect, .purge, .parent, .removal: break
-            case .clear(let prefix): prefixes.insert(prefix)
-            case .watch(let prefix, let version):
-                watched[prefix] = min(watched[prefix] ?? version, version)
-            case .hold(let key, let value):
-                guard buffer.change(of: key) == nil, held.insert(key).inserted else { continue }
-                writes.append((key, value))
-            }
-        }
-        for prefix in prefixes.sorted() {
-            if let last = clears.last, prefix.bytes.starts(with: last.bytes) { continue }
-            clears.append(prefix)
-        }
-        writes.removeAll { $0.value == nil && buffer.isCleared($0.key) }
-    }
-
-    var fitsComparisons: Bool { watched.isEmpty && comparisons.count <= Limits.operationsPerBatch }
-
-    /// A write after a `clear` is in `writes` with its value, so the ranges are deleted first.
-    func writeOperations(_ name: StaticString, to json: inout JSONWriter) {
-        let operations = clears.map { ($0, Bytes?.none, true) } + writes.map { ($0, $1, false) }
-        json.objects(name, operations) { operation, json in
-            let (key, value, isRange) = operation
-            json.member("op", isRange ? "delete_range" : value == nil ? "delete" : "put")
-            if isRange { json.twin("prefix", "prefix_base64", key.bytes) } else { json.key(key) }
-            if let value { json.twin("value", "value_base64", value) }
-        }
-    }
-}
 
 extension SQLTransaction {
     /// Commits the buffer. The transaction then continues as a new one.
     package func commit() throws(SQLError) {
         if buffer.hasWrites, let begunMigration {
             // The commit writes the guards, so a renewal or an expiry would be a conflict.
-            try begunMigration.renew(seconds: Limits.sqlCommitLeaseSeconds, before: sendBuffer)
+            do {
+                try begunMigration.renew(seconds: Limits.sqlCommitLeaseSeconds, before: sendBuffer)
+            } catch  where error.state == .transactionResolutionUnknown {
+                // The commit may still arrive, and needs its leases and drafts.
+                self.begunMigration = nil
+                throw error
+            }
         } else if buffer.hasWrites {
             try sendBuffer()
         }
@@ -70,13 +31,19 @@ extension SQLTransaction {
         guard plan.clears.count + plan.writes.count <= Limits.sqlKeysPerTransaction else {
             throw WriteBuffer.tooManyKeys
         }
+        guard plan.writtenBytes <= Limits.sqlBytesPerTransaction else {
+            throw WriteBuffer.tooLarge(
+                "writes more than \(Limits.sqlBytesPerTransaction >> 20) MiB")
+        }
         let guarded = tables.values.filter {
             !hasDefined($0) && cluster.migration?.leases[$0.descriptionKey] == nil
         }
         let guards = GuardChoice(guarded, seed: cluster.transport.uniqueName())
         if !references.isEmpty {
             try commit(plan, checking: references, guards)
-        } else if isolation == .readCommitted, plan.fitsComparisons {
+        } else if isolation == .readCommitted || (plan.hasHolds && reads.isEmpty),
+            plan.fitsComparisons
+        {
             try commitByComparison(plan, guards)
         } else if isolation == .readCommitted {
             try commit(plan, at: try advance(plan, to: ReadView(), guards), guards)
@@ -118,21 +85,16 @@ extension SQLTransaction {
         }
         let written = part.changes(in: .all, before: .max)
         guard written.allSatisfy({ earlier.change(of: $0.key) == nil }) else { throw refusal }
-        buffer = part
-        defer { (buffer, links) = (earlier, LinkMemory()) }
+        // The part has an open transaction of its own, so that the other locks remain.
+        try locks?.remote.unlock(CommitBody(part).writes.map(\.key))
+        (buffer, carrier) = (part, carrier.map { ClusterTransaction(on: $0.cluster) })
+        defer { (buffer, links, carrier) = (earlier, LinkMemory(), locks?.remote) }
         try commit()
     }
 
     private func commitByComparison(_ plan: CommitBody, _ guards: GuardChoice) throws(SQLError) {
         let comparisons = plan.comparisons.map(guards.replace)
-        while true {
-            let reply = try sendOnce("/v1/txn") { json in
-                json.objects("compare", comparisons) { $0.write(to: &$1) }
-                plan.writeOperations("then", to: &json)
-            }
-            let verdict = try CommitResponse(
-                try Cluster.body(of: reply), comparisons: plan.comparisons.count, reads: 0)
-            guard let failure = verdict.failure else { return }
+        while let failure = try send(plan, if: comparisons) {
             let (sent, meant) = (comparisons[failure].key, plan.comparisons[failure].key)
             guard sent != meant, let table = tables[meant] else { throw conflict(on: [meant]) }
             try cluster.restoreGuard(sent, of: table)
@@ -149,6 +111,8 @@ extension SQLTransaction {
         let found = try cluster.newest(keys)
         for case let row? in found where row.isLease {
             guard let table = tables[guards.original(of: row.key)] else { continue }
+            // The commit of the migration may need the locked rows.
+            carrier?.rollBack()
             try cluster.waitForLease(on: table, at: row.key)
         }
         return found.allSatisfy { $0?.isLease == false && $0?.version ?? .max <= version }
@@ -207,7 +171,8 @@ extension SQLTransaction {
 
     /// Only a commit checks a range, and it needs a write: that of a key that never exists.
     private func probe(inSchemaOf key: Key) -> CommitBody {
-        var probe = CommitBody(WriteBuffer())
+        var probe = CommitBody()
+        probe.isProbe = true
         let schema = Bytes(key.bytes.prefix { $0 != ascii("/") })
         probe.writes = [(Key(schema + "/.probes/".utf8 + cluster.transport.uniqueName()), nil)]
         return probe
@@ -238,18 +203,10 @@ extension SQLTransaction {
     ) throws(SQLError) {
         // A migration that was rolled back has changed the guards, but not the descriptions.
         let guards = try waitForLeases(plan, chosen, since: version) ? chosen : GuardChoice()
-        let keys = reads.keys.union(plan.comparisons.map { guards.replace($0).key })
-            .union(plan.reads.keys).subtracting(plan.writes.map(\.key))
-        let watched = plan.watched.keys.map { KeyRange(prefix: $0) }
-        let ranges = reads.ranges.union(watched).union(plan.reads.ranges).sorted {
-            ($0.start, $0.end ?? .least) < ($1.start, $1.end ?? .least)
-        }
-        let reply = try sendOnce("/v1/commit") { json in
-            json.member("read_version", "\(version)")
-            plan.writeOperations("ops", to: &json)
-            json.objects("read_keys", keys.sorted()) { $1.key($0) }
-            json.objects("read_ranges", ranges) { $1.range($0) }
-        }
+        var whole = plan
+        whole.reads.keys += reads.keys.union(plan.comparisons.map { guards.replace($0).key })
+        whole.reads.ranges.formUnion(reads.ranges + plan.watched.keys.map { KeyRange(prefix: $0) })
+        let reply = try send(whole, at: version)
         if reply.status == 409, Cluster.member("code", of: reply) == "txn_conflict" {
             let conflicts = JSON(reply.body).object?["conflicts"]?.array ?? []
             let changed = conflicts.compactMap { $0.object?.bytes("key", "key_base64") }
@@ -267,24 +224,6 @@ extension SQLTransaction {
             if let failure = try askNewest(part, [], of: nil).failure {
                 throw conflict(on: [part[failure].key])
             }
-        }
-    }
-
-    /// Sends a write that takes effect at most once.
-    private func sendOnce(_ path: String, _ members: (inout JSONWriter) -> Void) throws(SQLError)
-        -> Reply
-    {
-        var call = HTTPCall.post(path, members)
-        guard call.body?.count ?? 0 <= Limits.bodyBytes else {
-            throw WriteBuffer.tooLarge("writes more than \(Limits.bodyBytes >> 20) MiB")
-        }
-        call.idempotencyKey = cluster.transport.uniqueName()
-        do throws(SQLError) {
-            return try cluster.exchange([call])[0]
-        } catch  where error.state == .transactionResolutionUnknown {
-            // The commit may still arrive, and needs its leases and drafts.
-            begunMigration = nil
-            throw error
         }
     }
 

@@ -1,5 +1,5 @@
 /// A SQL transaction. It reads from the cluster and writes into a buffer, so the cluster knows
-/// nothing of it until the commit, and a server that fails leaves nothing behind. Only a
+/// only its locks until the commit, and a server that fails leaves nothing behind. Only a
 /// `Migration` writes earlier.
 internal import Base
 
@@ -36,10 +36,16 @@ package final class SQLTransaction {
     var begunMigration: Migration?
     var links = LinkMemory()
     private var snapshot = ReadView()
+    /// nil for the transactions that the extension runs beside that of its user.
+    package let locks: RowLocks?
+    /// Carries the commit if that may meet locks, or may be large.
+    var carrier: ClusterTransaction?
 
-    package init(cluster: Cluster, isolation: Isolation) {
+    package init(cluster: Cluster, isolation: Isolation, lockTable: (any MirrorTable)? = nil) {
         self.cluster = cluster
         self.isolation = isolation
+        locks = lockTable.map { RowLocks(on: cluster, mirroredIn: $0) }
+        carrier = locks?.remote
     }
 
     var migration: Migration {

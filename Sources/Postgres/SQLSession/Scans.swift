@@ -189,14 +189,15 @@ package final class RowScan {
     }
 
     /// The key, if the scan is a lookup of one row by its key.
-    package var onlyRowKey: Key? { !isIndex && ranges.isEmpty && keys.count == 1 ? keys[0] : nil }
+    private var onlyRowKey: Key? { !isIndex && ranges.isEmpty && keys.count == 1 ? keys[0] : nil }
 
     package func next() throws(SQLError) -> StoredRow? {
         if !isStarted, company != .otherReads, !view.hasVersion, let key = onlyRowKey,
             transaction.canReadLatest(key, of: table)
         {
             (keys, isStarted) = ([], true)
-            return try transaction.latest(key, of: table, isWritten: company == .writeOfItsRows)
+            if company == .writeOfItsRows { return try transaction.latestForWrite(key, of: table) }
+            return try transaction.latest(key, of: table, isWritten: false)
         }
         start()
         while rows.isEmpty {

@@ -1,10 +1,9 @@
 /// The writes of one command to one table: rows, their index entries, and the checks for
 /// duplicates.
 ///
-/// A change has two steps, because the caller takes PostgreSQL's locks between them, and may wait.
-/// The locks only spare the sessions of one server a conflict. Correctness rests on the
-/// expectations, which the commit checks.
-package import Base
+/// A change has two steps, because `ON CONFLICT` looks for a conflict between them. Locks only
+/// spare a transaction a failure. Correctness rests on the expectations, which the commit checks.
+internal import Base
 
 package final class TableWriter {
     /// A row that is about to be changed or locked, compared with what the command has read.
@@ -16,6 +15,8 @@ package final class TableWriter {
         case changedByThisCommand
         /// A trigger or function that this command has called has changed it.
         case changedByLaterCommand
+        /// Another transaction has its lock, and the command does not wait.
+        case busy
     }
 
     /// A change of the key that a row has in one path.
@@ -41,6 +42,10 @@ package final class TableWriter {
     private var unchecked: [(key: Key, path: Table.Path, cells: [SQLCell])] = []
     /// The keys of the prepared change that `findConflict` has found free.
     private var free: Set<Key> = []
+    /// The unique keys that the command has taken or freed since its last check.
+    private var unlocked: [Key] = []
+    /// A part is committed at once, so locks on its new keys would only cost time.
+    private var commitsParts = false
     private var reliesOnDescription = false
     /// The position in the buffer at which the writes of this command begin.
     private var start: Int
@@ -55,8 +60,7 @@ package final class TableWriter {
     }
 
     /// Prepares an insertion, an update, or without cells a deletion.
-    /// - Returns: the unique keys that the change takes or frees, which the caller locks.
-    package func prepare(_ cells: [SQLCell]?, replacing old: StoredRow?) throws(SQLError) -> [Key] {
+    package func prepare(_ cells: [SQLCell]?, replacing old: StoredRow?) throws(SQLError) {
         var change = Change(old: old, cells: cells ?? [], moves: [])
         if let cells {
             let key =
@@ -82,16 +86,29 @@ package final class TableWriter {
         }
         for key in change.moves.compactMap(\.to) { try WriteBuffer.checkSize(key, nil) }
         (prepared, free) = (change, [])
-        return change.moves.filter { $0.path.isUnique && $0.from != $0.to }
-            .flatMap { [$0.from, $0.to] }.compactMap { $0 }
     }
 
     /// The existing row with which the prepared insertion conflicts in one of the given paths.
-    package func findConflict(in arbiters: [Int]) throws(SQLError) -> StoredRow? {
-        let prefixes = table.paths.indices.filter(arbiters.contains).map { table.paths[$0].prefix }
+    /// Its unique keys stay locked only if there is none.
+    /// - Parameter updates: the caller locks that row, and so waits for its writer anyway.
+    package func findConflict(in arbiters: [Int], updates: Bool) throws(SQLError) -> StoredRow? {
         let moves = (prepared?.moves ?? []).filter { $0.path.isUnique && $0.to != nil }
+        if updates, let row = try findConflict(of: moves, in: arbiters, stored: nil) { return row }
+        let keys = moves.compactMap(\.to).filter { transaction.buffer.change(of: $0) == nil }
+        let start = transaction.locks?.mark()
+        let stored = try transaction.lock(keys: keys, of: table)
+        let row = try findConflict(
+            of: moves, in: arbiters, stored: keys.count == moves.count ? stored : nil)
+        if row != nil, let start { try transaction.locks?.release(since: start) }
+        return row
+    }
+
+    private func findConflict(
+        of moves: [Move], in arbiters: [Int], stored: [StoredRow?]?
+    ) throws(SQLError) -> StoredRow? {
+        let prefixes = table.paths.indices.filter(arbiters.contains).map { table.paths[$0].prefix }
         let keys = moves.compactMap(\.to)
-        let found = try transaction.newest(keys, of: table)
+        let found = if let stored { stored } else { try transaction.newest(keys, of: table) }
         free = Set(zip(keys, found).filter { $1 == nil }.map(\.0))
         for case (let move, let entry?) in zip(moves, found)
         where prefixes.contains(move.path.prefix) {
@@ -123,6 +140,7 @@ package final class TableWriter {
             if let from = move.from, from != move.to, from.bytes.count <= Limits.keyBytes,
                 try isOwned(from, in: move.path, change, stamp)
             {
+                if number > 0, move.path.isUnique { unlocked.append(from) }
                 try transaction.buffer.append(.write(from, nil), at: stamp)
             }
             guard let to = move.to, let new = change.new else { continue }
@@ -133,11 +151,16 @@ package final class TableWriter {
             try transaction.buffer.append(
                 .write(to, number == 0 ? new.value : new.key.bytes), at: stamp)
         }
-        if unchecked.count >= Limits.sqlUniqueChecksAtOnce { try checkUniqueness() }
+        if unlocked.count >= Limits.sqlUniqueChecksAtOnce { try checkUniqueness() }
     }
 
-    /// Asks the cluster about the new unique keys. Every command ends with this.
+    /// Locks unique keys, and asks the cluster about the new ones. Every command ends with this.
     package func checkUniqueness() throws(SQLError) {
+        let keys = exchange(&unlocked, with: [])
+        if !commitsParts, let stored = try transaction.lock(keys: keys, of: table) {
+            let absent = Set(zip(keys, stored).filter { $1 == nil }.map(\.0))
+            unchecked.removeAll { absent.contains($0.key) }
+        }
         guard !unchecked.isEmpty else { return }
         let comparisons = unchecked.map { Comparison(key: $0.key, expectation: .absent) }
         guard let failure = try transaction.askNewest(comparisons, [], of: table).failure else {
@@ -145,8 +168,8 @@ package final class TableWriter {
             return
         }
         let (key, path, cells) = unchecked[failure]
-        // History: (1) two servers lock a counter and read the same number; (2) one commits a row
-        // with that key; (3) the other reports a duplicate, which its client does not repeat.
+        // History: (1) A loses its lock on a counter, and B reads the same number; (2) B commits a
+        // row with that key; (3) A reports a duplicate, which its client does not repeat.
         try transaction.confirm(
             transaction.buffer.comparisons.filter {
                 $0.expectation != .absent && transaction.tables[$0.key] == nil
@@ -163,20 +186,33 @@ package final class TableWriter {
     }
 
     /// Finds out what has happened to a row since it was read, and updates its version.
-    /// - Parameter readsAgain: false leaves a change by another transaction to the commit.
-    package func refresh(_ row: inout StoredRow, readsAgain: Bool) throws(SQLError) -> Freshness {
+    /// Without a lock, a change by another transaction is left to the commit.
+    package func refresh(
+        _ row: inout StoredRow, locking mode: RowLocks.Mode?, waits: Bool
+    ) throws(SQLError) -> Freshness {
         if let change = transaction.buffer.change(of: row.key) {
             if change.command == command { return .changedByThisCommand }
             return change.command > command ? .changedByLaterCommand : .unchanged
         }
-        guard readsAgain else { return .unchanged }
-        let newest =
-            transaction.canReadLatest(row.key, of: table)
-            ? try transaction.latest(row.key, of: table, isWritten: true)
-            : try transaction.newest([row.key], of: table)[0]
+        guard let mode, transaction.locks?.remote.rowVersions[row.key] != row.version else {
+            return .unchanged
+        }
+        let start = transaction.locks?.mark()
+        let newest: StoredRow?
+        switch try transaction.lock(row: row.key, of: table, mode, waits: waits) {
+        case .busy: return .busy
+        case .unlocked: return .unchanged
+        case .read(let found, _): newest = found
+        case .locked where transaction.canReadLatest(row.key, of: table):
+            newest = try transaction.latest(row.key, of: table, isWritten: true)
+        case .locked: newest = try transaction.newest([row.key], of: table)[0]
+        }
         if newest == row { return .unchanged }
         guard transaction.isolation == .readCommitted else { throw .conflict(on: row.key) }
-        guard let newest else { return .deleted }
+        guard let newest else {
+            if let start { try transaction.locks?.release(since: start) }
+            return .deleted
+        }
         let isEqual = newest.value == row.value
         row = newest
         return isEqual ? .unchanged : .changed
@@ -197,7 +233,7 @@ package final class TableWriter {
         try checkUniqueness()
         try transaction.commitEntries(from: start)
         start = transaction.buffer.count
-        reliesOnDescription = false
+        (reliesOnDescription, commitsParts) = (false, true)
     }
 
     private func stamp(_ subtransaction: UInt32) throws(SQLError) -> Stamp {
@@ -215,7 +251,9 @@ package final class TableWriter {
             return
         }
         try transaction.buffer.append(.expect(key, .absent), at: stamp)
-        if !free.contains(key) { unchecked.append((key, path, cells)) }
+        guard !free.contains(key) else { return }
+        unchecked.append((key, path, cells))
+        unlocked.append(key)
     }
 
     /// Whether the old row may remove or replace its key in a path.

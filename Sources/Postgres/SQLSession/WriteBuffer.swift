@@ -33,7 +33,7 @@ package struct WriteBuffer: Sendable {
         case purge(Key)
         case expect(Key, KeyDemand)
         /// Writes the value of a locked row again, unless the transaction changes the row. Without
-        /// this write, two servers could both lock the row and both commit.
+        /// this write, a transaction that has lost the lock would not notice the next holder.
         case hold(Key, Bytes)
         /// Requires that no key with a prefix has changed since a version.
         case watch(Key, since: UInt64)

@@ -54,14 +54,27 @@ def other(schema, second_server):
         yield session
 
 
+@pytest.fixture(params=["peer", "other"])
+def rival(request):
+    """A second session, once of each server."""
+    return request.getfixturevalue(request.param)
+
+
 @pytest.fixture
 def proxy(sql, schema):
     """Stands between `sql` and the node, whose table `counter` has the row (1, 0)."""
     with ThreadingHTTPServer(("127.0.0.1", 0), Relay) as server:
         server.faults, server.disturbed, server.spares_reads = [], [], False
+        server.closes_connections, server.refusal_to_begin = False, None
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         sql.attach(schema, f"http://127.0.0.1:{server.server_port}")
         sql.run("CREATE TABLE counter (id int PRIMARY KEY, n int)")
         sql.run("INSERT INTO counter VALUES (1, 0)")
         yield server
         server.shutdown()
+
+
+@pytest.fixture
+def lost_locks(proxy):
+    """`sql` loses each lock in the cluster at once, so only the checks of its commit remain."""
+    proxy.closes_connections = True

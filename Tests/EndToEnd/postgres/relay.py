@@ -1,8 +1,10 @@
 """A proxy's handler that loses, cuts or replaces what passes between PostgreSQL and a node."""
 
+import os
 from http.server import BaseHTTPRequestHandler
 
-from sessions import PATIENCE, request
+from harness import Client
+from sessions import PATIENCE
 
 
 class Relay(BaseHTTPRequestHandler):
@@ -11,11 +13,19 @@ class Relay(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
 
+    def handle(self):
+        with Client(os.environ["MARTLET_URL"]) as self.node:
+            super().handle()
+
     def relay(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
         self.call = (self.command, self.path, body, headers)
-        if self.server.spares_reads and "Idempotency-Key" not in self.headers:
+        if self.server.refusal_to_begin and self.path.startswith("/v1/txns"):
+            self.answer(*self.server.refusal_to_begin)
+            return
+        is_commit = "Idempotency-Key" in self.headers or "/commit" in self.path
+        if self.server.spares_reads and not is_commit:
             self.pass_on()
             return
         try:
@@ -34,14 +44,16 @@ class Relay(BaseHTTPRequestHandler):
         self.wfile.write(head.encode() + body)
 
     def pass_on(self):
-        response = request(*self.call)
+        response = self.node.send(*self.call)
+        if self.server.closes_connections:
+            self.node.close()
         self.answer(response.status, response.body)
 
     def lose_request(self):
         pass
 
     def lose_response(self):
-        assert request(*self.call).status == 200
+        assert self.node.send(*self.call).status in (200, 201)
 
     def cut_response(self):
         self.lose_response()

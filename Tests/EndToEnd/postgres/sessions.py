@@ -113,11 +113,19 @@ class Session:
             libpq.PQconsumeInput(self._connection)
         return not libpq.PQisBusy(self._connection)
 
-    def blocks(self, other, statement):
+    def is_waiting(self, node=None):
+        """Whether it waits for a lock in its server, or in the cluster of a node."""
+        with Session(self.host) as observer:
+            ((blockers, event),) = observer.run(
+                f"SELECT pg_blocking_pids(pid), wait_event FROM pg_stat_get_activity({self.pid})"
+            )
+        is_queued = event == "tuple" and any("waits_for" in each for each in holders(node))
+        return blockers != "{}" or is_queued
+
+    def blocks(self, other, statement, node=None):
         """Sends a statement in another session. Returns whether it waits for a lock."""
         other.send(statement)
-        blockers = f"SELECT pg_blocking_pids({other.pid})"
-        until(lambda: other.has_result() or self.value(blockers) != "{}")
+        until(lambda: other.has_result(0.02) or other.is_waiting(node))
         return not other.has_result()
 
     def outcome(self, statement=None):
@@ -170,3 +178,9 @@ def identifier(name):
 def request(method, path, body=None, headers=None):
     """Sends a request to the node of the sandbox."""
     return send(os.environ["MARTLET_URL"], method, path, body, headers)
+
+
+def holders(node=None):
+    """The open transactions that have or await a lock, by default in the node of the sandbox."""
+    listing = node.get("/v1/locks") if node else request("GET", "/v1/locks").json()
+    return listing["open_transactions"]

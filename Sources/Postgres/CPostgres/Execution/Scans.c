@@ -13,7 +13,7 @@ typedef struct {
     List *values;
     // The scan applies the plan's conditions itself, so that only rows that pass get a handle.
     ExprState *conditions, *recheck;
-    bool needs_handles, locks_early, is_open;
+    bool needs_handles, is_open;
     MartletRef scan;
     // The groups that the nodes have aggregated, their memory, and the next one.
     List *groups;
@@ -73,11 +73,10 @@ static void begin_scan(ForeignScanState *node, int flags) {
     if (planned(plan, PLAN_IS_PART) && estate->es_epq_active)
         state->recheck =
             ExecInitQual(list_delete_last(list_copy(plan->scan.plan.qual)), &node->ss.ps);
-    state->locks_early = planned(plan, PLAN_IS_EXACT) && !IsolationUsesXactSnapshot() &&
-                         list_member_int(estate->es_plannedstmt->resultRelations,
-                                         plan->scan.scanrelid);
     state->options.is_only_read = is_only_read(plan, estate->es_plannedstmt, state->statement);
-    state->options.is_written = state->locks_early;
+    state->options.is_written =
+        planned(plan, PLAN_IS_EXACT) && !IsolationUsesXactSnapshot() &&
+        list_member_int(estate->es_plannedstmt->resultRelations, plan->scan.scanrelid);
     // A cursor shows the state at its declaration, and not at its first FETCH.
     if (is_declaring_cursor)
         require(martlet_fix_statement(state->statement->id, state->table->description.id));
@@ -169,18 +168,10 @@ static TupleTableSlot *next_row(ForeignScanState *node) {
     if (kind == SCAN_FOR_AGGREGATES) return next_group(node, state);
     TupleTableSlot *slot = node->ss.ss_ScanTupleSlot;
     ExprContext *context = node->ss.ps.ps_ExprContext;
-    uint64 early_lock = 0;
-    if (!state->is_open) {
-        open_scan(node, state);
-        // A row that is locked before the statement's first read need not be read again.
-        if (state->locks_early) early_lock = lock_key_early(martlet_scan_first_lookup(state->scan));
-    }
+    if (!state->is_open) open_scan(node, state);
     for (MartletRow row;; ResetExprContext(context)) {
         CHECK_FOR_INTERRUPTS();
         require(martlet_scan_next(state->scan, &row));
-        if (early_lock && !row.cells) keep_key_locks(count_key_locks() - 1);
-        if (early_lock && row.cells) state->statement->early_lock = early_lock;
-        early_lock = 0;
         if (!row.cells) return ExecClearTuple(slot);
         fill_slot(state->table, &row, slot);
         context->ecxt_scantuple = slot;

@@ -1,35 +1,15 @@
 // Ties Martlet's transaction to PostgreSQL's: the commit, savepoints, the version that a statement
-// reads, and the locks on keys.
+// reads, and the end of its locks.
 #include "references.h"
 
 #include "access/parallel.h"
 #include "catalog/catalog.h"
 #include "storage/ipc.h"
-#include "storage/lock.h"
 #include "utils/resowner.h"
-
-// The lock table of PostgreSQL has room for 64 locks per connection by default. A further write
-// keeps its lock only if it had to wait. Otherwise a later conflict on its key fails a commit.
-#define WRITE_LOCKS_MAX 64
-// FOR UPDATE and FOR SHARE keep every lock, but leave half of that table to other sessions.
-#define KEY_LOCKS_MAX (WRITE_LOCKS_MAX + max_locks_per_xact * MaxBackends / 2)
-// Tells these locks from the advisory locks of applications, which have 1 or 2 in this field.
-#define KEY_LOCK_CLASS 0x4D54
-
-typedef struct {
-    uint64 hash;
-    LOCKMODE mode;
-    // Its rollback releases the lock.
-    SubTransactionId subtransaction;
-    // How many of the locks up to this one were taken by writes.
-    int write_count;
-} HeldLock;
 
 static ExecutorStart_hook_type next_executor_start;
 static Statement *statements;
 static int64 last_statement;
-static HeldLock *key_locks;
-static int key_lock_count;
 static SubTransactionId first_local_write = InvalidSubTransactionId;
 static bool has_run_query;
 bool has_imported_snapshot, is_cleaning_up;
@@ -64,61 +44,6 @@ Statement *statement_of(EState *estate) {
     *callback = (MemoryContextCallback){.func = release_statement, .arg = statement};
     MemoryContextRegisterResetCallback(estate->es_query_cxt, callback);
     return statement;
-}
-
-static LOCKTAG tag_of(uint64 hash) {
-    LOCKTAG tag;
-    SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, (uint32)(hash >> 32), (uint32)hash, KEY_LOCK_CLASS);
-    return tag;
-}
-
-static KeyLock take_lock(uint64 hash, LOCKMODE mode, bool is_write, bool waits) {
-    LOCKTAG tag = tag_of(hash);
-    if (LockHeldByMe(&tag, mode)) return KEY_LOCKED;
-    if (!key_locks)
-        key_locks = MemoryContextAlloc(TopMemoryContext, sizeof(HeldLock) * KEY_LOCKS_MAX);
-    int writes = key_lock_count ? key_locks[key_lock_count - 1].write_count : 0;
-    bool is_full = key_lock_count == KEY_LOCKS_MAX;
-    if (is_full && !is_write)
-        ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-                errmsg("the transaction locks more than %d rows", KEY_LOCKS_MAX),
-                errhint("Lock fewer rows, or raise max_locks_per_transaction."));
-    bool is_busy = LockAcquire(&tag, mode, false, true) == LOCKACQUIRE_NOT_AVAIL;
-    if (is_busy && !waits) return KEY_BUSY;
-    if (is_busy) LockAcquire(&tag, mode, false, false);
-    if (is_full || (is_write && writes >= WRITE_LOCKS_MAX && !is_busy)) {
-        LockRelease(&tag, mode, false);
-        return KEY_OVER_BUDGET;
-    }
-    key_locks[key_lock_count++] =
-        (HeldLock){hash, mode, GetCurrentSubTransactionId(), writes + is_write};
-    return KEY_LOCKED;
-}
-
-KeyLock lock_key(uint64 hash, LockClauseStrength clause, bool waits) {
-    bool is_write = clause == LCS_NONE;
-    return take_lock(hash, is_write || clause > LCS_FORSHARE ? ExclusiveLock : ShareLock, is_write,
-                     waits);
-}
-
-void lock_reference(uint64 hash, bool is_shared) {
-    take_lock(hash, is_shared ? ShareLock : ExclusiveLock, true, true);
-}
-
-uint64 lock_key_early(uint64 hash) {
-    int before = key_lock_count;
-    if (hash) lock_key(hash, LCS_NONE, false);
-    return key_lock_count > before ? hash : 0;
-}
-
-int count_key_locks(void) { return key_lock_count; }
-
-void keep_key_locks(int count) {
-    while (key_lock_count > count) {
-        HeldLock *lock = &key_locks[--key_lock_count];
-        LOCKTAG tag = tag_of(lock->hash);
-        LockRelease(&tag, lock->mode, false);
-    }
 }
 
 // History: (1) a transaction writes a local table and one in Martlet; (2) Martlet commits; (3) the
@@ -220,9 +145,10 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
         break;
     case XACT_EVENT_PARALLEL_PRE_COMMIT: break;
     default:
+        // The locks of a process that exits end with its connection.
+        if (!proc_exit_inprogress) martlet_release_locks();
         martlet_end_transaction();
         forget_pending_checks();
-        key_lock_count = 0;
         has_run_query = has_imported_snapshot = false;
         first_local_write = InvalidSubTransactionId;
         // An executor that has failed may be freed later, when its snapshot's address is reused.
@@ -230,18 +156,24 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
     }
 }
 
+static void roll_back_locks(SubTransactionId id) {
+    is_cleaning_up = true;
+    bool is_done = martlet_roll_back_locks(id);
+    is_cleaning_up = false;
+    if (!is_done)
+        warn_of_leftovers("the transaction has lost its row locks in Martlet",
+                          "Its commit fails if another transaction changes these rows.");
+}
+
 static void end_subtransaction(SubXactEvent event, SubTransactionId id,
                                SubTransactionId parent UNUSED, void *argument UNUSED) {
     if (event != SUBXACT_EVENT_ABORT_SUB) return;
     martlet_roll_back_subtransaction(id);
     roll_back_pending_checks(id);
-    while (key_lock_count > 0 && key_locks[key_lock_count - 1].subtransaction >= id)
-        key_lock_count--;
+    if (!proc_exit_inprogress) roll_back_locks(id);
     if (first_local_write >= id) first_local_write = InvalidSubTransactionId;
-    for (Statement *open = statements; open; open = open->next) {
+    for (Statement *open = statements; open; open = open->next)
         if (open->subtransaction >= id) open->snapshot = NULL;
-        open->early_lock = 0;
-    }
 }
 
 void install_transaction_hooks(void) {

@@ -1,8 +1,8 @@
 // INSERT, UPDATE, DELETE, COPY FROM and row locks.
 //
-// A row is locked in PostgreSQL and then read again, so the sessions of one server wait for each
-// other as with a local table. If it has changed, PostgreSQL's own recheck (EvalPlanQual) evaluates
-// the statement on the new row. The ctid of a row is its handle in the statement.
+// A row is locked and then read again, so transactions wait for each other as with a local table.
+// If it has changed, PostgreSQL's own recheck (EvalPlanQual) evaluates the statement on the new
+// row. The ctid of a row is its handle in the statement.
 #include "references.h"
 
 #include "access/sysattr.h"
@@ -15,9 +15,7 @@
 
 typedef struct {
     Table *table;
-    Statement *statement;
     MartletRef ref;
-    uint64_t *hashes;
     ModifyTableState *node;
     AttrNumber handle_column;
     // What produces the rows of an UPDATE or DELETE, and the last of them that was locked.
@@ -48,9 +46,7 @@ static Writer *open_writer(Relation relation, EState *estate, CommandId command)
     MemoryContext outer = MemoryContextSwitchTo(estate->es_query_cxt);
     Writer *writer = palloc0(sizeof(Writer));
     writer->table = open_table(relation);
-    writer->statement = statement_of(estate);
-    writer->hashes = palloc(sizeof(uint64_t) * 2 * writer->table->description.path_count);
-    require(martlet_writer_open(writer->statement->id, writer->table->description.id, command,
+    require(martlet_writer_open(statement_of(estate)->id, writer->table->description.id, command,
                                 &writer->ref));
     MemoryContextSwitchTo(outer);
     return writer;
@@ -66,21 +62,15 @@ static void read_row(Writer *writer, int64 handle, TupleTableSlot *slot) {
 }
 
 // A row that is skipped because it is locked counts as deleted.
-static MartletFreshness lock_row(Writer *writer, int64_t *handle, LockClauseStrength clause,
+static MartletFreshness lock_row(Writer *writer, int64_t *handle, MartletRowLock lock,
                                  LockWaitPolicy policy) {
-    uint64_t hash;
-    require(martlet_row_hash(writer->ref, *handle, &hash));
-    KeyLock lock = lock_key(hash, clause, policy == LockWaitBlock);
-    if (lock == KEY_BUSY && policy == LockWaitSkip) return ROW_DELETED;
-    if (lock == KEY_BUSY)
+    MartletFreshness freshness;
+    require(martlet_row_refresh(writer->ref, handle, lock, policy == LockWaitBlock, &freshness));
+    if (freshness == ROW_BUSY && policy == LockWaitError)
         ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
                 errmsg("could not obtain lock on row in relation \"%s\"",
                        writer->table->description.name));
-    MartletFreshness freshness;
-    require(martlet_row_refresh(writer->ref, handle,
-                                lock == KEY_LOCKED && hash != writer->statement->early_lock,
-                                &freshness));
-    return freshness;
+    return freshness == ROW_BUSY ? ROW_DELETED : freshness;
 }
 
 // Returns false if the statement skips the row.
@@ -95,16 +85,13 @@ static bool is_writable(MartletFreshness freshness) {
 // A trigger or an expression may have changed the row since it was locked.
 static bool is_still_writable(Writer *writer, int64_t handle) {
     MartletFreshness freshness;
-    require(martlet_row_refresh(writer->ref, &handle, false, &freshness));
+    require(martlet_row_refresh(writer->ref, &handle, TAKE_NO_LOCK, false, &freshness));
     return is_writable(freshness);
 }
 
-// Prepares a change, and locks the unique keys that it takes or frees.
 static void prepare(Writer *writer, TupleTableSlot *slot, int64 handle) {
-    int count;
-    require(martlet_writer_prepare(writer->ref, slot ? cells_of(writer->table, slot) : NULL, handle,
-                                   writer->hashes, &count));
-    for (int i = 0; i < count; i++) lock_key(writer->hashes[i], LCS_NONE, true);
+    const MartletCell *cells = slot ? cells_of(writer->table, slot) : NULL;
+    require(martlet_writer_prepare(writer->ref, cells, handle));
 }
 
 // Inserts without a handle, and deletes without a slot.
@@ -164,22 +151,18 @@ static TupleTableSlot *upsert(Writer *writer, ResultRelInfo *target, EState *est
         target->ri_projectReturning->pi_state.flags & EEO_FLAG_HAS_OLD)
         refuse("RETURNING OLD with ON CONFLICT DO UPDATE", "Select the row FOR UPDATE first.");
 #endif
-    int earlier_locks = count_key_locks();
     if (writer->has_hidden_trigger) target->ri_TrigDesc->trig_insert_after_row = true;
     for (int attempt = 0; attempt < UPSERT_ATTEMPTS; attempt++) {
         int64_t handle;
         prepare(writer, slot, NO_HANDLE);
         require(martlet_writer_find_conflict(writer->ref, writer->arbiters, writer->arbiter_count,
-                                             &handle));
+                                             target->ri_onConflict != NULL, &handle));
         if (handle == NO_HANDLE) {
             require(martlet_writer_apply(writer->ref));
             return slot;
         }
-        if (!target->ri_onConflict) {
-            keep_key_locks(earlier_locks);
-            return NULL;
-        }
-        MartletFreshness freshness = lock_row(writer, &handle, LCS_NONE, LockWaitBlock);
+        if (!target->ri_onConflict) return NULL;
+        MartletFreshness freshness = lock_row(writer, &handle, TAKE_FOR_WRITE, LockWaitBlock);
         if (freshness == ROW_UNCHANGED)
             return update_conflict(writer, target, estate, slot, handle);
         if (freshness != ROW_CHANGED && freshness != ROW_DELETED)
@@ -269,7 +252,8 @@ static TupleTableSlot *claim_next_row(PlanState *source) {
         Datum ctid = ExecGetJunkAttribute(slot, writer->handle_column, &is_null);
         if (is_null) elog(ERROR, "the row has no handle");
         writer->claimed = handle_of(ctid);
-        MartletFreshness freshness = lock_row(writer, &writer->claimed, LCS_NONE, LockWaitBlock);
+        MartletFreshness freshness =
+            lock_row(writer, &writer->claimed, TAKE_FOR_WRITE, LockWaitBlock);
         if (freshness == ROW_CHANGED) slot = recheck_claimed(writer, slot);
         if (is_writable(freshness) && !TupIsNull(slot)) return slot;
     }
@@ -348,7 +332,8 @@ static void lock_selected_row(EState *estate, ExecRowMark *mark, Datum ctid, Tup
     Writer *writer = mark->ermExtra;
     bool is_shared = mark->markType == ROW_MARK_SHARE;
     int64_t handle = handle_of(ctid);
-    MartletFreshness freshness = lock_row(writer, &handle, mark->strength, mark->waitPolicy);
+    MartletFreshness freshness =
+        lock_row(writer, &handle, is_shared ? TAKE_FOR_SHARE : TAKE_FOR_UPDATE, mark->waitPolicy);
     ExecClearTuple(slot);
     *is_changed = freshness == ROW_CHANGED;
     if (freshness != ROW_UNCHANGED && freshness != ROW_CHANGED) return;

@@ -82,14 +82,8 @@ static void report_child(const Link *link, const MartletCell *values, bool is_re
             errtableconstraint(child, key->name));
 }
 
-static void lock_values(const Link *link, const MartletCell *values, bool is_shared) {
-    uint64_t hash;
-    require(martlet_reference_hash(&link->ids, values, &hash));
-    lock_reference(hash, is_shared);
-}
-
 void check_reference(const Link *link, const MartletCell *values, MartletReferenceCheck check) {
-    if (check == CHECK_PARENT) lock_values(link, values, true);
+    if (check == CHECK_PARENT) require(martlet_lock_reference(&link->ids, values, true));
     bool holds;
     require(martlet_check_reference(&link->ids, values, check, &holds));
     if (holds) return;
@@ -207,7 +201,7 @@ static void follow_parent(const Table *table, const MartletForeignKey *key, Tupl
     MartletCell *new = new_row ? values_in(table, key->parent_columns, new_row) : NULL;
     if (count_nulls(key, old) > 0 || (new && are_identical(key, old, new))) return;
     Link *link = open_link(table, key);
-    lock_values(link, old, false);
+    require(martlet_lock_reference(&link->ids, old, false));
     char action = new ? key->on_update : key->on_delete;
     if (action == FKCONSTR_ACTION_NOACTION && is_deferred(key)) {
         postpone_check(table->oid, key, old, CHECK_NO_ACTION);

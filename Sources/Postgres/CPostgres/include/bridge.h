@@ -1,7 +1,7 @@
 // The interface between the C layer, which talks to PostgreSQL, and Swift, which talks to Martlet.
 //
 // An ereport must never cross a Swift frame. So Swift calls only the martlet_host functions, which
-// cannot fail, and reports its own errors by returning false. Objects are numbers, so a late use is
+// raise none, and reports its own errors by returning false. Objects are numbers, so a late use is
 // an error and no crash. Results are allocated in PostgreSQL's current memory context.
 #ifndef MARTLET_BRIDGE_H
 #define MARTLET_BRIDGE_H
@@ -150,7 +150,10 @@ typedef enum {
     ROW_DELETED,
     ROW_CHANGED_BY_THIS_COMMAND,
     ROW_CHANGED_BY_LATER_COMMAND,
+    ROW_BUSY,
 } MartletFreshness;
+
+typedef enum { TAKE_NO_LOCK, TAKE_FOR_WRITE, TAKE_FOR_UPDATE, TAKE_FOR_SHARE } MartletRowLock;
 
 typedef enum {
     CHANGE_COLUMNS,          // catalog, and for a renamed column name and new_name
@@ -214,6 +217,13 @@ int martlet_host_timeout_milliseconds(void);
 int martlet_host_lock_timeout_milliseconds(void);
 int martlet_host_isolation(void); // 0: read committed, 1: repeatable read, 2: serializable
 uint32_t martlet_host_subtransaction(void);
+// Waits for a time or until the socket is readable; -1 leaves either out. After an error it returns
+// false, and the caller fails with 57014.
+bool martlet_host_lock(uint64_t hash, bool is_shared, int milliseconds, int socket, bool *is_taken);
+void martlet_host_unlock(uint64_t hash, bool is_shared);
+int martlet_host_lock_capacity(void);
+// Shows a wait in the cluster in pg_stat_activity.
+void martlet_host_report_wait(bool is_waiting);
 
 // The session and its transaction.
 void martlet_last_error(MartletError *error);
@@ -224,6 +234,8 @@ bool martlet_empty_marked_tables(void);
 void martlet_end_transaction(void);
 bool martlet_end_migration(void);
 void martlet_roll_back_subtransaction(uint32_t subtransaction);
+bool martlet_roll_back_locks(uint32_t subtransaction);
+void martlet_release_locks(void);
 bool martlet_take_snapshot(const MartletCluster *cluster);
 bool martlet_fix_statement(int64_t statement, int64_t table);
 void martlet_end_statement(int64_t statement);
@@ -245,7 +257,7 @@ bool martlet_check_table(int64_t table, MartletTexts *differences);
 // Foreign keys; see TableLink. A reference has one cell for each column of its key.
 bool martlet_list_foreign_keys(int64_t table, MartletForeignKey *NULLABLE *NONNULL keys);
 bool martlet_has_foreign_key(int64_t table, const MartletForeignKey *key, bool *has_equal_key);
-bool martlet_reference_hash(const MartletLink *link, const MartletCell *values, uint64_t *hash);
+bool martlet_lock_reference(const MartletLink *link, const MartletCell *values, bool is_shared);
 bool martlet_check_reference(const MartletLink *link, const MartletCell *values,
                              MartletReferenceCheck check, bool *holds);
 bool martlet_find_orphan(const MartletLink *link, bool is_rewritten,
@@ -267,8 +279,6 @@ bool martlet_scan_filter(MartletRef scan, int column, const char *operation,
                          const MartletCell *values, int count, bool needs_whole_rows);
 bool martlet_scan_aggregate(MartletRef scan, const MartletAggregate *outputs, int count,
                             MartletGroups *groups);
-// Returns the hash of the key if the scan looks up one row as the statement's first read, or 0.
-uint64_t martlet_scan_first_lookup(MartletRef scan);
 bool martlet_scan_next(MartletRef scan, MartletRow *row);
 bool martlet_scan_keep(MartletRef scan, int64_t *handle);
 bool martlet_scan_count(MartletRef scan, int64_t *count);
@@ -280,17 +290,15 @@ bool martlet_loader_add(MartletRef loader, const MartletCell *cells,
                         const MartletRef *NULLABLE scan);
 bool martlet_loader_finish(MartletRef loader, uint32_t command, const char *NULLABLE *NONNULL text);
 
-// Writers; see TableWriter. `hashes` has room for two keys of each path.
+// Writers; see TableWriter.
 bool martlet_writer_open(int64_t statement, int64_t table, uint32_t command, MartletRef *writer);
-bool martlet_writer_prepare(MartletRef writer, const MartletCell *NULLABLE cells, int64_t handle,
-                            uint64_t *hashes, int *hash_count);
-bool martlet_writer_find_conflict(MartletRef writer, const int *arbiters, int count,
+bool martlet_writer_prepare(MartletRef writer, const MartletCell *NULLABLE cells, int64_t handle);
+bool martlet_writer_find_conflict(MartletRef writer, const int *arbiters, int count, bool updates,
                                   int64_t *handle);
 bool martlet_writer_apply(MartletRef writer);
 bool martlet_writer_finish(MartletRef writer, bool commits);
-bool martlet_row_hash(MartletRef writer, int64_t handle, uint64_t *hash);
 // A newer row gets a new handle, because a join may offer the old one again.
-bool martlet_row_refresh(MartletRef writer, int64_t *handle, bool reads_again,
+bool martlet_row_refresh(MartletRef writer, int64_t *handle, MartletRowLock lock, bool waits,
                          MartletFreshness *freshness);
 bool martlet_row_hold(MartletRef writer, int64_t handle, bool is_shared);
 bool martlet_row_read(MartletRef writer, int64_t handle, MartletRow *row);

@@ -104,34 +104,25 @@ int *all_columns(const Table *table);
 // Transactions.c
 typedef struct Statement {
     int64 id;
-    // The lock that was taken before the statement's first read, or 0.
-    uint64 early_lock;
     Snapshot snapshot;
     SubTransactionId subtransaction;
     int users;
     struct Statement *next;
 } Statement;
 
-typedef enum { KEY_LOCKED, KEY_BUSY, KEY_OVER_BUDGET } KeyLock;
-
 extern bool has_imported_snapshot;
 // Whether the work after a transaction runs. It can be cancelled, although interrupts are held.
 extern bool is_cleaning_up;
 void install_transaction_hooks(void);
 Statement *statement_of(EState *estate);
-// The clause of a write is LCS_NONE.
-KeyLock lock_key(uint64 hash, LockClauseStrength clause, bool waits);
-// Returns the hash if the lock is new and needed no wait, and otherwise 0.
-uint64 lock_key_early(uint64 hash);
-// Locks a referenced value, like a write. Its children share the lock, and its removal does not.
-void lock_reference(uint64 hash, bool is_shared);
-int count_key_locks(void);
-// Releases all locks on keys but the oldest ones.
-void keep_key_locks(int count);
 void note_local_write(Oid relation);
 // The same for a table that the statement is about to create.
 void note_local_rows(void);
 void refuse_after_local_write(void);
+
+// Locks.c
+// Returns the error with which martlet_host_lock has failed, once, and otherwise NULL.
+ErrorData *take_lock_error(void);
 
 // Planner.c and Scans.c; see also plans.h.
 void add_planner_callbacks(FdwRoutine *routine);

@@ -9,7 +9,7 @@ struct CommitRoom {
     /// - Parameter takesAll: leaves no share to the rows of later statements.
     init(in transaction: SQLTransaction, takesAll: Bool = false) {
         let written = transaction.buffer.changes(in: .all, before: .max)
-        keys = Limits.sqlKeysPerTransaction - Limits.sqlKeysKeptForDefinitions - written.count
+        keys = Limits.operationsPerBatch - Limits.sqlKeysKeptForDefinitions - written.count
         if !takesAll { keys = min(keys, Limits.sqlKeysRewrittenAtOnce) }
         bytes = written.reduce(Limits.sqlBytesRewrittenAtOnce) {
             $0 - $1.key.bytes.count - ($1.value?.count ?? 0)

@@ -243,6 +243,7 @@ extension SchemaChange {
         var (size, failures) = (Limits.sqlRowsPerIndexBatch, 0)
         while !rest.isEmpty {
             let batch = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
+            batch.carrier = transaction.carrier.map { ClusterTransaction(on: $0.cluster) }
             var scan = RangeScan(
                 rest, under: prefix, of: table, in: batch, view: batch.view(), firstPage: size)
             guard let page = try scan.nextPage(), let last = page.last else { return }

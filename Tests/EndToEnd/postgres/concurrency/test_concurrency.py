@@ -46,12 +46,6 @@ def test_large_write_waits_for_a_locked_row(sql, peer):
     assert sql.value("SELECT sum(n) FROM t") == "201"
 
 
-@pytest.mark.long
-def test_too_many_locks_are_refused(sql):
-    sql.run("INSERT INTO t SELECT generate_series(201, 5000)")
-    assert "max_locks_per_transaction" in sql.error("SELECT FROM t FOR UPDATE").hint
-
-
 def test_insert_that_does_nothing_keeps_no_lock(sql, peer):
     ensure = "INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING"
     sql.run(f"BEGIN; {ensure}")
@@ -61,6 +55,7 @@ def test_insert_that_does_nothing_keeps_no_lock(sql, peer):
 @pytest.mark.parametrize(
     "take", ["SELECT n FROM t WHERE id = 1 FOR UPDATE", "UPDATE t SET n = n + 1 WHERE id = 1"]
 )
+@pytest.mark.usefixtures("lost_locks")
 def test_duplicate_after_a_lost_lock_can_be_repeated(sql, other, take):
     sql.run(f"BEGIN; {take}")
     other.run(f"{take}; INSERT INTO log VALUES (1)")

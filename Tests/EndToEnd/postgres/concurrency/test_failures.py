@@ -8,7 +8,7 @@ import threading
 import pytest
 from harness import until
 from relay import Relay
-from sessions import PATIENCE, Session, SQLError, request
+from sessions import PATIENCE, Session, SQLError, holders, request
 
 # They commit through different routes.
 LEVELS = ["READ COMMITTED", "SERIALIZABLE"]
@@ -61,6 +61,7 @@ def test_late_copy_of_a_commit_has_no_effect(sql, proxy, level):
 
 
 @pytest.mark.parametrize("level", LEVELS)
+@pytest.mark.usefixtures("lost_locks")
 def test_conflict_is_reported_after_a_lost_request(sql, other, proxy, level):
     proxy.spares_reads = True
     other.run("CALL martlet.refresh(current_schema)")
@@ -84,8 +85,9 @@ def test_commit_without_any_response_has_an_unknown_outcome(sql, proxy):
     assert until(commit) == "08007"
     until(lambda: proxy.disturbed)
     assert sql.value("SELECT n FROM counter") == "0"
-    assert request(*proxy.disturbed[0]).status == 200
-    assert sql.value("SELECT n FROM counter") == "1"
+    until(lambda: not holders())
+    assert request(*proxy.disturbed[0]).code == "txn_expired"
+    assert sql.value("SELECT n FROM counter") == "0"
 
 
 @pytest.mark.parametrize(
@@ -153,6 +155,7 @@ def test_lookup_chooses_no_version(sql, proxy):
 @pytest.mark.parametrize(
     "statement", ["SELECT n FROM counter WHERE id = 1", "UPDATE counter SET n = n + 1 WHERE id = 1"]
 )
+@pytest.mark.usefixtures("lost_locks")
 def test_lookup_never_pairs_a_new_row_with_an_old_description(sql, other, proxy, statement):
     other.run("CALL martlet.refresh(current_schema)")
     sql.run("SELECT n FROM counter WHERE id = 1")
@@ -180,6 +183,7 @@ def test_lookups_of_one_statement_share_a_version(sql, other, proxy, query):
     assert sql.value(query) == "0"
 
 
+@pytest.mark.usefixtures("lost_locks")
 def test_lookup_before_the_first_version_loses_no_update(sql, other, proxy):
     """The index makes the transaction commit at a version, which is later than the lookup."""
     sql.run("CREATE TABLE more (a int)")

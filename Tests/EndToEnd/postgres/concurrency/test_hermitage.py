@@ -133,7 +133,7 @@ CASES = {
 
 @pytest.fixture(scope="module", params=["local", "one server", "two servers"])
 def stage(request, second_server):
-    """The kind of table, an observer, and the sessions A, B and C."""
+    """An observer, and the sessions A, B and C."""
     schema = "hermitage_" + request.param.split()[0]
     far = second_server.host if request.param == "two servers" else None
     with Session() as observer, Session() as a, Session(far) as b, Session() as c:
@@ -146,7 +146,7 @@ def stage(request, second_server):
             b.attach(schema, os.environ["MARTLET_URL"])
         for session in (observer, a, b, c):
             session.run(f"SET search_path = {schema}")
-        yield request.param, observer, [a, b, c]
+        yield observer, [a, b, c]
 
 
 def play(steps, level, observer, sessions):
@@ -155,9 +155,8 @@ def play(steps, level, observer, sessions):
     def has_settled(number):
         """Collects the result of a session. True also while it waits for a lock."""
         session = sessions[number]
-        if not session.has_result():
-            blockers = f"SELECT pg_blocking_pids({session.pid})"
-            return session.host == observer.host and observer.value(blockers) != "{}"
+        if not session.has_result(0.02):
+            return session.is_waiting()
         running.remove(number)
         outcome = session.outcome()
         if isinstance(outcome, str):
@@ -183,12 +182,11 @@ def play(steps, level, observer, sessions):
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("name", CASES)
 def test_anomaly(stage, name, level):
-    kind, observer, sessions = stage
+    observer, sessions = stage
     case = CASES[name]
     seen = play(case.steps, level, observer, sessions)
     assert seen.committed, "every transaction has failed"
     if LEVELS.index(level) >= case.prevented_from:
         assert not case.is_anomaly(seen), seen
-    elif kind != "two servers":
-        # Between servers, a conflict takes the place of a wait, and may prevent more.
+    else:
         assert case.is_anomaly(seen), seen

@@ -32,6 +32,7 @@ def test_crash_and_loss_of_a_server_lose_no_row(sql, schema):
 @pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])
 @pytest.mark.parametrize("change", ["CREATE INDEX ON t (v)", "DROP TABLE t"])
 @pytest.mark.parametrize("has_guards", [True, False])
+@pytest.mark.usefixtures("lost_locks")
 def test_commit_with_an_old_description_fails(sql, other, schema, level, change, has_guards):
     sql.run("CREATE TABLE t (id int PRIMARY KEY, v int)")
     if not has_guards:
@@ -85,14 +86,15 @@ def test_view_survives_a_rename_and_a_conversion_on_another_server(sql, other):
     assert other.run("SELECT * FROM u JOIN ids USING (id) WHERE v LIKE '7'") == [("1", "7")]
 
 
+@pytest.mark.usefixtures("lost_locks")
 def test_duplicates_between_servers(sql, other):
     sql.run("CREATE TABLE t (id serial PRIMARY KEY, v int UNIQUE)")
     other.run("CALL martlet.refresh(current_schema)")
     for session in (sql, other):
         session.run("BEGIN; INSERT INTO t (v) VALUES (1)")
-    sql.run("COMMIT")
-    assert other.error("COMMIT").state == "40001"
-    assert other.error("INSERT INTO t (v) VALUES (1)").state == "23505"
+    other.run("COMMIT")
+    assert sql.error("COMMIT").state == "40001"
+    assert sql.error("INSERT INTO t (v) VALUES (1)").state == "23505"
     for number in range(2, 22):
         (sql, other)[number % 2].run(f"INSERT INTO t (v) VALUES ({number})")
     assert sql.value("SELECT count(DISTINCT id) FROM t") == "21"

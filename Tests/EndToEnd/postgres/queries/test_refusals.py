@@ -98,7 +98,7 @@ def test_refusal_with_a_hint(sql, table, statement):
     ("statement", "state"),
     [
         ("MERGE INTO t USING (SELECT 1) s ON true WHEN MATCHED THEN DELETE", "0A000"),
-        ("INSERT INTO t (id) SELECT generate_series(2, 10002)", "54000"),
+        ("INSERT INTO t (id) SELECT generate_series(2, 100002)", "54000"),
         ("CREATE TABLE public.n (a int REFERENCES t)", "42809"),
         ("CREATE TABLE n (a int REFERENCES t NOT DEFERRABLE INITIALLY DEFERRED)", "42601"),
         ("CREATE TABLE n (a int REFERENCES t DEFERRABLE NOT DEFERRABLE)", "42601"),

@@ -45,6 +45,7 @@ def test_messages_are_those_of_local_tables(sql, schema):
 @pytest.mark.parametrize("key", ["p", "p (code) ON DELETE CASCADE"])
 @pytest.mark.parametrize("index", ["", "CREATE INDEX ON c (p)", "CREATE UNIQUE INDEX ON c (p)"])
 @pytest.mark.parametrize(("first", "second"), [(INSERT, DELETE), (DELETE, INSERT)])
+@pytest.mark.usefixtures("lost_locks")
 def test_second_commit_fails(sql, other, create, level, key, index, first, second):
     create(f"REFERENCES {key}", index)
     sql.run(f"BEGIN ISOLATION LEVEL {level}; {second}")
@@ -72,6 +73,7 @@ def test_update_of_other_columns_does_not_disturb_a_child(sql, peer, other, crea
 
 
 @pytest.mark.parametrize("more", [INSERT, DELETE])
+@pytest.mark.usefixtures("lost_locks")
 def test_checks_keep_the_conflicts_of_the_isolation_level(sql, other, create, more):
     create(more="INSERT INTO c VALUES (5, NULL, 0)")
     for level, use in [("SERIALIZABLE", "TABLE c"), ("REPEATABLE READ", "UPDATE c SET q = 7")]:
@@ -82,6 +84,7 @@ def test_checks_keep_the_conflicts_of_the_isolation_level(sql, other, create, mo
 
 @pytest.mark.parametrize("columns", [None, "p", "q, p"])
 @pytest.mark.parametrize(("value", "outcome"), [("1", "40001"), ("NULL", [])])
+@pytest.mark.usefixtures("lost_locks")
 def test_child_that_changes_just_before_the_commit(
     sql, other, proxy, create, columns, value, outcome
 ):
@@ -93,7 +96,7 @@ def test_child_that_changes_just_before_the_commit(
     )
 
     def interfere(relay):
-        if relay.path == "/v1/commit":
+        if "/commit" in relay.path:
             other.run(f"UPDATE c SET q = {value}")
         else:
             proxy.faults.append(interfere)
@@ -115,6 +118,7 @@ def test_child_that_changes_just_before_the_commit(
         "CREATE INDEX ON c (p)",
     ],
 )
+@pytest.mark.usefixtures("lost_locks")
 def test_later_change_does_not_hide_a_new_child(sql, other, create, change):
     create()
     sql.run(f"BEGIN; {DELETE}")
@@ -152,12 +156,12 @@ def test_validation_allows_writes(sql, peer, other, create):
         ("CASCADE", DELETE, INSERT, "23503"),
     ],
 )
-def test_sessions_of_one_server_wait(sql, peer, create, action, first, second, outcome):
+def test_sessions_wait(sql, rival, create, action, first, second, outcome):
     create(f"REFERENCES p ON DELETE {action}")
     sql.run(f"BEGIN; {first}")
-    assert sql.blocks(peer, second)
+    assert sql.blocks(rival, second)
     sql.run("COMMIT")
-    assert peer.outcome() == outcome
+    assert rival.outcome() == outcome
     assert sql.run("SELECT p FROM c EXCEPT SELECT id FROM p") == []
 
 

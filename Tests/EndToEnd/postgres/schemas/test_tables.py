@@ -90,7 +90,7 @@ def test_failed_change_of_a_large_table_leaves_nothing(sql, schema):
 def test_copy_commits_in_parts(sql):
     sql.run("CREATE TABLE t (id int PRIMARY KEY)")
     copy = f"COPY t FROM PROGRAM 'seq {LARGE}'"
-    assert sql.error(copy).state == "54000"
+    assert sql.error("COPY t FROM PROGRAM 'seq 100001'").state == "54000"
     sql.run("SET martlet.batch_rows = 2000")
     sql.run(copy)
     assert sql.value("SELECT count(*) FROM t") == str(LARGE)
@@ -185,6 +185,7 @@ def test_sessions_of_one_server_wait_for_a_locked_row(sql, schema, clause):
     ("level", "seen", "allows_skew"),
     [("READ COMMITTED", "1", True), ("REPEATABLE READ", "0", True), ("SERIALIZABLE", "0", False)],
 )
+@pytest.mark.usefixtures("lost_locks")
 def test_isolation_between_servers(sql, other, level, seen, allows_skew):
     sql.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0)")
     other.run("CALL martlet.refresh(current_schema)")

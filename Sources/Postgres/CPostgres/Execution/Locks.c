@@ -1,0 +1,124 @@
+// The mirrors of row locks in PostgreSQL's lock table; see MirrorLocks.
+//
+// A session waits here while its request waits in the cluster, which may answer first, as for a
+// deadlock. Only an error ends a wait of PostgreSQL early. So a timer watches the socket and
+// cancels the wait, and that error is caught.
+#include "extension.h"
+
+#include <poll.h>
+
+#include "storage/lock.h"
+#include "storage/proc.h"
+#include "utils/resowner.h"
+#include "utils/timeout.h"
+#include "utils/timestamp.h"
+#include "utils/wait_event.h"
+
+// Tells these locks from the advisory locks of applications, which have 1 or 2 in this field.
+#define KEY_LOCK_CLASS 0x4D54
+// How often the timer looks. The cluster needs as long to find a deadlock.
+#define WATCH_MILLISECONDS 20
+
+static TimeoutId watch_timer = MAX_TIMEOUTS;
+static volatile int watched_socket;
+static volatile TimestampTz wait_end;
+static volatile sig_atomic_t has_cancelled;
+static ErrorData *lock_error;
+
+static LOCKTAG tag_of(uint64 hash) {
+    LOCKTAG tag;
+    SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, (uint32)(hash >> 32), (uint32)hash, KEY_LOCK_CLASS);
+    return tag;
+}
+
+static LOCKMODE mode_of(bool is_shared) { return is_shared ? ShareLock : ExclusiveLock; }
+
+static bool has_response(void) {
+    struct pollfd state = {.fd = watched_socket, .events = POLLIN};
+    return poll(&state, 1, 0) > 0;
+}
+
+// Runs in a signal handler, which then sets the latch.
+static void watch_wait(void) {
+    if (has_cancelled || QueryCancelPending || MyProc->waitStatus != PROC_WAIT_STATUS_WAITING)
+        return;
+    if (has_response() || GetCurrentTimestamp() >= wait_end)
+        has_cancelled = QueryCancelPending = InterruptPending = true;
+}
+
+static void wait_for_lock(const LOCKTAG *tag, LOCKMODE mode, int milliseconds) {
+    if (watch_timer == MAX_TIMEOUTS) watch_timer = RegisterTimeout(USER_TIMEOUT, watch_wait);
+    TimestampTz now = GetCurrentTimestamp();
+    wait_end = milliseconds < 0 ? DT_NOEND : TimestampTzPlusMilliseconds(now, milliseconds);
+    enable_timeout_every(watch_timer, TimestampTzPlusMilliseconds(now, WATCH_MILLISECONDS),
+                         WATCH_MILLISECONDS);
+    LockAcquire(tag, mode, false, false);
+    disable_timeout(watch_timer, false);
+}
+
+// A deadlock that the cluster has just resolved needs no second victim.
+static bool only_ends_wait(const ErrorData *error) {
+    if (error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED) {
+        if (has_cancelled) QueryCancelPending = false;
+        return has_response();
+    }
+    return has_cancelled && error->message_id &&
+           strcmp(error->message_id, "canceling statement due to user request") == 0;
+}
+
+// The locks belong to the whole transaction, because RowLocks follows the savepoints.
+bool martlet_host_lock(uint64_t hash, bool is_shared, int milliseconds, int socket,
+                       bool *is_taken) {
+    LOCKTAG tag = tag_of(hash);
+    MemoryContext context = CurrentMemoryContext;
+    ResourceOwner owner = CurrentResourceOwner;
+    CurrentResourceOwner = TopTransactionResourceOwner;
+    watched_socket = socket;
+    has_cancelled = false;
+    lock_error = NULL;
+    PG_TRY();
+    {
+        if (LockAcquire(&tag, mode_of(is_shared), false, true) == LOCKACQUIRE_NOT_AVAIL &&
+            milliseconds != 0)
+            wait_for_lock(&tag, mode_of(is_shared), milliseconds);
+        CHECK_FOR_INTERRUPTS();
+    }
+    PG_CATCH();
+    {
+        if (watch_timer != MAX_TIMEOUTS) disable_timeout(watch_timer, false);
+        LockErrorCleanup();
+        MemoryContextSwitchTo(context);
+        lock_error = CopyErrorData();
+        FlushErrorState();
+        if (only_ends_wait(lock_error)) FreeErrorData(take_lock_error());
+    }
+    PG_END_TRY();
+    CurrentResourceOwner = owner;
+    *is_taken = LockHeldByMe(&tag, mode_of(is_shared));
+    if (lock_error && *is_taken) martlet_host_unlock(hash, is_shared);
+    return !lock_error;
+}
+
+void martlet_host_unlock(uint64_t hash, bool is_shared) {
+    LOCKTAG tag = tag_of(hash);
+    ResourceOwner owner = CurrentResourceOwner;
+    CurrentResourceOwner = TopTransactionResourceOwner;
+    LockRelease(&tag, mode_of(is_shared), false);
+    CurrentResourceOwner = owner;
+}
+
+// Half of the lock table is left to other sessions.
+int martlet_host_lock_capacity(void) { return max_locks_per_xact * MaxBackends / 2; }
+
+void martlet_host_report_wait(bool is_waiting) {
+    if (is_waiting)
+        pgstat_report_wait_start(PG_WAIT_LOCK | LOCKTAG_TUPLE);
+    else
+        pgstat_report_wait_end();
+}
+
+ErrorData *take_lock_error(void) {
+    ErrorData *error = lock_error;
+    lock_error = NULL;
+    return error;
+}

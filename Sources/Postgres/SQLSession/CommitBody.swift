@@ -1,0 +1,190 @@
+/// What a commit writes and checks, and the requests that carry it.
+///
+/// It goes through an open transaction. Without one it has to fit into `/v1/txn` or `/v1/commit`.
+internal import Base
+
+struct CommitBody {
+    typealias Write = (key: Key, value: Bytes?)
+
+    /// The most bytes of JSON for one byte of a key or value, as in `\u0001`.
+    private static let escapedBytes = 6
+
+    var clears: [Key] = []
+    var writes: [Write] = []
+    var comparisons: [Comparison] = []
+    /// The version from which each prefix has to be unchanged.
+    var watched: [Key: UInt64] = [:]
+    /// Further keys and ranges that have to be unchanged since the read version.
+    var reads: (keys: [Key], ranges: Set<KeyRange>) = ([], [])
+    /// Whether it writes only a key that no transaction locks, in order to check its reads.
+    var isProbe = false
+    private(set) var hasHolds = false
+
+    init() {}
+
+    init(_ buffer: WriteBuffer) {
+        writes = buffer.changes(in: .all, before: .max)
+        comparisons = buffer.comparisons
+        var (held, prefixes) = (Set<Key>(), Set<Key>())
+        for entry in buffer.entries {
+            switch entry {
+            case .write, .expect, .purge, .parent, .removal: break
+            case .clear(let prefix): prefixes.insert(prefix)
+            case .watch(let prefix, let version):
+                watched[prefix] = min(watched[prefix] ?? version, version)
+            case .hold(let key, let value):
+                guard buffer.change(of: key) == nil, held.insert(key).inserted else { continue }
+                writes.append((key, value))
+            }
+        }
+        hasHolds = !held.isEmpty
+        for prefix in prefixes.sorted() {
+            if let last = clears.last, prefix.bytes.starts(with: last.bytes) { continue }
+            clears.append(prefix)
+        }
+        writes.removeAll { $0.value == nil && buffer.isCleared($0.key) }
+    }
+
+    var writtenBytes: Int { writes.reduce(0) { $0 + $1.key.bytes.count + ($1.value?.count ?? 0) } }
+
+    var fitsComparisons: Bool {
+        let bytes = comparisons.reduce(0) { sum, comparison in
+            let value =
+                if case .value(let value) = comparison.expectation { value.count } else { 0 }
+            return sum + comparison.key.bytes.count + value
+        }
+        return watched.isEmpty
+            && fits(comparisons.count, bytes) {
+                .post("") { json in
+                    json.objects("compare", comparisons) { $0.write(to: &$1) }
+                    writeOperations("then", to: &json)
+                }
+            }
+    }
+
+    /// Whether a commit at a version fits into one request.
+    var fitsRequest: Bool {
+        let bounds = reads.keys + reads.ranges.flatMap { [$0.start, $0.end ?? .least] }
+        return fits(reads.keys.count, bounds.reduce(0) { $0 + $1.bytes.count }) { call(at: .max) }
+    }
+
+    func call(at version: UInt64) -> HTTPCall {
+        let ranges = reads.ranges.sorted {
+            ($0.start, $0.end ?? .least) < ($1.start, $1.end ?? .least)
+        }
+        return .post("/v1/commit") { json in
+            json.member("read_version", "\(version)")
+            writeOperations("ops", to: &json)
+            json.objects("read_keys", reads.keys) { $1.key($0) }
+            json.objects("read_ranges", ranges) { $1.range($0) }
+        }
+    }
+
+    /// Builds the request only if its size is in doubt. Names and signs take less than half of it.
+    private func fits(_ checks: Int, _ checkedBytes: Int, _ request: () -> HTTPCall) -> Bool {
+        let bytes = writtenBytes + checkedBytes
+        guard max(checks, clears.count + writes.count) <= Limits.operationsPerBatch,
+            bytes <= Limits.bodyBytes
+        else { return false }
+        return bytes * Self.escapedBytes <= Limits.bodyBytes / 2
+            || request().body?.count ?? 0 <= Limits.bodyBytes
+    }
+
+    /// A write after a `clear` is in `writes` with its value, so the ranges are deleted first.
+    func writeOperations(_ name: StaticString, to json: inout JSONWriter) {
+        let operations = clears.map { ($0, Bytes?.none, true) } + writes.map { ($0, $1, false) }
+        json.objects(name, operations) { operation, json in
+            let (key, value, isRange) = operation
+            json.member("op", isRange ? "delete_range" : value == nil ? "delete" : "put")
+            if isRange { json.twin("prefix", "prefix_base64", key.bytes) } else { json.key(key) }
+            if let value { json.twin("value", "value_base64", value) }
+        }
+    }
+}
+
+extension SQLTransaction {
+    /// Commits, or returns the position of a comparison that is false.
+    func send(_ plan: CommitBody, if comparisons: [Comparison]) throws(SQLError) -> Int? {
+        func call(_ operations: StaticString) -> HTTPCall {
+            .post("/v1/txn") { json in
+                json.objects("compare", comparisons) { $0.write(to: &$1) }
+                plan.writeOperations(operations, to: &json)
+            }
+        }
+        for _ in 0..<Limits.sqlLockLosses {
+            guard let reply = try sendOpen(plan, prepare: { _ in call("ops").body }) else {
+                let body = try Cluster.body(of: try sendOnce(call("then")))
+                return try CommitResponse(body, comparisons: comparisons.count, reads: 0).failure
+            }
+            guard reply.status == 409 else {
+                if try Cluster.body(of: reply).version != nil { return nil }
+                throw .unexpectedResponse("a commit without a version")
+            }
+            // If all are true, the transaction has only lost a lock.
+            if !comparisons.isEmpty, let failure = try askNewest(comparisons, [], of: nil).failure {
+                return failure
+            }
+        }
+        throw .conflict(on: nil)
+    }
+
+    /// Commits unless a read of the plan has changed since a version.
+    ///
+    /// History: (1) a row is read; (2) another client changes it; (3) the commit waits for its
+    /// lock, and the cluster checks it only from then on. So written keys are named as read too.
+    func send(_ plan: CommitBody, at version: UInt64) throws(SQLError) -> Reply {
+        let keys = Set(plan.reads.keys).sorted()
+        let reply = try sendOpen(plan) { carrier throws(SQLError) in
+            var rest = plan
+            rest.reads.keys = keys
+            guard !rest.fitsRequest else { return rest.call(at: version).body }
+            // A step does not add a locked key to the read set.
+            rest.reads.keys = keys.filter(carrier.holds)
+            try replaceRefilledClears(in: &rest)
+            guard try carrier.stage(reads: keys.filter { !carrier.holds($0) }[...]),
+                try carrier.stage(writes: exchange(&rest.writes, with: []), mirrors: locks?.mirrors)
+            else { return nil }
+            return rest.call(at: version).body
+        }
+        if let reply { return reply }
+        var plain = plan
+        plain.reads.keys = Set(keys).subtracting(plan.writes.map(\.key)).sorted()
+        guard plain.fitsRequest else {
+            throw WriteBuffer.tooLarge(
+                "writes more than \(Limits.operationsPerBatch) keys or "
+                    + "\(Limits.bodyBytes >> 20) MiB, which needs a newer program on all nodes")
+        }
+        return try sendOnce(plain.call(at: version))
+    }
+
+    private func sendOpen(
+        _ plan: CommitBody, prepare: (ClusterTransaction) throws(SQLError) -> Bytes?
+    ) throws(SQLError) -> Reply? {
+        guard let carrier, !plan.isProbe, let anchor = plan.writes.first?.key ?? plan.clears.first
+        else { return nil }
+        return try carrier.commit(near: anchor, mirrors: locks?.mirrors) {
+            () throws(SQLError) in try prepare(carrier)
+        }
+    }
+
+    /// Sends a write that takes effect at most once.
+    private func sendOnce(_ call: HTTPCall) throws(SQLError) -> Reply {
+        var call = call
+        call.idempotencyKey = cluster.transport.uniqueName()
+        return try cluster.exchange([call])[0]
+    }
+
+    /// A range is deleted after the steps, so one with new keys is deleted key by key.
+    private func replaceRefilledClears(in plan: inout CommitBody) throws(SQLError) {
+        let stored = SQLTransaction(cluster: cluster, isolation: .readCommitted)
+        for prefix in plan.clears where buffer.hasWrites(under: prefix) {
+            plan.clears.removeAll { $0 == prefix }
+            plan.reads.ranges.insert(KeyRange(prefix: prefix))
+            try stored.forEach(under: prefix, of: nil, in: stored.view()) { page in
+                for row in page where buffer.change(of: row.key)?.value == nil {
+                    plan.writes.append((row.key, nil))
+                }
+            }
+        }
+    }
+}

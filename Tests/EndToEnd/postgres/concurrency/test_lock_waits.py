@@ -1,0 +1,214 @@
+"""How the wait for a row ends: queues, timeouts, deadlocks and failures."""
+
+import contextlib
+import os
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from harness import until
+from relay import Relay
+from servers import Server
+from sessions import LEVELS, REFRESH, Session, holders, request
+
+CREATE = (
+    "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t SELECT generate_series(1, 4), 0"
+)
+
+
+@pytest.fixture(autouse=True)
+def table(sql, other):
+    sql.run(CREATE)
+    other.run(REFRESH)
+
+
+@pytest.fixture
+def connect(sql, other, schema):
+    """Opens a session for each digit, which is the number of its server."""
+    with contextlib.ExitStack() as stack:
+
+        def connect(servers):
+            hosts = [(sql, other)[int(digit)].host for digit in servers]
+            sessions = [stack.enter_context(Session(host)) for host in hosts]
+            for session in sessions:
+                session.run(f"SET search_path = {schema}")
+            return sessions
+
+        yield connect
+
+
+def add(row):
+    return f"UPDATE t SET n = n + 1 WHERE id = {row} RETURNING n"
+
+
+def await_waiters(count):
+    until(lambda: sum(each["waiter_count"] for each in holders()) == count)
+
+
+def test_waiters_get_a_row_in_their_order(sql, connect):
+    sql.run(f"BEGIN; {add(1)}")
+    waiters = connect("100110")
+    for count, session in enumerate(waiters, 1):
+        session.send(add(1))
+        await_waiters(count)
+    until(lambda: sql.value(f"SELECT {sql.pid} = ANY (pg_blocking_pids({waiters[1].pid}))") == "t")
+    sql.run("COMMIT")
+    assert [session.receive() for session in waiters] == [[(str(n),)] for n in range(2, 8)]
+
+
+@pytest.mark.parametrize("held", [add(1), "SELECT FROM t WHERE id = 1 FOR SHARE"])
+@pytest.mark.parametrize(
+    ("end", "state"), [("lock_timeout", "55P03"), ("statement_timeout", "57014"), (None, "57014")]
+)
+def test_wait_that_ends_keeps_the_earlier_locks(sql, rival, held, end, state):
+    sql.run(f"BEGIN; {held}")
+    rival.run(f"BEGIN; {add(2)}; SAVEPOINT s")
+    if end:
+        rival.send(f"SET LOCAL {end} = 100; {add(1)}")
+    else:
+        assert sql.blocks(rival, add(1))
+        os.kill(rival.pid, signal.SIGINT)
+    assert rival.outcome() == state
+    await_waiters(0)
+    assert [each["key_count"] for each in holders()] == [1, 1]
+    free = sql.run("COMMIT; SELECT id FROM t WHERE id < 3 FOR UPDATE SKIP LOCKED")
+    assert free == [("1",)]
+    rival.run(f"ROLLBACK TO s; {add(1)}; COMMIT")
+
+
+def test_waiter_can_be_terminated(sql, rival):
+    sql.run(f"BEGIN; {add(1)}")
+    assert sql.blocks(rival, f"BEGIN; {add(2)}; SAVEPOINT s; {add(1)}")
+    os.kill(rival.pid, signal.SIGTERM)
+    assert rival.outcome() == "57P01"
+    assert sql.value(add(2)) == "1"
+
+
+@pytest.mark.parametrize("servers", ["00", "01", "000", "001", "010", "0100"])
+def test_deadlock_has_one_victim(sql, connect, servers):
+    sessions = connect(servers)
+    for row, session in enumerate(sessions, 1):
+        session.run(f"SET deadlock_timeout = '1h'; BEGIN; {add(row)}")
+    for row, session in enumerate(sessions, 1):
+        session.send(f"{add(row % len(servers) + 1)}; COMMIT")
+    assert list(filter(None, (session.outcome() for session in sessions))) == ["40P01"]
+    assert int(sql.value("SELECT sum(n) FROM t")) == 2 * (len(servers) - 1)
+
+
+def test_two_sharers_that_write_have_one_victim(sql, rival):
+    for session in (sql, rival):
+        session.run("BEGIN; SELECT FROM t WHERE id = 1 FOR SHARE")
+    for session in (sql, rival):
+        session.send(f"{add(1)}; COMMIT")
+    assert list(filter(None, (sql.outcome(), rival.outcome()))) == ["40P01"]
+
+
+def test_victim_that_continues_keeps_its_rows_on_its_server(sql, peer):
+    sql.run(f"SET deadlock_timeout = '1h'; BEGIN; {add(1)}")
+    peer.run(f"BEGIN; {add(2)}; SAVEPOINT s")
+    assert peer.blocks(sql, add(2))
+    assert peer.outcome(add(1)) == "40P01"
+    peer.run("ROLLBACK TO s; COMMIT")
+    assert sql.receive() == [("2",)]
+
+
+@pytest.mark.parametrize("victim", [0, 1])
+def test_deadlock_with_a_lock_of_postgresql(sql, peer, victim):
+    advisory = "SELECT pg_advisory_xact_lock(1)"
+    sql.run(f"BEGIN; {add(1)}")
+    peer.run(f"BEGIN; {advisory}")
+    waits = [(sql, advisory), (peer, add(1))]
+    (last, closing), (first, opening) = waits[victim], waits[1 - victim]
+    first.send(f"SET deadlock_timeout = '1h'; {opening}; COMMIT")
+    until(lambda: last.value(f"SELECT pg_blocking_pids({first.pid})") != "{}")
+    assert last.outcome(f"SET deadlock_timeout = 50; {closing}") == "40P01"
+    first.receive()
+
+
+def test_write_through_http_waits(sql, schema):
+    sql.run(f"BEGIN; {add(1)}")
+    with ThreadPoolExecutor() as pool:
+        write = pool.submit(request, "PUT", f"/v1/kv/{schema}/t/{1:019}", '{"id":1,"n":7}')
+        await_waiters(1)
+        sql.run("COMMIT")
+        assert write.result().status == 200
+    assert sql.value(add(1)) == "8"
+
+
+def test_update_waits_for_an_open_transaction(sql, peer, schema):
+    put = {"op": "put", "key": f"{schema}/t/{1:019}", "value": '{"id":1,"n":7}'}
+    begun = request("POST", "/v1/txns", {"ops": [put], "ttl_seconds": 600}).json()
+    assert peer.blocks(sql, add(1))
+    assert request("POST", f"/v1/txns/{begun['txn_id']}/commit").status == 200
+    assert sql.receive() == [("8",)]
+
+
+def test_operator_can_roll_a_holder_back(sql, other):
+    sql.run(f"BEGIN; {add(1)}; {add(2)}")
+    assert request("POST", f"/v1/txns/{holders()[0]['txn_id']}/rollback").status == 200
+    assert "operator" in str(sql.error("COMMIT"))
+    assert other.value(add(1)) == "1"
+
+
+@pytest.mark.parametrize("level", LEVELS[:2])
+def test_migration_waits_for_a_row_of_another_server(sql, other, level):
+    convert = "ALTER TABLE t ALTER n TYPE text"
+    sql.run(f"BEGIN ISOLATION LEVEL {level}; {add(1)}")
+    assert other.outcome(f"SET LOCAL lock_timeout = 50; {convert}") == "55P03"
+    assert sql.blocks(other, convert)
+    assert (sql.outcome("COMMIT"), other.outcome()) == ("40001", [])
+
+
+@pytest.mark.parametrize("before", ["", add(2)])
+def test_lock_with_a_lost_response_is_taken_once(sql, proxy, before):
+    sql.run(f"EXPLAIN {add(1)}; BEGIN; {before}")
+    proxy.faults.append(Relay.lose_response)
+    sql.run(f"{add(1)}; COMMIT")
+    assert b'"lock"' in proxy.disturbed[0][2]
+    assert holders() == []
+
+
+@pytest.mark.parametrize("refusal", [None, (404, b"{}"), (503, b'{"code":"store_outdated"}')])
+def test_one_server_needs_no_locks_in_the_cluster(sql, peer, proxy, refusal):
+    proxy.closes_connections, proxy.refusal_to_begin = True, refusal
+    sql.run(f"BEGIN; {add(1)}; TABLE t FOR SHARE")
+    assert peer.run("TABLE t FOR UPDATE SKIP LOCKED") == []
+    assert peer.outcome(f"SET LOCAL lock_timeout = 50; {add(2)}") == "55P03"
+    assert sql.blocks(peer, add(1))
+    sql.run("COMMIT")
+    assert peer.receive() == [("2",)]
+    if refusal:
+        assert "newer program" in str(sql.error("INSERT INTO t SELECT generate_series(9, 10009)"))
+
+
+def test_killed_backend_releases_its_rows(sql, schema):
+    with Server() as server, server.attached(schema, os.environ["MARTLET_URL"]) as doomed:
+        doomed.run(f"BEGIN; {add(1)}")
+        assert doomed.blocks(sql, add(1))
+        os.kill(doomed.pid, signal.SIGKILL)
+        until(sql.has_result)
+        assert sql.receive() == [("1",)]
+
+
+@pytest.mark.parametrize("fault", ["kill", pytest.param("freeze", marks=pytest.mark.long)])
+def test_failed_node_loses_no_update(cluster, sql, peer, other, schema, fault):
+    urls = ",".join(node.url for node in cluster)
+    sql.attach(f"far_{schema}", urls)
+    sql.run(CREATE)
+    for session in (peer, other):
+        session.attach(f"far_{schema}", urls)
+    peer.run(f"BEGIN; {add(2)}")
+    sql.run(f"BEGIN; {add(1)}")
+    assert sql.blocks(other, add(1), cluster[0])
+    (holder,) = (each for each in holders(cluster[0]) if each["waiter_count"])
+    getattr(cluster.node(holder["store_id"]), fault)()
+    assert other.receive() == [("1",)]
+    assert (sql.outcome("COMMIT"), peer.outcome("COMMIT")) == ("40001", [])
+    assert sql.value("SELECT sum(n) FROM t") == "2"
+
+
+@pytest.mark.long
+def test_lock_outlasts_the_idle_time_of_a_connection(sql, other):
+    sql.run(f"BEGIN; {add(1)}")
+    assert other.outcome(f"SET lock_timeout = '70s'; {add(1)}") == "55P03"
+    sql.run("COMMIT")
