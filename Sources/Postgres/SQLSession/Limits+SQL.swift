@@ -87,7 +87,8 @@ extension Limits {
     /// The pause between two reads of a leased guard.
     static let sqlLeasePollMilliseconds = 50
     /// Rows in a batch of a larger index. A concurrent write to one of them repeats the batch.
-    static let sqlRowsPerIndexBatch = 1_000
+    /// A row takes up to three keys, and a small transaction costs the nodes half as much per key.
+    static let sqlRowsPerIndexBatch = sqlKeysPerBatch / 3
     /// Conflicts in a row after which an index is given up. Each halves the batch.
     static let sqlIndexBatchAttempts = 100
     /// Keys of a table that is emptied inside a transaction, which may empty several.

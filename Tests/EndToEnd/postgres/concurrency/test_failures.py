@@ -291,7 +291,7 @@ def test_concurrent_index_blocks_no_session(sql, peer, schema, proxy):
 
 def test_interrupted_reindex_keeps_a_column_unique(sql, schema, large, proxy):
     sql.run("ALTER TABLE t ADD UNIQUE (v)")
-    # The first two batches have something to repair.
+    # Two batches have something to repair.
     for row in (1, 1500):
         request("DELETE", f"/v1/kv/{schema}/t/{row:019}")
     assert interrupt(sql, proxy, "REINDEX TABLE t", commits=2) in ("57014", "08007")
