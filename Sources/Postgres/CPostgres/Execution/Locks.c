@@ -18,6 +18,8 @@
 #define KEY_LOCK_CLASS 0x4D54
 // How often the timer looks. The cluster needs as long to find a deadlock.
 #define WATCH_MILLISECONDS 20
+// How long the cluster may take to resolve a deadlock first. It searches every 200 ms.
+#define CLUSTER_DEADLOCK_MILLISECONDS 500
 
 static TimeoutId watch_timer = MAX_TIMEOUTS;
 static volatile int watched_socket;
@@ -33,16 +35,16 @@ static LOCKTAG tag_of(uint64 hash) {
 
 static LOCKMODE mode_of(bool is_shared) { return is_shared ? ShareLock : ExclusiveLock; }
 
-static bool has_response(void) {
+static bool has_response(int milliseconds) {
     struct pollfd state = {.fd = watched_socket, .events = POLLIN};
-    return poll(&state, 1, 0) > 0;
+    return poll(&state, 1, milliseconds) > 0;
 }
 
 // Runs in a signal handler, which then sets the latch.
 static void watch_wait(void) {
     if (has_cancelled || QueryCancelPending || MyProc->waitStatus != PROC_WAIT_STATUS_WAITING)
         return;
-    if (has_response() || GetCurrentTimestamp() >= wait_end)
+    if (has_response(0) || GetCurrentTimestamp() >= wait_end)
         has_cancelled = QueryCancelPending = InterruptPending = true;
 }
 
@@ -56,24 +58,17 @@ static void wait_for_lock(const LOCKTAG *tag, LOCKMODE mode, int milliseconds) {
     disable_timeout(watch_timer, false);
 }
 
-// A deadlock that the cluster has just resolved needs no second victim.
 static bool only_ends_wait(const ErrorData *error) {
-    if (error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED) {
-        if (has_cancelled) QueryCancelPending = false;
-        return has_response();
-    }
     return has_cancelled && error->message_id &&
            strcmp(error->message_id, "canceling statement due to user request") == 0;
 }
 
 // The locks belong to the whole transaction, because RowLocks follows the savepoints.
-bool martlet_host_lock(uint64_t hash, bool is_shared, int milliseconds, int socket,
-                       bool *is_taken) {
+static bool acquire(uint64 hash, bool is_shared, int milliseconds, bool *is_taken) {
     LOCKTAG tag = tag_of(hash);
     MemoryContext context = CurrentMemoryContext;
     ResourceOwner owner = CurrentResourceOwner;
     CurrentResourceOwner = TopTransactionResourceOwner;
-    watched_socket = socket;
     has_cancelled = false;
     lock_error = NULL;
     PG_TRY();
@@ -97,6 +92,24 @@ bool martlet_host_lock(uint64_t hash, bool is_shared, int milliseconds, int sock
     *is_taken = LockHeldByMe(&tag, mode_of(is_shared));
     if (lock_error && *is_taken) martlet_host_unlock(hash, is_shared);
     return !lock_error;
+}
+
+// History: (1) two sessions share a row, and both update it; (2) the cluster ends one, which has
+// not left PostgreSQL's queue yet; (3) PostgreSQL ends the other. So the cluster decides first.
+bool martlet_host_lock(uint64_t hash, bool is_shared, int milliseconds, int socket,
+                       bool *is_taken) {
+    watched_socket = socket;
+    if (acquire(hash, is_shared, milliseconds, is_taken)) return true;
+    if (lock_error->sqlerrcode != ERRCODE_T_R_DEADLOCK_DETECTED) return false;
+    if (has_cancelled) QueryCancelPending = false;
+    ErrorData *deadlock = take_lock_error();
+    for (int left = CLUSTER_DEADLOCK_MILLISECONDS; left > 0; left -= WATCH_MILLISECONDS) {
+        bool is_answered = has_response(WATCH_MILLISECONDS);
+        if (!acquire(hash, is_shared, 0, is_taken)) return false;
+        if (is_answered || *is_taken) return true;
+    }
+    lock_error = deadlock;
+    return false;
 }
 
 void martlet_host_unlock(uint64_t hash, bool is_shared) {

@@ -96,11 +96,13 @@ def test_deadlock_has_one_victim(sql, connect, servers):
 
 
 def test_two_sharers_that_write_have_one_victim(sql, rival):
-    for session in (sql, rival):
-        session.run("BEGIN; SELECT FROM t WHERE id = 1 FOR SHARE")
-    for session in (sql, rival):
-        session.send(f"{add(1)}; COMMIT")
-    assert list(filter(None, (sql.outcome(), rival.outcome()))) == ["40P01"]
+    """On one server, the detectors of PostgreSQL and of the cluster race."""
+    for _ in range(20):
+        for session in (sql, rival):
+            session.run("ROLLBACK; BEGIN; SELECT FROM t WHERE id = 1 FOR SHARE")
+        for session in (sql, rival):
+            session.send(f"{add(1)}; COMMIT")
+        assert list(filter(None, (sql.outcome(), rival.outcome()))) == ["40P01"]
 
 
 def test_victim_that_continues_keeps_its_rows_on_its_server(sql, peer):
