@@ -141,7 +141,13 @@ package struct StepRun: Sendable {
         let sent = exchange(&awaited, with: [])
         guard let outcomes else { return }
         wanted = wanted.dropFirst(sent.count)
-        for (command, outcome) in zip(commands, outcomes) where failure == nil {
+        // A delivery is repeated only if all its commands were refused. History: (1) a leader takes
+        // one key, (2) its region begins to merge, (3) it refuses the next one.
+        let again = outcomes.map { $0.letsSendAgain || $0.isUnknown }
+        let isPartial = again.contains(true) && again.contains(false)
+        if isPartial { wanted = zip(sent, again).filter(\.1).map(\.0)[...] + wanted }
+        for (place, outcome) in zip(commands.indices, outcomes) where failure == nil {
+            if isPartial, again[place] { continue }
             if let key = outcome.heldKey {
                 let isLost = !newLocks.contains(key)
                 busyKeys.insert(key)
@@ -149,7 +155,7 @@ package struct StepRun: Sendable {
                 failure = OpenReport(
                     isLost ? .conflict : .lockTimeout, uses: [KeyUse(call.id, key)])
             } else if var results = success(of: outcome)?.results[...] {
-                for var lock in command.hold?.keys ?? [] {
+                for var lock in commands[place].hold?.keys ?? [] {
                     if keysToRead.contains(lock.key), let result = results.popFirst() {
                         values[lock.key] = result
                         lock.seen =
