@@ -1,4 +1,4 @@
-/// How a step of an open transaction takes its locks.
+// How a step of an open transaction takes its locks.
 import Base
 import Commands
 import Coordination

@@ -1,10 +1,9 @@
 """Statements give the same results as on local tables, and the manual's example runs."""
 
 import os
-import re
 
 import pytest
-from harness import ROOT
+from harness.pages import blocks
 from sessions import STATEMENTS, Session, identifier, literal, psql
 
 TEXTS = [
@@ -33,10 +32,17 @@ def test_same_output_as_local_tables(sql, other, schema, path):
 
 
 def test_example_of_the_manual():
-    manual = (ROOT / "docs/sql.md").read_text("utf-8")
-    output = psql(re.search("```sql\n(.*?)```", manual, re.S)[1], "shop", "-v", "ON_ERROR_STOP=1")
+    output = psql(blocks("sql.md", "sql")[0], "shop", "-v", "ON_ERROR_STOP=1")
     assert "Martlet: index lookup using users_email_key" in output
     assert '"email":"ada@example.org","balance":' in output
+
+
+def test_examples_of_locks_and_migrations(sql, schema):
+    sql.run("CREATE TABLE jobs (id int PRIMARY KEY); CREATE TABLE users (email text PRIMARY KEY)")
+    sql.run("INSERT INTO jobs VALUES (1), (2); INSERT INTO users VALUES ('ada')")
+    for page in ("sql-locks.md", "sql-migrations.md"):
+        psql(blocks(page, "sql")[0], schema, "-v", "ON_ERROR_STOP=1")
+    assert sql.run("SELECT id, address FROM jobs, users WHERE active") == [("2", "ada")]
 
 
 def test_values_with_any_characters(sql):
