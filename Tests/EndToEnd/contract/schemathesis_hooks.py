@@ -358,6 +358,9 @@ def filter_failure(context, failure, case, response):
     if name == "AcceptedNegativeData" and response.status_code == 413:
         # A list that is too long is refused, in a way that schemathesis does not count.
         return False
+    if name == "AcceptedNegativeData" and response.request.body in (b"null", "null"):
+        # Generated clients send null for an optional body, which therefore counts as left out.
+        return case.path not in ("/v1/txns", "/v1/txns/{txn_id}/commit")
     if name == "AcceptedNegativeData" and isinstance(case.body, dict):
         return not is_valid_without_nulls(case)
     return True
