@@ -112,6 +112,14 @@ import Testing
                 let response = try await nodes.send(verbose, at: leader)
                 return response.status == 503 && response.text.contains("not_drained")
             }
+            // The third node hears of the new leader a moment later.
+            for node in ThreeNodes.all {
+                try await nodes.wait("node \(node) to know another leader") {
+                    try await nodes.stores(node).contains {
+                        $0.role == "leader" && Int($0.store) != leader
+                    }
+                }
+            }
             let other = try await nodes.leader()
             #expect(other != leader)
             #expect(try await nodes.send(verbose, at: other).status == 200)
