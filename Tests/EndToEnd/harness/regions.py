@@ -66,10 +66,11 @@ class Regions:
 
     def transfer_leader(self, region_id, store_id):
         def attempt():
-            (region,) = (each for each in self.regions() if each["region_id"] == region_id)
-            if region.get("leader_store_id") == store_id:
-                return True
-            self.send_to_leader(region, "transfer-leader", {"store_id": store_id})
+            # A node lists a new region only after it has applied the split.
+            for region in (each for each in self.regions() if each["region_id"] == region_id):
+                if region.get("leader_store_id") == store_id:
+                    return True
+                self.send_to_leader(region, "transfer-leader", {"store_id": store_id})
             return False
 
         self.until(attempt, f"store {store_id} leads region {region_id}")
@@ -81,13 +82,21 @@ class Regions:
         return any(node.send("POST", path, body).status == 200 for node in leaders)
 
     def split(self, key, space="raw"):
+        """Also waits until each node lists the border, because the next request goes to any."""
+        border = {"key": key, "space": space}
+
+        def starts_there(region):
+            return (region.get("start"), region.get("start_space", "raw")) == (key, space)
+
         def attempt():
             region = self.region_of(key, space)
-            if (region.get("start"), region.get("start_space", "raw")) == (key, space):
-                return True
-            return self.send_to_leader(region, "split", {"key": key, "space": space})
+            return starts_there(region) or self.send_to_leader(region, "split", border)
+
+        def lists_it(node):
+            return any(map(starts_there, node.get(target("/v1/regions", **border))["regions"]))
 
         self.until(attempt, f"a split at {key}")
+        self.until(lambda: all(map(lists_it, self.serving())), f"the border {key}", pause=0.01)
 
     def move(self, key, source, destination, space="raw"):
         def has_moved():
