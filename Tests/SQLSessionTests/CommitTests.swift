@@ -75,12 +75,14 @@ struct CommitTests {
         let nodes = ScriptedTransport([.succeeded()])
         let transaction = try nodes.begin()
         let reader = try TableWriter(Users.table(), in: transaction, command: 0)
-        try reader.hold(Users.row(3), isShared: isShared, subtransaction: 0)
+        try reader.hold(Users.row(3), as: isShared ? .forShare : .forUpdate, subtransaction: 0)
         try transaction.commit()
         #expect(nodes.requests.isEmpty)
 
         let writer = try transaction.write(nil, over: Users.row(1))
-        for id in [1, 2] { try writer.hold(Users.row(id), isShared: isShared, subtransaction: 0) }
+        for id in [1, 2] {
+            try writer.hold(Users.row(id), as: isShared ? .forShare : .forUpdate, subtransaction: 0)
+        }
         try transaction.commit()
         let request = try #require(nodes.requests.first)
         let expectation = isShared ? #"value={"id":2}"# : "version=7"

@@ -163,6 +163,30 @@ func finishChanges(_ reference: MartletRef, _ commits: Bool) -> Bool {
     }
 }
 
+extension MartletRowLock {
+    fileprivate var mode: RowLocks.Mode? {
+        switch self {
+        case TAKE_FOR_WRITE: .write
+        case TAKE_FOR_REMOVAL: .removal
+        case TAKE_FOR_UPDATE: .forUpdate
+        case TAKE_FOR_NO_KEY_UPDATE: .forNoKeyUpdate
+        case TAKE_FOR_SHARE: .forShare
+        case TAKE_FOR_KEY_SHARE: .forKeyShare
+        default: nil
+        }
+    }
+}
+
+@_cdecl("martlet_rows_lock_ahead")
+func lockAhead(_ reference: MartletRef, _ handles: UnsafePointer<Int64>, _ count: Int32) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (statement, writer) = try backend.writer(reference)
+        try writer.lockAhead(count: Int(count)) { position throws(SQLError) in
+            try statement.handles.row(Int(handles[position]))
+        }
+    }
+}
+
 @_cdecl("martlet_row_refresh")
 func refreshRow(
     _ reference: MartletRef, _ handle: UnsafeMutablePointer<Int64>, _ lock: MartletRowLock,
@@ -172,15 +196,8 @@ func refreshRow(
         let (statement, writer) = try backend.writer(reference)
         let old = try statement.handles.row(Int(handle.pointee))
         var row = old
-        let mode: RowLocks.Mode? =
-            switch lock {
-            case TAKE_FOR_WRITE: .write
-            case TAKE_FOR_UPDATE: .forUpdate
-            case TAKE_FOR_SHARE: .forShare
-            default: nil
-            }
         result.pointee =
-            switch try writer.refresh(&row, locking: mode, waits: waits) {
+            switch try writer.refresh(&row, locking: lock.mode, waits: waits) {
             case .busy: ROW_BUSY
             case .unchanged: ROW_UNCHANGED
             case .changed: ROW_CHANGED
@@ -193,11 +210,11 @@ func refreshRow(
 }
 
 @_cdecl("martlet_row_hold")
-func holdRow(_ reference: MartletRef, _ handle: Int64, _ isShared: Bool) -> Bool {
+func holdRow(_ reference: MartletRef, _ handle: Int64, _ lock: MartletRowLock) -> Bool {
     succeeds { backend throws(SQLError) in
         let (statement, writer) = try backend.writer(reference)
         try writer.hold(
-            try statement.handles.row(Int(handle)), isShared: isShared,
+            try statement.handles.row(Int(handle)), as: lock.mode ?? .write,
             subtransaction: martlet_host_subtransaction())
     }
 }

@@ -37,7 +37,7 @@ struct CommitBody {
                 writes.append((key, value))
             }
         }
-        hasHolds = !held.isEmpty
+        hasHolds = !held.isEmpty || comparisons.contains { $0.expectation == .present }
         for prefix in prefixes.sorted() {
             if let last = clears.last, prefix.bytes.starts(with: last.bytes) { continue }
             clears.append(prefix)

@@ -131,6 +131,11 @@ package final class TableWriter {
     package func apply(subtransaction: UInt32) throws(SQLError) {
         guard let change = prepared else { return }
         prepared = nil
+        if let old = change.old,
+            change.moves.contains(where: { $0.path.isUnique && $0.from != $0.to })
+        {
+            try transaction.excludeKeySharers(of: old.key, in: table, waits: true)
+        }
         let stamp = try stamp(subtransaction)
         if let old = change.old, let version = old.version {
             try transaction.buffer.append(.expect(old.key, .version(version)), at: stamp)
@@ -157,6 +162,8 @@ package final class TableWriter {
     /// Locks unique keys, and asks the cluster about the new ones. Every command ends with this.
     package func checkUniqueness() throws(SQLError) {
         let keys = exchange(&unlocked, with: [])
+        // The commit of a part finds duplicates too, but only after a missing parent.
+        if commitsParts, table.description.foreignKeys.isEmpty { return }
         if !commitsParts, let stored = try transaction.lock(keys: keys, of: table) {
             let absent = Set(zip(keys, stored).filter { $1 == nil }.map(\.0))
             unchecked.removeAll { absent.contains($0.key) }
@@ -185,6 +192,19 @@ package final class TableWriter {
         throw table.duplicate(in: path, cells)
     }
 
+    /// Locks the rows that the command changes next, as far as they are free.
+    package func lockAhead(count: Int, rowAt: (Int) throws(SQLError) -> StoredRow) throws(SQLError)
+    {
+        var (keys, bytes) = ([Key](), 0)
+        // The response contains the rows.
+        for position in 0..<count where bytes < Limits.sqlBytesPerBatch {
+            let row = try rowAt(position)
+            keys.append(row.key)
+            bytes += row.value.count
+        }
+        try transaction.lockAhead(keys, of: table)
+    }
+
     /// Finds out what has happened to a row since it was read, and updates its version.
     /// Without a lock, a change by another transaction is left to the commit.
     package func refresh(
@@ -192,7 +212,10 @@ package final class TableWriter {
     ) throws(SQLError) -> Freshness {
         if let change = transaction.buffer.change(of: row.key) {
             if change.command == command { return .changedByThisCommand }
-            return change.command > command ? .changedByLaterCommand : .unchanged
+            if change.command > command { return .changedByLaterCommand }
+            guard mode?.excludesKeySharers == true else { return .unchanged }
+            return try transaction.excludeKeySharers(of: row.key, in: table, waits: waits)
+                ? .unchanged : .busy
         }
         guard let mode, transaction.locks?.remote.rowVersions[row.key] != row.version else {
             return .unchanged
@@ -208,6 +231,9 @@ package final class TableWriter {
         case .locked: newest = try transaction.newest([row.key], of: table)[0]
         }
         if newest == row { return .unchanged }
+        if mode == .forKeyShare, let newest, try uniqueKeys(of: newest) == uniqueKeys(of: row) {
+            return .unchanged
+        }
         guard transaction.isolation == .readCommitted else { throw .conflict(on: row.key) }
         guard let newest else {
             if let start { try transaction.locks?.release(since: start) }
@@ -220,20 +246,47 @@ package final class TableWriter {
 
     /// Records `FOR UPDATE` or `FOR SHARE`. Shared holders compare values instead of versions, so
     /// that they do not conflict with each other.
-    package func hold(_ row: StoredRow, isShared: Bool, subtransaction: UInt32) throws(SQLError) {
+    package func hold(_ row: StoredRow, as mode: RowLocks.Mode, subtransaction: UInt32)
+        throws(SQLError)
+    {
         guard let version = row.version else { return }
         let stamp = try stamp(subtransaction)
+        guard mode != .forKeyShare else {
+            for key in try uniqueKeys(of: row) {
+                try transaction.buffer.append(.expect(key, .present), at: stamp)
+            }
+            return
+        }
         try transaction.buffer.append(
-            .expect(row.key, isShared ? .value(row.value) : .version(version)), at: stamp)
+            .expect(row.key, mode.isShared ? .value(row.value) : .version(version)), at: stamp)
         try transaction.buffer.append(.hold(row.key, row.value), at: stamp)
     }
 
     /// Commits what this command and its triggers have written, for a `COPY` in parts.
     package func commitPart() throws(SQLError) {
         try checkUniqueness()
-        try transaction.commitEntries(from: start)
+        let claims = exchange(&unchecked, with: [])
+        do { try transaction.commitEntries(from: start) } catch
+            where error.state == .serializationFailure
+        {
+            let taken = claims.first { $0.key == error.shownKey }
+            throw taken.map { table.duplicate(in: $0.path, $0.cells) } ?? error
+        }
         start = transaction.buffer.count
         (reliesOnDescription, commitsParts) = (false, true)
+    }
+
+    /// The keys that `FOR KEY SHARE` protects. The cluster lacks an index of this transaction.
+    private func uniqueKeys(of row: StoredRow) throws(SQLError) -> [Key] {
+        var keys = [row.key]
+        for index in table.indexes where index.isUnique && index.isReady {
+            if let key = try table.entry(in: index, of: row),
+                transaction.buffer.change(of: key) == nil
+            {
+                keys.append(key)
+            }
+        }
+        return keys
     }
 
     private func stamp(_ subtransaction: UInt32) throws(SQLError) -> Stamp {

@@ -17,9 +17,8 @@ typedef struct {
     Table *table;
     MartletRef ref;
     ModifyTableState *node;
-    AttrNumber handle_column;
     // What produces the rows of an UPDATE or DELETE, and the last of them that was locked.
-    ExecProcNodeMtd next_candidate;
+    Candidates *candidates;
     int64_t claimed;
     // The paths in which ON CONFLICT looks for a conflict.
     int *arbiters, arbiter_count;
@@ -37,7 +36,7 @@ void set_handle(TupleTableSlot *slot, int64 handle) {
     ItemPointerSet(&slot->tts_tid, handle >> 15, (handle & 0x7FFF) + 1);
 }
 
-static int64 handle_of(Datum ctid) {
+int64 handle_of(Datum ctid) {
     ItemPointer pointer = (ItemPointer)DatumGetPointer(ctid);
     return ((int64)ItemPointerGetBlockNumberNoCheck(pointer) << 15) + pointer->ip_posid - 1;
 }
@@ -123,7 +122,7 @@ static TupleTableSlot *update_conflict(Writer *writer, ResultRelInfo *target, ES
     context->ecxt_innertuple = excluded;
     context->ecxt_outertuple = NULL;
     if (!ExecQual(action->oc_WhereClause, context)) {
-        require(martlet_row_hold(writer->ref, handle, false));
+        require(martlet_row_hold(writer->ref, handle, TAKE_FOR_WRITE));
         return NULL;
     }
     TupleTableSlot *slot = ExecProject(action->oc_ProjInfo);
@@ -245,15 +244,12 @@ static TupleTableSlot *recheck_claimed(Writer *writer, TupleTableSlot *candidate
 // PostgreSQL has no callback between that plan and the BEFORE triggers.
 static TupleTableSlot *claim_next_row(PlanState *source) {
     Writer *writer = writer_above(source);
+    MartletRowLock lock = writer->node->operation == CMD_DELETE ? TAKE_FOR_REMOVAL : TAKE_FOR_WRITE;
     for (;;) {
-        TupleTableSlot *slot = writer->next_candidate(source);
+        TupleTableSlot *slot = next_candidate(writer->candidates);
         if (TupIsNull(slot)) return slot;
-        bool is_null;
-        Datum ctid = ExecGetJunkAttribute(slot, writer->handle_column, &is_null);
-        if (is_null) elog(ERROR, "the row has no handle");
-        writer->claimed = handle_of(ctid);
-        MartletFreshness freshness =
-            lock_row(writer, &writer->claimed, TAKE_FOR_WRITE, LockWaitBlock);
+        writer->claimed = candidate_handle(writer->candidates, slot);
+        MartletFreshness freshness = lock_row(writer, &writer->claimed, lock, LockWaitBlock);
         if (freshness == ROW_CHANGED) slot = recheck_claimed(writer, slot);
         if (is_writable(freshness) && !TupIsNull(slot)) return slot;
     }
@@ -265,13 +261,15 @@ static void add_handle_column(PlannerInfo *root, Index index, RangeTblEntry *ent
     add_row_identity_var(root, ctid, index, "ctid");
 }
 
-// Queries.c has left the arbiters of ON CONFLICT in the query.
-static List *plan_modify(PlannerInfo *root, ModifyTable *plan UNUSED, Index index UNUSED,
+// An INSERT gets the arbiters of ON CONFLICT, which Queries.c has left in the query. Other commands
+// get whether they are volatile.
+static List *plan_modify(PlannerInfo *root, ModifyTable *plan, Index index UNUSED,
                          int subplan UNUSED) {
+    if (plan->operation != CMD_INSERT) return list_make1_int(has_volatile_function(root));
     return root->parse->onConflict ? (List *)root->parse->onConflict->arbiterWhere : NIL;
 }
 
-static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *arbiters,
+static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *numbers,
                          int subplan UNUSED, int flags) {
     if (flags & EXEC_FLAG_EXPLAIN_ONLY) return;
     refuse_after_local_write();
@@ -280,14 +278,13 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *ar
     target->ri_FdwState = writer;
     writer->node = node;
     if (node->operation != CMD_INSERT) {
-        PlanState *source = outerPlanState(node);
-        writer->handle_column = ExecFindJunkAttributeInTlist(source->plan->targetlist, "ctid");
-        writer->next_candidate = source->ExecProcNodeReal;
-        ExecSetExecProcNode(source, claim_next_row);
+        writer->candidates = open_candidates(node, writer->ref, linitial_int(numbers));
+        ExecSetExecProcNode(outerPlanState(node), claim_next_row);
+        return;
     }
-    writer->arbiters = palloc(sizeof(int) * list_length(arbiters));
+    writer->arbiters = palloc(sizeof(int) * list_length(numbers));
     ListCell *cell;
-    foreach (cell, arbiters) writer->arbiters[writer->arbiter_count++] = lfirst_int(cell);
+    foreach (cell, numbers) writer->arbiters[writer->arbiter_count++] = lfirst_int(cell);
     Relation relation = target->ri_RelationDesc;
     if (((ModifyTable *)node->ps.plan)->onConflictAction == ONCONFLICT_UPDATE &&
         (has_user_trigger(relation, TRIGGER_TYPE_AFTER, TRIGGER_TYPE_INSERT) ||
@@ -330,14 +327,16 @@ static void lock_selected_row(EState *estate, ExecRowMark *mark, Datum ctid, Tup
     if (!mark->ermExtra)
         mark->ermExtra = open_writer(mark->relation, estate, estate->es_output_cid);
     Writer *writer = mark->ermExtra;
-    bool is_shared = mark->markType == ROW_MARK_SHARE;
+    static const MartletRowLock locks[] = {[LCS_FORKEYSHARE] = TAKE_FOR_KEY_SHARE,
+                                           [LCS_FORSHARE] = TAKE_FOR_SHARE,
+                                           [LCS_FORNOKEYUPDATE] = TAKE_FOR_NO_KEY_UPDATE,
+                                           [LCS_FORUPDATE] = TAKE_FOR_UPDATE};
     int64_t handle = handle_of(ctid);
-    MartletFreshness freshness =
-        lock_row(writer, &handle, is_shared ? TAKE_FOR_SHARE : TAKE_FOR_UPDATE, mark->waitPolicy);
+    MartletFreshness freshness = lock_row(writer, &handle, locks[mark->strength], mark->waitPolicy);
     ExecClearTuple(slot);
     *is_changed = freshness == ROW_CHANGED;
     if (freshness != ROW_UNCHANGED && freshness != ROW_CHANGED) return;
-    require(martlet_row_hold(writer->ref, handle, is_shared));
+    require(martlet_row_hold(writer->ref, handle, locks[mark->strength]));
     MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
     read_row(writer, handle, slot);
     MemoryContextSwitchTo(outer);

@@ -153,7 +153,15 @@ typedef enum {
     ROW_BUSY,
 } MartletFreshness;
 
-typedef enum { TAKE_NO_LOCK, TAKE_FOR_WRITE, TAKE_FOR_UPDATE, TAKE_FOR_SHARE } MartletRowLock;
+typedef enum {
+    TAKE_NO_LOCK,
+    TAKE_FOR_WRITE,
+    TAKE_FOR_REMOVAL,
+    TAKE_FOR_UPDATE,
+    TAKE_FOR_NO_KEY_UPDATE,
+    TAKE_FOR_SHARE,
+    TAKE_FOR_KEY_SHARE,
+} MartletRowLock;
 
 typedef enum {
     CHANGE_COLUMNS,          // catalog, and for a renamed column name and new_name
@@ -300,7 +308,8 @@ bool martlet_writer_finish(MartletRef writer, bool commits);
 // A newer row gets a new handle, because a join may offer the old one again.
 bool martlet_row_refresh(MartletRef writer, int64_t *handle, MartletRowLock lock, bool waits,
                          MartletFreshness *freshness);
-bool martlet_row_hold(MartletRef writer, int64_t handle, bool is_shared);
+bool martlet_rows_lock_ahead(MartletRef writer, const int64_t *handles, int count);
+bool martlet_row_hold(MartletRef writer, int64_t handle, MartletRowLock lock);
 bool martlet_row_read(MartletRef writer, int64_t handle, MartletRow *row);
 
 #ifdef __swift__

@@ -129,9 +129,17 @@ void add_planner_callbacks(FdwRoutine *routine);
 void add_scan_callbacks(FdwRoutine *routine);
 MartletRef scan_all_rows(const Table *table, EState *estate, const int *columns, int count);
 
+// Candidates.c
+typedef struct Candidates Candidates;
+bool has_volatile_function(PlannerInfo *root);
+Candidates *open_candidates(ModifyTableState *node, MartletRef writer, bool is_volatile);
+TupleTableSlot *next_candidate(Candidates *rows);
+int64 candidate_handle(const Candidates *rows, TupleTableSlot *slot);
+
 // Writes.c
 void add_write_callbacks(FdwRoutine *routine);
 void set_handle(TupleTableSlot *slot, int64 handle);
+int64 handle_of(Datum ctid);
 void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate);
 
 // Rewrites.c

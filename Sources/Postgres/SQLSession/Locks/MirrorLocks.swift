@@ -51,8 +51,13 @@ final class MirrorLocks {
     }
 
     /// Waits while another session of this server has the lock, and does not keep it.
-    func waitForHolder(of name: LockName, milliseconds: Int?) throws(SQLError) {
-        if !holds(name), try table.take(name, milliseconds: milliseconds) { table.release(name) }
+    /// - Returns: false if that session still has it.
+    @discardableResult
+    func waitForHolder(of name: LockName, milliseconds: Int?) throws(SQLError) -> Bool {
+        guard !holds(name) else { return true }
+        guard try table.take(name, milliseconds: milliseconds) else { return false }
+        table.release(name)
+        return true
     }
 
     func keep(first count: Int) {
@@ -65,13 +70,23 @@ final class MirrorLocks {
 
 /// The wait for one lock, which may take several requests.
 final class LockWait {
-    private let transport: any Transport
+    private let cluster: Cluster
     private let name: LockName
     private let mirrors: MirrorLocks?
     private lazy var start = transport.milliseconds
 
     init(for name: LockName, on cluster: Cluster, mirrors: MirrorLocks?) {
-        (self.name, transport, self.mirrors) = (name, cluster.transport, mirrors)
+        (self.name, self.cluster, self.mirrors) = (name, cluster, mirrors)
+    }
+
+    private var transport: any Transport { cluster.transport }
+
+    /// The same wait, while the holder has the mirror of this key.
+    func behind(_ key: Key) -> LockWait {
+        let wait = LockWait(
+            for: LockName(key: key, isShared: name.isShared), on: cluster, mirrors: mirrors)
+        wait.start = start
+        return wait
     }
 
     /// The time until `lock_timeout`, counted from the first call; nil if there is none.

@@ -3,13 +3,14 @@
 /// A shared lock has *slots*: keys that are locked but never written. Each holder takes one, and an
 /// exclusive request waits for all. Most tables never see `FOR SHARE`, so a writer looks at the
 /// slots of a row only while a key announces shared holders in its table.
+/// `FOR KEY SHARE` has slots of its own, for which an update that keeps the keys does not wait.
 internal import Base
 
 extension RowLocks {
     /// History: (1) A shares a row; (2) B locks its key and waits for A's slot; (3) A updates the
     /// row, which is no deadlock in PostgreSQL. So B waits without the key.
     func exclude(
-        row key: Key, of table: Table, _ wait: LockWait?, then reads: [HTTPCall]
+        row key: Key, of table: Table, _ mode: Mode, _ wait: LockWait?, then reads: [HTTPCall]
     ) throws(SQLError) -> Outcome {
         let start = remote.lastNumber
         while let found = try remote.tryToLock([key], then: [.entry(table.sharingKey)] + reads) {
@@ -18,18 +19,25 @@ extension RowLocks {
                 try remote.queue(for: key, wait)
                 continue
             }
-            var busy: Key?
+            var (busy, hasKeySharers) = (Key?.none, false)
             if try SQLTransaction.row(in: found.replies[0]) != nil {
-                let slots = key.companion("s").slots
-                busy = try remote.tryToLock(slots)?.grants.firstIndex(of: .busy).map { slots[$0] }
+                let slots = key.companion("s").slots + key.keyShare.slots
+                if let first = try remote.tryToLock(slots)?.grants.firstIndex(of: .busy) {
+                    hasKeySharers = first >= Limits.sqlSharedHolders
+                    if !hasKeySharers || mode.excludesKeySharers { busy = slots[first] }
+                }
                 try remote.unlock(after: start, except: busy == nil ? key : nil)
             }
             if let busy {
                 guard let wait else { return .busy }
-                try remote.queue(for: busy, wait)
+                try remote.queue(for: busy, wait.behind(hasKeySharers ? key.keyShare : key))
                 try remote.unlock(after: start)
             } else if remote.holds(key) {
-                remote.rowVersions[key] = row?.version
+                if hasKeySharers {
+                    keyShared.insert(key)
+                } else {
+                    remote.rowVersions[key] = row?.version
+                }
                 return .read(row, Array(found.replies.dropFirst()))
             }
         }
@@ -39,22 +47,33 @@ extension RowLocks {
     /// Holds the row's key only while it takes a slot. Shared requests pass a gate one by one, so
     /// that one with `NOWAIT` does not take another for a writer.
     func share(
-        row key: Key, of table: Table, _ wait: LockWait?, then reads: [HTTPCall]
+        row key: Key, of table: Table, _ mode: Mode, _ wait: LockWait?, then reads: [HTTPCall]
     ) throws(SQLError) -> Outcome {
         let (start, gate) = (remote.lastNumber, key.companion("s"))
-        guard !gate.slots.contains(where: remote.holds) else { return .locked }
+        let stem = mode == .forKeyShare ? key.keyShare : gate
+        guard !stem.slots.contains(where: remote.holds) else { return .locked }
         try cluster.announceSharing(in: table)
         while true {
             try remote.lock(gate, LockWait(for: LockName(key: gate), on: cluster, mirrors: nil))
             guard let found = try remote.tryToLock([key], then: reads) else { return .unlocked }
             if case .locked(let row) = found.grants[0] {
-                try remote.unlock(after: start, except: try takeSlot(behind: gate))
+                try remote.unlock(after: start, except: try takeSlot(behind: stem))
                 return .read(row, found.replies)
             }
             guard let wait else { return .busy }
             try remote.unlock(after: start)
-            try remote.queue(for: key, wait)
+            try remote.queue(for: key, wait.behind(key))
         }
+    }
+
+    /// Sharers on this server may have no slot. Returns false if they make the row busy.
+    func passLocalKeySharers(of key: Key, _ mode: Mode, waits: Bool) throws(SQLError) -> Bool {
+        let name = LockName(key: key.keyShare)
+        if try mirrors.waitForHolder(of: name, milliseconds: 0) { return true }
+        keyShared.insert(key)
+        remote.rowVersions[key] = nil
+        guard mode.excludesKeySharers else { return true }
+        return try mirrors.waitForHolder(of: name, milliseconds: waits ? nil : 0)
     }
 
     /// A removal keeps the gate and all slots, so a child usually needs one request. The parent's
@@ -95,13 +114,16 @@ extension Key {
         return Key(stem + [ascii("#"), ascii(kind)])
     }
 
+    /// The stem of the slots, and the mirror, for `FOR KEY SHARE` of this row.
+    var keyShare: Key { companion("k") }
+
     fileprivate var slots: [Key] {
         (0..<Limits.sqlSharedHolders).map { Key(bytes + "\($0)".utf8) }
     }
 }
 
 extension Table {
-    fileprivate var sharingKey: Key {
+    var sharingKey: Key {
         Key(
             Encoding.segment(name: schema) + "/.shared/".utf8
                 + Encoding.segment(name: description.name))

@@ -5,7 +5,15 @@
 internal import Base
 
 package final class RowLocks {
-    package enum Mode: Sendable { case write, forUpdate, forShare }
+    package enum Mode: Sendable {
+        /// An update that keeps the unique keys of its row, and any other change.
+        case write, removal
+        case forUpdate, forNoKeyUpdate, forShare, forKeyShare
+
+        var isExplicit: Bool { self != .write && self != .removal }
+        var isShared: Bool { self == .forShare || self == .forKeyShare }
+        var excludesKeySharers: Bool { self == .removal || self == .forUpdate }
+    }
 
     enum Outcome {
         case busy
@@ -22,6 +30,8 @@ package final class RowLocks {
 
     let remote: ClusterTransaction
     let mirrors: MirrorLocks
+    /// Rows that were locked for an update while others had them `FOR KEY SHARE`.
+    var keyShared: Set<Key> = []
     /// The first lock after each change of the subtransaction.
     private var savepoints: [(subtransaction: UInt32, mark: Mark)] = []
 
@@ -38,28 +48,62 @@ package final class RowLocks {
     }
 
     func lock(
-        row key: Key, of table: Table, _ mode: Mode, waits: Bool, then reads: [HTTPCall]
+        row key: Key, of table: Table, _ wanted: Mode, waits: Bool, then reads: [HTTPCall]
     ) throws(SQLError) -> Outcome {
-        let name = LockName(key: key, isShared: mode == .forShare)
-        let limit = mode == .write ? Limits.sqlLocksForWrites : Limits.sqlLocksForClauses
+        // Without the cluster, only the mirror of the row lets a sharer wait for its deletion.
+        let mode = wanted == .forKeyShare && !remote.isAvailable ? .forShare : wanted
+        let name = LockName(key: mode == .forKeyShare ? key.keyShare : key, isShared: mode.isShared)
+        let limit = mode.isExplicit ? Limits.sqlLocksForClauses : Limits.sqlLocksForWrites
+        let start = mark()
         var outcome = Outcome.unlocked
-        let isTaken = try take(name, isExplicit: mode != .write, waits: waits, below: limit) {
+        let isTaken = try take(name, isExplicit: mode.isExplicit, waits: waits, below: limit) {
             wait throws(SQLError) in
             outcome =
-                mode == .forShare
-                ? try share(row: key, of: table, wait, then: reads)
-                : try exclude(row: key, of: table, wait, then: reads)
+                mode.isShared
+                ? try share(row: key, of: table, mode, wait, then: reads)
+                : try exclude(row: key, of: table, mode, wait, then: reads)
             if case .busy = outcome { return false } else { return true }
         }
         guard isTaken else { return .busy }
+        if !mode.isShared, try !passLocalKeySharers(of: key, mode, waits: waits) {
+            try release(since: start)
+            return .busy
+        }
         guard case .unlocked = outcome else { return outcome }
-        if mirrors.holds(name), mode == .write || remote.count < limit { return .locked }
-        guard mode != .write else { return .unlocked }
+        if mirrors.holds(name), !mode.isExplicit || remote.count < limit { return .locked }
+        guard mode.isExplicit else { return .unlocked }
         throw SQLError(
             .programLimitExceeded,
             "the transaction locks more than \(max(remote.count, mirrors.count)) rows",
             hint: remote.isAvailable
                 ? "Lock fewer rows." : "Lock fewer rows, or raise max_locks_per_transaction.")
+    }
+
+    /// Locks rows with one request, up to the first one that needs a wait or is gone. So a statement
+    /// never waits while it has a row that it has not reached.
+    /// - Returns: the further reads.
+    func lockAhead(_ rows: [Key], of table: Table, then reads: [HTTPCall]) throws(SQLError)
+        -> [Reply]
+    {
+        let keys = Array(rows.prefix(max(0, Limits.sqlLocksForWrites - remote.count)))
+        _ = mark()
+        guard !keys.isEmpty,
+            let (grants, replies) = try remote.tryToLock(
+                keys, then: [.entry(table.sharingKey)] + reads)
+        else { return [] }
+        var kept = 0
+        if try SQLTransaction.row(in: replies[0]) == nil {
+            for (key, grant) in zip(keys, grants) {
+                guard case .locked(let row?) = grant,
+                    try mirrors.take(LockName(key: key), isExplicit: false, milliseconds: 0)
+                else { break }
+                remote.rowVersions[key] = row.version
+                _ = try passLocalKeySharers(of: key, .write, waits: false)
+                kept += 1
+            }
+        }
+        try remote.unlock(Array(keys[kept...]))
+        return Array(replies.dropFirst())
     }
 
     /// Locks unique keys that a command takes or frees, in one request if all are free.
@@ -159,6 +203,26 @@ extension SQLTransaction {
         return outcome
     }
 
+    func lockAhead(_ rows: [Key], of table: Table) throws(SQLError) {
+        guard let locks = locks(of: table) else { return }
+        // A join may offer a row twice.
+        var seen = Set<Key>()
+        let keys = rows.filter {
+            !locks.remote.holds($0) && buffer.change(of: $0) == nil && seen.insert($0).inserted
+        }
+        try check(
+            locks.lockAhead(keys, of: table, then: descriptionReads(of: table)), describe: table)
+    }
+
+    /// Strengthens the lock of an updated row. Returns false if that needs a wait and may not.
+    @discardableResult
+    func excludeKeySharers(of key: Key, in table: Table, waits: Bool) throws(SQLError) -> Bool {
+        guard locks?.keyShared.contains(key) == true,
+            case .busy = try lock(row: key, of: table, .removal, waits: waits)
+        else { return true }
+        return false
+    }
+
     /// Returns the newest stored values of the keys, if locking them has read them.
     func lock(keys: [Key], of table: Table) throws(SQLError) -> [StoredRow?]? {
         guard !keys.isEmpty, let locks = locks(of: table) else { return nil }
@@ -177,7 +241,7 @@ extension SQLTransaction {
             return try latest(key, of: table, isWritten: true)
         }
         let start = locks.mark()
-        guard case .read(let row, _) = try lock(row: key, of: table, .write, waits: false) else {
+        guard case .read(let row, _) = try lock(row: key, of: table, .removal, waits: false) else {
             try locks.release(since: start)
             return try latest(key, of: table, isWritten: true)
         }

@@ -55,6 +55,22 @@ HISTORIES = {
         f"{name} END; BEGIN ISOLATION LEVEL REPEATABLE READ; {lock(1, 'SHARE')}; {add(row)}"
         for name, row in [("A", 2), ("B", 3)]
     ),
+    **{
+        f"key sharer and {name}": f"A {lock(1, 'KEY SHARE')} | B {steps} | A {add(2)}; COMMIT"
+        for name, steps in {
+            "update": f"{add(1)}; COMMIT | B {lock(1, 'NO KEY UPDATE')} | B {FREE}",
+            "open update": f"{add(1)} | A {lock(1, 'KEY SHARE')} | B {lock(1, 'UPDATE NOWAIT')}",
+            "sharers": f"{lock(1, 'KEY SHARE NOWAIT')}; {lock(1, 'SHARE NOWAIT')} | B {lock(1)}",
+            "deletion": f"DELETE FROM t WHERE id = 1 | A {add(1)}",
+            "later deletion": f"{add(1)} | B DELETE FROM t WHERE id = 1",
+            "new key": "UPDATE t SET code = 9 WHERE id = 1",
+            "upsert": "INSERT INTO t VALUES (1) ON CONFLICT (id) DO UPDATE SET id = 9",
+        }.items()
+    },
+    "key sharer with a snapshot": "A END; BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM u "
+    f"| B COMMIT; {add(1)} | A {lock(1, 'KEY SHARE')}; {add(2)} | B {add(1)}",
+    "key sharer after a deletion": f"A DELETE FROM t | B {lock(3, 'KEY SHARE')} | A COMMIT",
+    "key sharer in a batch": f"A {lock(3, 'KEY SHARE')} | B UPDATE t SET n = 1 | B DELETE FROM t",
     "two children": "A INSERT INTO child VALUES (1, 1) | B INSERT INTO child VALUES (2, 1) "
     f"| A {add(1)}; COMMIT | A DELETE FROM t WHERE id = 1 | B COMMIT",
     "yugabyte-db#14289": f"A {add(1)} | B {lock(1)} | A ROLLBACK TO s",

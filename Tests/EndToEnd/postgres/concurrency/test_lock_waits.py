@@ -56,6 +56,16 @@ def test_waiters_get_a_row_in_their_order(sql, connect):
     assert [session.receive() for session in waiters] == [[(str(n),)] for n in range(2, 8)]
 
 
+def test_deadlock_of_key_sharers_has_one_victim(sql, rival):
+    for session in (sql, rival):
+        session.run("BEGIN; SELECT FROM t WHERE id = 1 FOR KEY SHARE")
+    assert sql.outcome("SAVEPOINT s; SET LOCAL lock_timeout = 50; DELETE FROM t") == "55P03"
+    sql.run("ROLLBACK TO s; RELEASE s")
+    for session in (sql, rival):
+        session.send("DELETE FROM t WHERE id = 1; COMMIT")
+    assert list(filter(None, (sql.outcome(), rival.outcome()))) == ["40P01"]
+
+
 @pytest.mark.parametrize("held", [add(1), "SELECT FROM t WHERE id = 1 FOR SHARE"])
 @pytest.mark.parametrize(
     ("end", "state"), [("lock_timeout", "55P03"), ("statement_timeout", "57014"), (None, "57014")]
@@ -74,6 +84,56 @@ def test_wait_that_ends_keeps_the_earlier_locks(sql, rival, held, end, state):
     free = sql.run("COMMIT; SELECT id FROM t WHERE id < 3 FOR UPDATE SKIP LOCKED")
     assert free == [("1",)]
     rival.run(f"ROLLBACK TO s; {add(1)}; COMMIT")
+
+
+@pytest.mark.parametrize("source", ["", "FROM generate_series(1, 2)"])
+def test_update_of_many_rows_waits_without_the_later_ones(sql, rival, source):
+    sql.run("INSERT INTO t SELECT generate_series(5, 1200), 0")
+    sql.run(f"BEGIN; {add(600)}")
+    assert sql.blocks(rival, f"BEGIN; SAVEPOINT s; UPDATE t SET n = n + 1 {source}")
+    free = "SELECT id FROM t WHERE id IN (2, 599, 601, 1200) FOR UPDATE SKIP LOCKED"
+    assert sql.run(free) == [("601",), ("1200",)]
+    sql.run(f"{add(601)}; {add(1100)}; DELETE FROM t WHERE id = 1150; COMMIT")
+    rival.receive()
+    assert [each["key_count"] for each in holders()] == [1199]
+    assert rival.run("SELECT id FROM t WHERE n <> 1") == [("600",), ("601",), ("1100",)]
+    rival.run("ROLLBACK TO s")
+    assert len(sql.run(free)) == 4
+
+
+@pytest.mark.parametrize("statement", ["UPDATE t SET n = 1", "DELETE FROM t WHERE id % 2 = 0"])
+def test_many_rows_are_locked_with_few_requests(sql, proxy, statement):
+    sql.run("INSERT INTO t SELECT generate_series(5, 2000), 0")
+    proxy.faults += [Relay.forward] * 100
+    sql.run(statement)
+    assert 1 < sum(b'"lock"' in body for _, _, body, _ in proxy.disturbed) <= 5
+
+
+@pytest.mark.parametrize("value", ["total()", "(SELECT total() WHERE id > 0)"])
+def test_volatile_function_sees_each_earlier_row_of_its_update(sql, value):
+    sql.run("CREATE FUNCTION total() RETURNS int LANGUAGE sql AS 'SELECT sum(n) + 1 FROM t'")
+    assert sql.run(f"UPDATE t SET n = {value} RETURNING n") == [("1",), ("2",), ("4",), ("8",)]
+
+
+def test_trigger_waits_without_the_later_rows(sql, peer):
+    sql.run(
+        "CREATE FUNCTION pause() RETURNS trigger LANGUAGE plpgsql AS "
+        "'BEGIN PERFORM pg_advisory_xact_lock(NEW.id); RETURN NEW; END';"
+        "CREATE TRIGGER pause BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION pause()"
+    )
+    sql.run("BEGIN; SELECT pg_advisory_xact_lock(2)")
+    assert sql.blocks(peer, "UPDATE t SET n = 1")
+    sql.run("SELECT FROM t WHERE id = 3 FOR UPDATE NOWAIT; COMMIT")
+    peer.receive()
+
+
+def test_key_sharer_without_its_lock(sql, peer, other, lost_locks):
+    share = f"BEGIN; SELECT FROM t WHERE id = 1 FOR KEY SHARE; {add(2)}"
+    sql.run(share)
+    for change in ("DELETE FROM t", "UPDATE t SET id = 9"):
+        assert peer.outcome(f"SET LOCAL lock_timeout = 50; {change} WHERE id = 1") == "55P03"
+    other.run("DELETE FROM t WHERE id = 1")
+    assert sql.outcome("COMMIT") == "40001"
 
 
 def test_waiter_can_be_terminated(sql, rival):
