@@ -54,16 +54,20 @@ extension SQLTransaction {
 
     /// Commits the entries from a position of the buffer on, and keeps the earlier ones.
     func commitEntries(from start: Int) throws(SQLError) {
-        let part = try buffer.filter { position, entry in
-            // A parent is noted only for its first child.
-            if case .parent = entry { true } else { position >= start }
+        var part = buffer
+        if start > 0 {
+            part = try buffer.filter { position, entry in
+                // A parent is noted only for its first child.
+                if case .parent = entry { true } else { position >= start }
+            }
         }
         var earlier = try buffer.filter { position, _ in position < start }
         let refusal = SQLError(
             .featureNotSupported,
             "COPY cannot commit in parts, because it depends on earlier changes of its transaction",
             hint: "Commit before the COPY, or set martlet.batch_rows to 0.")
-        for table in tables.values where part.hasWrites(under: table.rowPrefix) {
+        for table in tables.values where earlier.hasWrites && part.hasWrites(under: table.rowPrefix)
+        {
             guard !hasDefined(table), !earlier.hasWrites(under: table.rowPrefix) else {
                 throw refusal
             }
@@ -83,10 +87,12 @@ extension SQLTransaction {
                 earlier = try earlier.filter { $1 != .clear(prefix) }
             }
         }
-        let written = part.changes(in: .all, before: .max)
+        let written = earlier.hasWrites ? part.changes(in: .all, before: .max) : []
         guard written.allSatisfy({ earlier.change(of: $0.key) == nil }) else { throw refusal }
         // The part has an open transaction of its own, so that the other locks remain.
-        try locks?.remote.unlock(CommitBody(part).writes.map(\.key))
+        if let remote = locks?.remote, remote.count > 0 {
+            try remote.unlock(CommitBody(part).writes.map(\.key))
+        }
         (buffer, carrier) = (part, carrier.map { ClusterTransaction(on: $0.cluster) })
         defer { (buffer, links, carrier) = (earlier, LinkMemory(), locks?.remote) }
         try commit()
