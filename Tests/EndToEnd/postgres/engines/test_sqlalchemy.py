@@ -5,6 +5,7 @@ import os
 
 import pytest
 import sqlalchemy as sa
+from harness.pages import blocks
 from reflection import reflect
 from sessions import identifier
 from sqlalchemy.engine.reflection import ObjectKind, ObjectScope
@@ -137,3 +138,11 @@ def test_the_orm_uses_reflected_tables(attached, sql):
     sql.run("DROP VIEW adults")
     base.metadata.drop_all(attached)
     assert sa.inspect(attached).get_table_names() == []
+
+
+def test_example_of_the_manual(installed_package, schema, capsys):
+    example = blocks("sql-tools.md", "python")[0]
+    names = {}
+    exec(example.replace("/app", "/postgres").replace("shop", schema), names)
+    names["engine"].dispose()
+    assert f"# {capsys.readouterr().out.strip()}" in example

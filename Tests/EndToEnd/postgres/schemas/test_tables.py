@@ -96,6 +96,17 @@ def test_copy_commits_in_parts(sql):
     assert sql.value("SELECT count(*) FROM t") == str(LARGE)
 
 
+@pytest.mark.parametrize("rows", [3, 6000])
+@pytest.mark.parametrize("columns", ["id int PRIMARY KEY", "id int UNIQUE"])
+def test_duplicate_in_a_later_part_fails_that_part(sql, rows, columns):
+    taken = 2 * rows - 1
+    sql.run(f"CREATE TABLE t ({columns}); INSERT INTO t VALUES ({taken})")
+    error = sql.error(f"SET martlet.batch_rows = {rows}; COPY t FROM PROGRAM 'seq {taken}'")
+    assert error.state == "23505"
+    assert f"(id)=({taken})" in str(error)
+    assert sql.value("SELECT count(*) FROM t") == str(rows + 1)
+
+
 def test_copy_in_parts_commits_no_earlier_statement(sql):
     sql.run("CREATE TABLE a (id int); CREATE TABLE t (id int); INSERT INTO a VALUES (1)")
     sql.run("SET martlet.batch_rows = 2")
