@@ -197,7 +197,7 @@ package final class TableWriter {
     {
         var (keys, bytes) = ([Key](), 0)
         // The response contains the rows.
-        for position in 0..<count where bytes < Limits.sqlBytesPerBatch {
+        for position in 0..<count where bytes < Limits.valueBytes {
             let row = try rowAt(position)
             keys.append(row.key)
             bytes += row.value.count
