@@ -54,6 +54,19 @@ def test_tls(tls_node, certificates, schema):
             assert "tls_ca" in error.hint
 
 
+def test_deadlock_over_tls(tls_node, certificates, schema, sql, rival):
+    attach = f"CALL martlet.attach('{schema}', '{tls_node.url}', NULL, '{certificates}/ca.crt')"
+    sql.run(attach)
+    sql.run("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (0), (1)")
+    rival.run(attach)
+    for row, session in enumerate((sql, rival)):
+        session.run(f"SET deadlock_timeout = '1h'; BEGIN; DELETE FROM t WHERE id = {row}")
+    for session in (sql, rival):
+        session.send("DELETE FROM t; COMMIT")
+    assert list(filter(None, (sql.outcome(), rival.outcome()))) == ["40P01"]
+    assert sql.run("TABLE t") == []
+
+
 def test_tls_is_never_dropped_silently(sql, schema, certificates):
     plain = os.environ["MARTLET_URL"]
     secure = plain.replace("http:", "https:")
