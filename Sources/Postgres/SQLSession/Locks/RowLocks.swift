@@ -79,7 +79,7 @@ package final class RowLocks {
                 ? "Lock fewer rows." : "Lock fewer rows, or raise max_locks_per_transaction.")
     }
 
-    /// Locks rows with one request, up to the first one that needs a wait or is gone. So a statement
+    /// Locks rows with one request, up to the first that needs a wait or is gone. So a statement
     /// never waits while it has a row that it has not reached.
     /// - Returns: the further reads.
     func lockAhead(_ rows: [Key], of table: Table, then reads: [HTTPCall]) throws(SQLError)
