@@ -23,5 +23,7 @@ final class PostgresLocks: MirrorTable {
 
     func release(_ name: LockName) { martlet_host_unlock(hash(name), name.isShared) }
 
+    func hasExclusiveHolder(_ name: LockName) -> Bool { martlet_host_is_excluded(hash(name)) }
+
     private func hash(_ name: LockName) -> UInt64 { Fingerprint(of: name.key.bytes).low }
 }

@@ -25,6 +25,9 @@ extension Limits {
     static let sqlMirroredWrites = 64
     /// How long the new holder of a lock waits until the last one has released its mirror too.
     static let sqlMirrorWaitMilliseconds = 200
+    /// How long a wait that involves the mirror of a lost lock may stay hidden from the cluster at
+    /// first: longer than PostgreSQL's default `deadlock_timeout`.
+    static let sqlLostMirrorMilliseconds = 2_000
     /// Slots of a shared lock. The removal of a parent locks all. This number is frozen.
     static let sqlSharedHolders = 16
     /// Slots that a child tries one by one. Trying all at once takes as many requests.

@@ -120,6 +120,13 @@ void martlet_host_unlock(uint64_t hash, bool is_shared) {
     CurrentResourceOwner = owner;
 }
 
+bool martlet_host_is_excluded(uint64_t hash) {
+    LOCKTAG tag = tag_of(hash);
+    int holders;
+    pfree(GetLockConflicts(&tag, ShareLock, &holders));
+    return holders > 0;
+}
+
 // Half of the lock table is left to other sessions.
 int martlet_host_lock_capacity(void) { return max_locks_per_xact * MaxBackends / 2; }
 

@@ -229,6 +229,7 @@ uint32_t martlet_host_subtransaction(void);
 // false, and the caller fails with 57014.
 bool martlet_host_lock(uint64_t hash, bool is_shared, int milliseconds, int socket, bool *is_taken);
 void martlet_host_unlock(uint64_t hash, bool is_shared);
+bool martlet_host_is_excluded(uint64_t hash);
 int martlet_host_lock_capacity(void);
 // Shows a wait in the cluster in pg_stat_activity.
 void martlet_host_report_wait(bool is_waiting);

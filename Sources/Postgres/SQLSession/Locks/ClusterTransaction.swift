@@ -22,6 +22,7 @@ final class ClusterTransaction {
     private var held: Set<Key> = []
     private var isOwned = false
     private var losses = 0
+    private var hasLostLocks = false
 
     init(on cluster: Cluster) { self.cluster = cluster }
 
@@ -71,7 +72,10 @@ final class ClusterTransaction {
         note([key])
         let call = step(seconds: Limits.sqlLockWaitSeconds) { $0.locks([key]) }
         let probe = HTTPCall.get("/v1/txns/\(id)").forCoordinator
-        let reply = try cluster.wait(for: call, probing: probe, wait.proceed)
+        let reply = try cluster.wait(for: call, probing: probe) {
+            [hasLostLocks] () throws(SQLError) in
+            if hasLostLocks { try wait.proceedAfterLoss() } else { try wait.proceed() }
+        }
         guard let reply, try !hasEnded(by: reply) else { return true }
         return !reply.exceedsLimit
     }
@@ -107,7 +111,10 @@ final class ClusterTransaction {
         reset()
     }
 
-    func reset() { (id, log, held, rowVersions) = (nil, [], [], [:]) }
+    func reset() {
+        if !held.isEmpty { hasLostLocks = true }
+        (id, log, held, rowVersions) = (nil, [], [], [:])
+    }
 
     // MARK: Requests
 

@@ -17,6 +17,8 @@ package protocol MirrorTable: AnyObject {
     /// Waits for a time, or with nil without a limit. The response to a waiting request ends that.
     func take(_ name: LockName, milliseconds: Int?) throws(SQLError) -> Bool
     func release(_ name: LockName)
+    /// Whether another session has it exclusively, and does not only wait for that.
+    func hasExclusiveHolder(_ name: LockName) -> Bool
 }
 
 final class MirrorLocks {
@@ -62,10 +64,12 @@ final class MirrorLocks {
 
     func keep(first count: Int) {
         while log.count > count, let last = log.popLast() {
-            held.remove(last.name)
-            table.release(last.name)
+            if held.remove(last.name) != nil { table.release(last.name) }
         }
     }
+
+    /// Releases all. The log stays, because savepoints count its entries.
+    func giveUp() { for name in exchange(&held, with: []) { table.release(name) } }
 }
 
 /// The wait for one lock, which may take several requests.
@@ -100,8 +104,15 @@ final class LockWait {
     }
 
     /// Throws when the time is over. Waits in PostgreSQL if the holder is on this server.
-    func proceed() throws(SQLError) {
-        let left = try remainingMilliseconds()
-        try mirrors?.waitForHolder(of: name, milliseconds: left)
+    func proceed(within limit: Int? = nil) throws(SQLError) {
+        let limits = [try remainingMilliseconds(), limit].compactMap { $0 }
+        try mirrors?.waitForHolder(of: name, milliseconds: limits.min())
+    }
+
+    /// The cluster cannot see who waits for the mirror of a lost lock, and would miss a deadlock.
+    func proceedAfterLoss() throws(SQLError) {
+        let isLong = transport.milliseconds - start >= Limits.sqlLostMirrorMilliseconds
+        if isLong { mirrors?.giveUp() }
+        try proceed(within: isLong ? nil : 0)
     }
 }

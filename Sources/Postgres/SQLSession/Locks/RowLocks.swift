@@ -165,12 +165,13 @@ package final class RowLocks {
     /// History: (1) A loses its lock in the cluster, and keeps the mirror; (2) B gets that lock and
     /// waits for the mirror; (3) A's commit waits for B. So B gives its lock back.
     private func take(
-        _ name: LockName, isExplicit: Bool, waits: Bool, below limit: Int,
+        _ name: LockName, isExplicit: Bool, waits: Bool, below budget: Int,
         inCluster: (LockWait?) throws(SQLError) -> Bool
     ) throws(SQLError) -> Bool {
         func mirror(within milliseconds: Int?) throws(SQLError) -> Bool {
             try mirrors.take(name, isExplicit: isExplicit, milliseconds: milliseconds)
         }
+        var limit = budget
         var usesCluster: Bool { remote.isAvailable && remote.count < limit }
         let start = mark()
         guard waits else {
@@ -180,11 +181,22 @@ package final class RowLocks {
             return false
         }
         let wait = LockWait(for: name, on: cluster, mirrors: mirrors)
+        if !usesCluster {
+            if try mirror(within: 0) { return true }
+            // The cluster has to see this wait, even beyond the budget.
+            limit = Limits.sqlLocksForClauses
+        }
+        var pause = Limits.sqlLostMirrorMilliseconds
         while usesCluster {
             _ = try inCluster(wait)
+            if try mirror(within: 0) { return true }
+            // As with a local row, a sharer passes a writer that only waits.
+            if name.isShared, usesCluster, !mirrors.table.hasExclusiveHolder(name) { return true }
             if try mirror(within: Limits.sqlMirrorWaitMilliseconds) { return true }
             try release(since: start)
-            try wait.proceed()
+            // A may get its lock back, and then the cluster has to see that B waits.
+            try wait.proceed(within: pause)
+            pause = min(2 * pause, Limits.sqlLockSeconds * 1000)
         }
         // PostgreSQL applies `lock_timeout` to this wait.
         return try mirror(within: nil)

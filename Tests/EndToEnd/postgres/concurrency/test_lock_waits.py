@@ -243,6 +243,39 @@ def test_one_server_needs_no_locks_in_the_cluster(sql, peer, proxy, refusal):
         assert "newer program" in str(sql.error("INSERT INTO t SELECT generate_series(9, 10009)"))
 
 
+def test_deadlock_through_lost_locks_of_two_servers_ends(start, sql, connect, schema):
+    node = start()
+    sql.attach(f"far_{schema}", node.url)
+    sql.run(CREATE)
+    sessions = connect("0101")
+    for session in sessions:
+        session.attach(f"far_{schema}", node.url)
+    for row, session in enumerate(sessions, 1):
+        if row == 3:
+            node.kill()
+            node.start()
+        session.run(f"BEGIN; {add(row)}")
+    for session, row in zip(sessions, (4, 3, 1, 2), strict=True):
+        session.send(f"{add(row)}; COMMIT")
+    until(lambda: all(session.has_result() for session in sessions))
+    failures = list(filter(None, (session.outcome() for session in sessions)))
+    assert set(failures) <= {"40001", "40P01"}
+    assert int(sql.value("SELECT sum(n) FROM t")) == 2 * (4 - len(failures)) > 0
+
+
+def test_sharer_passes_a_waiting_writer(sql, connect):
+    writer, sharer = connect("00")
+    share = "SELECT n FROM t WHERE id = 1 FOR SHARE"
+    sql.run(f"BEGIN; {share}")
+    writer.send(add(1))
+    until(lambda: sql.value(f"SELECT pg_blocking_pids({writer.pid})") != "{}")
+    assert not sql.blocks(sharer, f"BEGIN; {share}")
+    assert sharer.receive() == [("0",)]
+    for session in (sql, sharer):
+        session.run("COMMIT")
+    assert writer.receive() == [("1",)]
+
+
 def test_killed_backend_releases_its_rows(sql, schema):
     with Server() as server, server.attached(schema, os.environ["MARTLET_URL"]) as doomed:
         doomed.run(f"BEGIN; {add(1)}")

@@ -80,8 +80,8 @@ def test_no_transaction_fails(new_cluster, sql, other, schema, place, rounds):
         sql.run(f"CREATE SCHEMA {schema}; SET search_path = {schema}")
     elif place == "three nodes":
         cluster = new_cluster(3)
-        for border in ("district", "orders", "stock"):
-            cluster.split(f"{schema}/{border}", "kv")
+        # The leaders are spread first, because a transfer may pass a lock to another client.
+        cluster.divide([], [f"{schema}/{table}" for table in ("district", "orders", "stock")])
         for number, server in enumerate(servers):
             server.attach(schema, cluster[number].url)
     sql.run(TABLES)
