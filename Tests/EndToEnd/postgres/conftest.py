@@ -4,10 +4,11 @@ import itertools
 import os
 import threading
 from http.server import ThreadingHTTPServer
+from pathlib import Path
 
 import pytest
 from relay import Relay
-from servers import Server
+from servers import Server, crashes
 from sessions import Session
 
 NUMBERS = itertools.count()
@@ -24,6 +25,16 @@ def second_server():
         with Session(server.host) as session:
             session.run("CREATE EXTENSION martlet")
         yield server
+        assert crashes(server.host / "log") == []
+
+
+@pytest.fixture(scope="module", autouse=True)
+def no_crashes():
+    """A server recovers so quickly that the next test may not notice."""
+    log = Path(os.environ["PGHOST"], "postgres.log")
+    earlier = crashes(log)
+    yield
+    assert crashes(log) == earlier
 
 
 @pytest.fixture

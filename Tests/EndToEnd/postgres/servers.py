@@ -22,6 +22,12 @@ def private_folder():
     return folder
 
 
+def crashes(log):
+    """The lines of a server's log that report a crashed backend."""
+    lines = log.read_text(errors="replace").splitlines()
+    return [line for line in lines if "terminated by signal" in line or "Fatal error" in line]
+
+
 class Server:
     """By default it listens only on a socket in the folder `host`."""
 

@@ -61,6 +61,7 @@ class Session:
         self._handler = NoticeHandler(lambda _, text: self.notices.append(text.decode()))
         libpq.PQsetNoticeProcessor(self._connection, self._handler, None)
         self.pid = libpq.PQbackendPID(self._connection)
+        assert self.pid, libpq.PQerrorMessage(self._connection)
         self.run(f"SET martlet.timeout = '{PATIENCE // 2}s'")
 
     def __enter__(self):

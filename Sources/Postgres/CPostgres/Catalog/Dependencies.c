@@ -11,6 +11,7 @@
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_depend.h"
 #include "parser/parse_type.h"
+#include "storage/ipc.h"
 #include "storage/lmgr.h"
 #include "utils/fmgroids.h"
 #include "utils/syscache.h"
@@ -92,7 +93,8 @@ static void note_drop(ObjectAddress object) {
 
 static void note_access(ObjectAccessType access, Oid class, Oid oid, int column, void *argument) {
     if (next_access) next_access(access, class, oid, column, argument);
-    if (!effects || is_importing || access > OAT_POST_ALTER) return;
+    // An exit drops temporary tables while `effects` still points at the aborted statement.
+    if (proc_exit_inprogress || !effects || is_importing || access > OAT_POST_ALTER) return;
     Node *statement = effects->statement;
     ObjectAddress object = {class, oid, column};
     MemoryContext outer = MemoryContextSwitchTo(effects->memory);

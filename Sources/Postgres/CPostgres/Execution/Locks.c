@@ -7,6 +7,7 @@
 
 #include <poll.h>
 
+#include "storage/ipc.h"
 #include "storage/lock.h"
 #include "storage/proc.h"
 #include "utils/resowner.h"
@@ -42,6 +43,8 @@ static bool has_response(int milliseconds) {
 
 // Runs in a signal handler, which then sets the latch.
 static void watch_wait(void) {
+    // A terminated waiter exits with this timer running, and gives up MyProc on its way.
+    if (proc_exit_inprogress) return;
     if (has_cancelled || QueryCancelPending || MyProc->waitStatus != PROC_WAIT_STATUS_WAITING)
         return;
     if (has_response(0) || GetCurrentTimestamp() >= wait_end)

@@ -1,5 +1,8 @@
 // Ties Martlet's transaction to PostgreSQL's: the commit, savepoints, the version that a statement
 // reads, and the end of its locks.
+//
+// A backend that is terminated while it waits for a lock exits on top of Swift's frames. So nothing
+// here calls Swift during an exit. The locks of the process end with its connection.
 #include "references.h"
 
 #include "access/parallel.h"
@@ -16,7 +19,7 @@ bool has_imported_snapshot, is_cleaning_up;
 
 static void release_statement(void *argument) {
     Statement *statement = argument;
-    if (--statement->users > 0) return;
+    if (proc_exit_inprogress || --statement->users > 0) return;
     for (Statement **link = &statements; *link; link = &(*link)->next) {
         if (*link != statement) continue;
         *link = statement->next;
@@ -127,6 +130,7 @@ static void clean_up(ResourceReleasePhase phase, bool is_commit UNUSED, bool is_
 }
 
 static void end_transaction(XactEvent event, void *argument UNUSED) {
+    if (proc_exit_inprogress) return;
     switch (event) {
     case XACT_EVENT_PRE_COMMIT:
         if (!martlet_has_writes()) break;
@@ -145,8 +149,7 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
         break;
     case XACT_EVENT_PARALLEL_PRE_COMMIT: break;
     default:
-        // The locks of a process that exits end with its connection.
-        if (!proc_exit_inprogress) martlet_release_locks();
+        martlet_release_locks();
         martlet_end_transaction();
         forget_pending_checks();
         has_run_query = has_imported_snapshot = false;
@@ -167,10 +170,10 @@ static void roll_back_locks(SubTransactionId id) {
 
 static void end_subtransaction(SubXactEvent event, SubTransactionId id,
                                SubTransactionId parent UNUSED, void *argument UNUSED) {
-    if (event != SUBXACT_EVENT_ABORT_SUB) return;
+    if (proc_exit_inprogress || event != SUBXACT_EVENT_ABORT_SUB) return;
     martlet_roll_back_subtransaction(id);
     roll_back_pending_checks(id);
-    if (!proc_exit_inprogress) roll_back_locks(id);
+    roll_back_locks(id);
     if (first_local_write >= id) first_local_write = InvalidSubTransactionId;
     for (Statement *open = statements; open; open = open->next)
         if (open->subtransaction >= id) open->snapshot = NULL;
