@@ -66,6 +66,7 @@ import Testing
             try node.waitForHit(of: name)
             #expect(put.isRunning, "it was answered before it was done")
             node.program.send(SIGKILL)
+            try #require(node.program.wait(.seconds(20)) != nil)
             let answer = try #require(put.wait(.seconds(20)))
             #expect(answer.status != 0, "\(answer.text)")
 
