@@ -17,6 +17,7 @@ internal import Node
 internal import Raft
 internal import Replication
 internal import Storage
+internal import Transactions
 
 package final class World {
     package let options: WorldOptions
@@ -195,9 +196,10 @@ package final class World {
     /// world are deadlines of finished requests.
     private func drain() {
         // A cluster must converge within this time. It includes the 30 seconds after which a
-        // request times out whose reply was dropped.
+        // request times out whose reply was dropped. A step of an open transaction adds its wait.
+        let lockWait = open.clients.isEmpty ? 0 : Limits.keyWaitSeconds
         let limit =
-            events.now + shape.duration + .seconds(nodes.count > 1 ? 45 : 120)
+            events.now + shape.duration + .seconds(nodes.count > 1 ? 45 + lockWait : 120)
             + (shape.placement?.settlingTime ?? .zero)
         while let next = events.nextInstant, next < limit, violations.count < 20, !isAtRest {
             runNextEvent()
