@@ -26,9 +26,11 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Added the survey of health, the lineages of stores, the order to split, and
     /// `QueryStep.isBeyondFirstRelease`.
     package static let health = ProgramLevel(8)
+    /// Added the handover of key locks between leaders, and the links that each store reports.
+    package static let zones = ProgramLevel(9)
 
     /// The level of this program. A release has one level, however much it adds.
-    package static let current = health
+    package static let current = zones
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }
     package var description: String { String(number) }
