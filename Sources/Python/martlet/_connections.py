@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import selectors
 import socket
 import ssl
@@ -11,7 +12,7 @@ import time
 import weakref
 from collections import deque
 from typing import Final, NamedTuple
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 from . import _sockets
 from ._runtime import Runtime, is_ready
@@ -38,12 +39,19 @@ class Connections:
         parts = urlsplit(url)
         if parts.username is not None:
             raise ValueError("An address must not contain a user name. Use token=.")
-        has_rest = parts.path not in ("", "/") or parts.query or parts.fragment
+        has_rest = parts.query or parts.fragment
         if parts.scheme not in ("http", "https") or not parts.hostname or has_rest:
             raise ValueError(f"{url!r} is no address of a node. Write it as http://host:7171.")
-        self.url = f"{parts.scheme}://{parts.netloc}"
+        #: The path under which a proxy serves the node. A comma would divide a list of addresses.
+        self.path = quote(parts.path.rstrip("/"), safe="/%:@!$&'()*+;=")
+        # Below a key space, a node would take the route of each write for a key, and store it.
+        if route := re.search("^/v1$|/v1/(kv|raw)(/.*)?$", self.path):
+            raise ValueError(f"{url!r} is no address of a node. Leave out {route[0]}.")
+        self.url = f"{parts.scheme}://{parts.netloc}{self.path}"
+        # The port must not count as a part of the name's last label.
+        name, colon, rest = parts.netloc.partition(":")
         #: The value of the header field `Host`.
-        self.authority = parts.netloc.encode("idna").decode()
+        self.authority = name.encode("idna").decode() + colon + rest
         self._host = parts.hostname
         self._tls = ssl.create_default_context(cafile=tls_ca) if parts.scheme == "https" else None
         self._port = parts.port or (443 if self._tls else 80)

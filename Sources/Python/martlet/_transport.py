@@ -312,7 +312,7 @@ def _message(node: Connections, request: Request, header: str | None, seconds: f
     if request.body is not None:
         fields |= {"Content-Type": "application/json", "Content-Length": str(len(request.body))}
     head = "".join(f"{name}: {value}\r\n" for name, value in fields.items() if value is not None)
-    start = f"{request.method} {request.target} HTTP/1.1\r\n"
+    start = f"{request.method} {node.path}{request.target} HTTP/1.1\r\n"
     return f"{start}{head}\r\n".encode() + (request.body or b"")
 
 
