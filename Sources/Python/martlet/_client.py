@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import inspect
 import os
+import weakref
 from collections.abc import Awaitable, Callable, Iterable
 from datetime import timedelta
 from typing import ClassVar, Final, TypeVar
@@ -32,6 +33,8 @@ class BaseClient:
     """The settings and connections of a client."""
 
     _new_runtime: ClassVar[Callable[[], Runtime]]
+    #: The clients from which this one is derived, directly or not.
+    _origins: tuple[weakref.ref[BaseClient], ...] = ()
 
     def __init__(
         self,
@@ -62,6 +65,15 @@ class BaseClient:
         """The current value of the header field `Authorization`."""
         return self._transport.credentials.header
 
+    @authorization.setter
+    def authorization(self, header: str | None) -> None:
+        credentials = Credentials(header)
+        credentials.has_changed = True
+        # Other clients of these connections, and the work in progress, keep their secret.
+        transport = copy.copy(self._transport)
+        transport.credentials = credentials
+        self._transport = transport
+
     def with_timeout(self: _Client, timeout: float | timedelta) -> _Client:
         """Returns a client with another timeout, which shares the connections of this one."""
         other = copy.copy(self)
@@ -69,8 +81,13 @@ class BaseClient:
         return other
 
     def close(self) -> None:
-        """Closes the idle connections and the watches that have been read. A later request opens
-        a new connection."""
+        """Closes the idle connections. A later request opens a new one.
+
+        It also ends the watches that have been read, of this client and of those derived from it.
+        """
+        for reference in self._transport.watches.valuerefs():
+            if (watch := reference()) and any(each is self for each in watch.client._lineage()):
+                watch.close()
         self._transport.close()
 
     def __repr__(self) -> str:
@@ -79,12 +96,13 @@ class BaseClient:
     def __copy__(self: _Client) -> _Client:
         other = object.__new__(type(self))
         other.__dict__.update(self.__dict__)
+        other._origins = tuple(weakref.ref(each) for each in self._lineage())
         return other
 
     def __getstate__(self) -> Json:
         urls = [node.url for node in self._transport.nodes]
         own = {"_transport": urls, "_runtime": None, "_credentials": self._transport.credentials}
-        return self.__dict__ | own
+        return self.__dict__ | own | {"_origins": ()}
 
     def __setstate__(self, state: Json) -> None:
         # The state of version 0.2.0 has only the header.
@@ -95,7 +113,11 @@ class BaseClient:
 
     @property
     def _rules(self) -> Commands:
-        return Commands(self._transport, self._runtime, self.timeout)
+        return Commands(self._transport, self._runtime, self.timeout, self)
+
+    def _lineage(self) -> list[BaseClient]:
+        """Returns this client and those of its origins that still exist."""
+        return [self, *(client for each in self._origins if (client := each()) is not None)]
 
 
 async def _async_watch(follower: Awaitable[Follower]) -> AsyncWatch:
@@ -151,7 +173,7 @@ class Client(BaseClient):
                 result = function(Transaction(attempt))
             except StopIteration as error:
                 raise _Exhausted(error) from None
-            is_deferred = inspect.iscoroutine(result) or inspect.isasyncgen(result)
+            is_deferred = inspect.iscoroutine(result) or inspect.isasyncgenfunction(function)
             if is_deferred or inspect.isgeneratorfunction(function):
                 raise TypeError(
                     "transact needs a plain function: the body of a coroutine or a generator would "

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Awaitable, Callable, Iterable
+from dataclasses import dataclass
 from typing import Any, Final, TypeVar
 
 from ._errors import Conflict, OutcomeUnknown, PreconditionFailed, SnapshotExpired
@@ -38,7 +39,11 @@ REPEAT_SECONDS_MAX: Final = 23 * 3600
 _T = TypeVar("_T")
 
 
+@dataclass(frozen=True)
 class Commands(Reads):
+    #: The client to which the watches belong.
+    client: object
+
     async def watch(
         self,
         prefix: Data | None = None,
@@ -60,7 +65,7 @@ class Commands(Reads):
             raise ValueError("Give a key or a range, but not both.")
         query |= flags(previous=previous, keys_only=keys_only)
         since = await self.version() if since is None else to_integer(since, "since")
-        return Follower(self, query, since, ends_with_client=True)
+        return Follower(self, query, since, self.client)
 
     async def put(
         self,

@@ -127,7 +127,7 @@ class BaseLock:
         reads = replace(self._commands, timeout=WATCH_TIMEOUT_SECONDS)
         query = {**encode("key", self.key), "keys_only": "true"}
         try:
-            await Follower(reads, query, version, ends_with_client=False).poll(wait)
+            await Follower(reads, query, version, client=None).poll(wait)
         except MartletError as error:
             _log.debug("The lock %s cannot be watched: %s", show(self.key), error)
             return False

@@ -17,7 +17,7 @@ import time
 import uuid
 import weakref
 from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple, Protocol
+from typing import Any, Final, NamedTuple, Protocol
 
 from . import _sockets
 from ._connections import Connections
@@ -119,6 +119,9 @@ def encode_body(body: Json) -> bytes:
 
 
 class Closable(Protocol):
+    #: The client that has made it.
+    client: Any
+
     def close(self) -> None:
         """Ends it."""
 
@@ -141,7 +144,7 @@ class Transport:
             raise ValueError("Give at least one address, such as http://127.0.0.1:7171.")
         self.nodes = [Connections(url, tls_ca) for url in urls]
         self.credentials = credentials
-        #: The watches that `close` ends, by their `id`.
+        #: The watches that have been read, by their `id`. They end with their clients.
         self.watches: weakref.WeakValueDictionary[int, Closable] = weakref.WeakValueDictionary()
         #: The index of the node that gets the next request.
         self._current = 0
@@ -194,9 +197,6 @@ class Transport:
         self._current = (index + 1) % len(self.nodes)
 
     def close(self) -> None:
-        for reference in self.watches.valuerefs():
-            if watch := reference():
-                watch.close()
         for node in self.nodes:
             node.close()
 

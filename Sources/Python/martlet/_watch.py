@@ -25,7 +25,7 @@ from ._reads import Reads
 from ._request import Request, target_of
 from ._runtime import Stop, Stopped, run
 from ._stream import NDJSON, Stream
-from ._values import Decoding, Entry, Json, Seconds, entry_of, to_seconds
+from ._values import Decoding, Entry, Json, Seconds, entry_of, to_integer, to_seconds
 
 #: The longest wait of one request, in seconds. It is below the 60 after which proxies give up.
 WAIT_SECONDS_MAX: Final = 10
@@ -61,12 +61,14 @@ class Commit:
 class Follower:
     """The state of a watch. It has one consumer, but any thread may close it."""
 
-    def __init__(self, reads: Reads, query: Json, since: int, ends_with_client: bool) -> None:
+    def __init__(self, reads: Reads, query: Json, since: int, client: object) -> None:
         self.version = since
+        #: The client whose `close` ends it, or None.
+        self.client = client
         self._stop = Stop()
         self._reads = replace(reads, runtime=reads.runtime.until(self._stop))
-        self._query = query
-        self._ends_with_client = ends_with_client
+        self.query = query
+        self._ends_with_client = client is not None
         self._fetched_until = since
         #: The commits of at most one response, or of one piece of the stream.
         self._fetched: deque[Commit] = deque()
@@ -101,6 +103,12 @@ class Follower:
             raise WatchClosed(
                 f"The watch is closed. Continue with a new one that has since={self.version}."
             ) from None
+
+    def continue_after(self, version: int) -> None:
+        with contextlib.suppress(Stopped), self._reading():
+            self._drop_stream()
+            self._fetched.clear()
+        self.version = self._fetched_until = version
 
     def close(self) -> None:
         self._stop.set()
@@ -138,7 +146,7 @@ class Follower:
 
     async def _fetch(self, wait: int) -> None:
         self._drop_stream()
-        query = {**self._query, "since": self._fetched_until}
+        query = {**self.query, "since": self._fetched_until}
         response = await self._reads.send(Request.long_poll("/v1/changes", query, wait))
         self._add(response["commits"], response["version"])
 
@@ -146,7 +154,7 @@ class Follower:
         transport, runtime = self._reads.transport, self._reads.runtime
         try:
             if self._stream is None or self._stream.is_inherited:
-                target = target_of("/v1/watch", {**self._query, "since": self._fetched_until})
+                target = target_of("/v1/watch", {**self.query, "since": self._fetched_until})
                 request = Request("GET", target, accept=NDJSON)
                 self._stream = await transport.open_stream(runtime, request, self._reads.timeout)
             for event in await self._stream.read(runtime):
@@ -185,6 +193,22 @@ class BaseWatch:
         """All commits up to this version have been returned. It is the `since` of a later watch."""
         return self._follower.version
 
+    @version.setter
+    def version(self, version: int) -> None:
+        self._follower.continue_after(to_integer(version, "version"))
+
+    def __copy__(self) -> BaseWatch:
+        return type(self)(self._follower)
+
+    def __getstate__(self) -> Json:
+        # The names are those of version 0.2.0, so that its pickles load too.
+        follower = self._follower
+        return {"_client": follower.client, "_query": follower.query, "version": self.version}
+
+    def __setstate__(self, state: Json) -> None:
+        client = state["_client"]
+        self._follower = Follower(client._rules, state["_query"], state["version"], client)
+
     def close(self) -> None:
         """Ends the iteration, also in another thread or task, and closes the connection."""
         self._follower.close()
@@ -193,7 +217,7 @@ class BaseWatch:
 class Watch(BaseWatch):
     """The result of `Client.watch`: an iterator of commits, which only `close` ends.
 
-    After an exception such as `Unavailable` it continues where it was.
+    After an exception such as `Unavailable` it continues where it was. So does a pickled copy.
     """
 
     def __enter__(self) -> Watch:
