@@ -12,7 +12,15 @@ import selectors
 import socket
 import threading
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator, Sequence
+from collections.abc import (
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Coroutine,
+    Generator,
+    Iterator,
+    Sequence,
+)
 from typing import Any, Final, Protocol, TypeVar
 
 #: How often a thread that waits for a socket checks its `Stop`, in seconds. Closing the socket
@@ -146,11 +154,29 @@ def run(work: Coroutine[Any, Any, _T]) -> _T:
 
 def iterate(items: AsyncIterator[_T]) -> Iterator[_T]:
     """Yields the items of an iterator that waits only through `Blocking`."""
-    while True:
-        try:
-            next(items.__anext__().__await__())
-        except StopIteration as end:
-            item: _T = end.value
-        except StopAsyncIteration:
-            return
-        yield item
+    return _Items(items)
+
+
+class _Items(Generator[_T, None, None]):
+    """It continues after an exception. A plain generator would then report the end of its range,
+    and a transaction would act on an end that it has never read."""
+
+    def __init__(self, items: AsyncIterator[_T]) -> None:
+        self._items: AsyncIterator[_T] | None = items
+
+    def send(self, value: None = None, /) -> _T:
+        if self._items is not None:
+            try:
+                next(self._items.__anext__().__await__())
+            except StopIteration as end:
+                item: _T = end.value
+                return item
+            except StopAsyncIteration:
+                self._items = None
+        raise StopIteration
+
+    __next__ = send
+
+    def throw(self, error: Any, /, *_: Any) -> _T:
+        self._items = None
+        raise error

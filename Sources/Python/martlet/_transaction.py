@@ -5,12 +5,13 @@ The commit lists everything that its function has seen, which makes it serializa
 
 from __future__ import annotations
 
+import itertools
 import math
 import weakref
 from collections import deque
 from collections.abc import AsyncIterator, Iterable
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NoReturn
 
 from ._facade import adapted, awaited, blocking, unchanged
 from ._operations import Delete, DeleteRange, Operation, Put
@@ -106,10 +107,15 @@ class Attempt:
         self._reads = reads
         self.is_open = True
         self._read: dict[bytes, Entry | None] = {}
+        #: The keys of the reads in progress. A task may deliver them after the function's end.
+        self._awaited: list[list[bytes]] = []
         self._scans: list[tuple[_Progress, weakref.ref[_Scan]]] = []
         #: The last write of each key. All of them are later than the deletions of their ranges.
         self._written: dict[bytes, _Write] = {}
         self._deleted: list[DeleteRange] = []
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("The commit would miss what a copy reads and writes. Pass entries instead.")
 
     def put(self, key: Data, value: Value, *, ttl: Seconds | Keep | None = None) -> None:
         """Writes a value, which expires `ttl` seconds after the commit, or as before with KEEP."""
@@ -154,7 +160,11 @@ class Attempt:
 
     async def _fetch(self, keys: Iterable[bytes]) -> None:
         missing = [key for key in dict.fromkeys(keys) if key not in self._read]
-        found = await self._reads.get_many(missing, at=self.version)
+        self._awaited.append(missing)
+        try:
+            found = await self._reads.get_many(missing, at=self.version)
+        finally:
+            self._awaited.remove(missing)
         self._read.update(zip(missing, found, strict=True))
 
     def scan(
@@ -203,10 +213,11 @@ class Attempt:
         has_expiry = any((entry := self._read[key]) and entry.expires_at for key in kept)
         now = time_of(await self._reads.version() if has_expiry else self.version)
         writes = [self._operation(key, write, now) for key, write in self._written.items()]
+        read_keys = dict.fromkeys(itertools.chain(self._read, *self._awaited))
         return {
             "read_version": str(self.version),
             "ops": [operation.fields for operation in (*self._deleted, *writes)],
-            "read_keys": [encode("key", key) for key in self._read],
+            "read_keys": [encode("key", key) for key in read_keys],
             "read_ranges": read_ranges,
         }
 
