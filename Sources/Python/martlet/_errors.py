@@ -8,7 +8,7 @@ from ._request import Request
 
 
 class MartletError(Exception):
-    """The base of all exceptions. A failed write had no effect, except after `OutcomeUnknown`."""
+    """A request has failed. A write then had no effect, except after `OutcomeUnknown`."""
 
     def __init__(self, message: str, problem: dict[str, Any] | None = None) -> None:
         super().__init__(message)
@@ -152,12 +152,25 @@ _BY_STATUS: dict[int, type[MartletError]] = {
 }
 
 
+def cause_of(error: MartletError) -> str:
+    """Names an error within another message. It leaves out the advice of the node, which knows
+    nothing of earlier requests, and may say that nothing was written."""
+    return error.code or str(error)
+
+
 def error_of(url: str, status: int, problem: dict[str, Any] | None) -> MartletError:
     """Returns the exception for a response. A proxy's response has no problem document."""
     if problem is None:
         return _BY_STATUS.get(status, ServerError)(
             f"{url} responded with status {status}, but not as a Martlet node does. "
             "Check the address, and the proxy if there is one."
+        )
+    if problem["code"] == "txn_ended" and problem.get("retry") != "new_transaction":
+        # This is no `Conflict`, after which callers run their transaction again.
+        return InvalidRequest(
+            "txn_ended: Another request has committed the transaction, or is committing it. Do "
+            "not run it again unless GET /v1/txns/{txn_id} shows not_committed.",
+            problem,
         )
     other = InvalidRequest if 400 <= status < 500 else ServerError
     kind = _BY_CODE.get(problem["code"]) or _BY_STATUS.get(status, other)

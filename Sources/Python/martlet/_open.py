@@ -22,7 +22,7 @@ from collections.abc import (
 from dataclasses import dataclass, replace
 from typing import Any, Concatenate, Final, ParamSpec, TypeVar
 
-from ._errors import MartletError, OutcomeUnknown, TransactionAborted, error_of
+from ._errors import MartletError, OutcomeUnknown, TransactionAborted, cause_of, error_of
 from ._facade import adapted, awaited, blocking, unchanged
 from ._operations import Delete, Get, Put
 from ._reads import PAGE_ENTRIES, Reads, keys_of
@@ -113,8 +113,13 @@ class Steps:
     async def keepalive(self) -> None:
         """Restarts the idle time, as every step does."""
         self._check_open()
-        if self.id is not None:
-            await self._reads.send(self._request("keepalive"))
+        try:
+            if self.id is not None:
+                await self._reads.send(self._request("keepalive"))
+        except MartletError:
+            # If the commit has overtaken it, an exception would pass for a failed transaction.
+            if self._is_open:
+                raise
 
     def enter(self) -> None:
         if not self._is_new:
@@ -123,30 +128,50 @@ class Steps:
 
     async def exit(self, should_commit: bool) -> None:
         self._is_open = False
-        if not should_commit:
-            return await self._reads.runtime.finish(self._roll_back())
+        can_commit = not self._is_broken and not self._in_use.locked()
+        if should_commit and can_commit:
+            return await self.commit(b"", self._reads.timeout)
+        await self._reads.runtime.finish(self._roll_back(may_have_committed=False))
+        if should_commit:
+            raise _aborted()
+
+    async def commit(self, body: bytes, timeout: float) -> None:
+        """Commits, with the further reads and writes in `body`. A failure rolls back."""
+        if self.id is None:
+            return
+        # Writes without a lock wait for their keys only now.
+        target = f"/v1/txns/{self.id}/commit?wait_seconds={self._wait}"
+        request = Request("POST", target, body, self.id, wait=self._wait, sends_key=False)
         try:
-            if self._is_broken or self._in_use.locked():
-                raise _aborted()
-            if self.id is not None:
-                # Writes beyond the limit of locks wait for their keys only now.
-                commit = self._request(f"commit?wait_seconds={self._wait}")
-                commit = replace(commit, idempotency_key=self.id, sends_key=False, wait=self._wait)
-                self.version = int((await self._reads.send(commit)).get("version", 0)) or None
+            response = await replace(self._reads, timeout=timeout).send(request)
         except OutcomeUnknown:
             raise
-        except BaseException:
-            await self._reads.runtime.finish(self._roll_back())
+        except BaseException as error:
+            is_interrupted = not isinstance(error, MartletError)
+            await self._reads.runtime.finish(self._roll_back(may_have_committed=is_interrupted))
             raise
+        self.version = int(response.get("version", 0)) or None
 
-    async def _roll_back(self) -> None:
+    async def _roll_back(self, may_have_committed: bool) -> None:
         if self.id is None:
             return
         try:
             reads = replace(self._reads, timeout=min(self._reads.timeout, self._ttl))
             await reads.send(self._request("rollback"))
         except MartletError as error:
-            _log.warning("A rollback has failed. The locks end after their ttl: %s", error)
+            if error.code == "txn_ended":
+                _log.warning("The transaction %s has committed. Do not run it again.", self.id)
+            elif may_have_committed:
+                _log.warning(
+                    "An interrupted commit may take effect. Do not run it again unless GET "
+                    "/v1/txns/%s shows not_committed. Its rollback ended with: %s",
+                    self.id,
+                    cause_of(error),
+                )
+            else:
+                _log.warning(
+                    "A rollback has failed. The locks end after their ttl: %s", cause_of(error)
+                )
 
     def _request(self, action: str) -> Request:
         return Request("POST", f"/v1/txns/{self.id}/{action}", b"")

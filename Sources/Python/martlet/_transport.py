@@ -31,6 +31,7 @@ from ._errors import (
     TooLarge,
     Unavailable,
     UntrustedCertificate,
+    cause_of,
     error_of,
 )
 from ._http import Response
@@ -72,13 +73,14 @@ _RECORDED_CODES: Final = frozenset(
     )
 )
 _NO_KEY: Final = (
-    "The write may or may not have taken effect, and has no idempotency key. Read its keys before "
-    "you send it again. The attempt ended with:"
+    "The write may or may not have taken effect, and has no idempotency key. Read its keys. It "
+    "may still arrive after that, so send it again only if it may take effect twice, or if its "
+    "condition prevents that. The attempt ended with:"
 )
 _OTHER_SECRET: Final = (
     "The write may or may not have taken effect, and its secret has been replaced or is no longer "
     "valid. Outcomes belong to their token: if it was only rotated, pass this exception to "
-    "repeat() of a new client. Otherwise read the keys of the write."
+    "repeat() of a new client. Otherwise read the keys of the write, which may still arrive."
 )
 # The caller may seed the global generator, and forked processes would then pause in step.
 jitter: Final = random.SystemRandom()
@@ -235,7 +237,7 @@ class Transport:
                 is_uncertain |= outcome.is_uncertain and request.idempotency_key is not None
                 if is_uncertain and not request.idempotency_key:
                     self.leave(index)
-                    raise _unknown_outcome(request, None, f"{_NO_KEY} {error}") from error
+                    raise _unknown_outcome(request, None, f"{_NO_KEY} {cause_of(error)}") from error
                 # The secret of an uncertain write never changes. History otherwise: (1) a write
                 # succeeds, and its response is lost; (2) the file gets another token; (3) the
                 # repetition finds no outcome of that token, and takes effect again.
@@ -357,7 +359,8 @@ def _broken(node: Connections, cause: OSError, was_sent: bool) -> _Failure:
 def _advice(last: MartletError) -> str:
     return (
         "The write may or may not have taken effect. Do not send a new one: pass this exception "
-        f"to Client.repeat(), and it takes effect once. The last attempt ended with: {last}"
+        "to Client.repeat(), with the same token, and it takes effect once. The last attempt "
+        f"ended with: {cause_of(last)}"
     )
 
 
