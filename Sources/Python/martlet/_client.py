@@ -165,7 +165,8 @@ class Client(BaseClient):
         """Calls `function` with a serializable transaction, commits it, and returns its result.
 
         After a conflict it calls `function` again, until the timeout is over. The writes of at
-        most one call take effect, and none if `function` raises an exception.
+        most one call take effect, and none if `function` raises an exception. After a few
+        conflicts it first locks the keys of the previous call, so that other writers wait.
         """
 
         async def call(attempt: Attempt) -> _T:

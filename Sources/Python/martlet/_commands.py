@@ -7,12 +7,13 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass
 from typing import Any, Final, TypeVar
 
-from ._errors import Conflict, OutcomeUnknown, PreconditionFailed, SnapshotExpired
+from ._attempts import Attempts
+from ._errors import OutcomeUnknown, PreconditionFailed
 from ._operations import Compare, DeleteRange, Increment, Operation, Touch, TxnResult
 from ._reads import Reads, flags
 from ._request import IdempotencyKey, Request
 from ._transaction import Attempt
-from ._transport import encode_body, pauses, write_request
+from ._transport import encode_body, write_request
 from ._values import (
     KEEP,
     UNSET,
@@ -162,24 +163,7 @@ class Commands(Reads):
 
     async def transact(self, function: Callable[[Attempt], Awaitable[_T]]) -> tuple[_T, int]:
         """Returns the result of the function, and the version of its writes or else its reads."""
-        deadline = time.monotonic() + self.timeout
-        waits = pauses()
-        while True:
-            transaction = Attempt(self, await self.version())
-            try:
-                result = await function(transaction)
-            finally:
-                transaction.is_open = False
-            try:
-                if (body := await transaction.commit_body()) is None:
-                    return result, transaction.version
-                response = await self.send(write_request("POST", "/v1/commit", body, None))
-                return result, int(response["version"])
-            except (Conflict, SnapshotExpired):
-                pause = next(waits)
-                if time.monotonic() + pause > deadline:
-                    raise
-            await self.runtime.sleep(pause)
+        return await Attempts(self).run(function)
 
     async def repeat(self, error: OutcomeUnknown) -> dict[str, Any]:
         """Sends the write of an `OutcomeUnknown` again, and returns the node's JSON response.

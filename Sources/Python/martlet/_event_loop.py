@@ -11,25 +11,29 @@ import contextlib
 import selectors
 import socket
 import weakref
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from contextvars import ContextVar
 from typing import Any, Final, TypeVar
 
 from ._runtime import Runtime, Stop
 
 #: The requests of one client that run at a time in one loop. Further ones wait in order, so that
-#: a large `gather` does not use up the descriptors of the process.
+#: a large `gather` does not use up the descriptors of the process. As many calls of `transact`
+#: may hold or await locks, and these share as many further requests.
 REQUESTS_MAX: Final = 64
 
 _T = TypeVar("_T")
 # A loop refers to its tasks only weakly.
 _tasks: set[asyncio.Task[Any]] = set()
+# The queue in which the requests of the current task wait for their turns.
+_queue = ContextVar("martlet queue", default="requests")
 
 
 class EventLoop:
     def __init__(self, stop: Stop | None = None) -> None:
         self._stop = stop
-        self._turns: weakref.WeakKeyDictionary[object, _Turns] = weakref.WeakKeyDictionary()
+        self._turns = weakref.WeakKeyDictionary[object, defaultdict[str, _Turns]]()
 
     def until(self, stop: Stop) -> Runtime:
         return EventLoop(stop)
@@ -64,7 +68,22 @@ class EventLoop:
     async def take_turn(self, seconds: float) -> Callable[[], None] | None:
         if self._stop is not None:
             return lambda: None
-        turns = self._turns.setdefault(asyncio.get_running_loop(), _Turns())
+        return await self._take(_queue.get(), seconds)
+
+    async def take_locking_turn(self, seconds: float) -> Callable[[], None] | None:
+        if (end_turn := await self._take("locks", seconds)) is None:
+            return None
+        before = _queue.get()
+        _queue.set("requests of holders")
+
+        def end() -> None:
+            _queue.set(before)
+            end_turn()
+
+        return end
+
+    async def _take(self, queue: str, seconds: float) -> Callable[[], None] | None:
+        turns = self._turns.setdefault(asyncio.get_running_loop(), defaultdict(_Turns))[queue]
         return turns.end if await turns.take(seconds) else None
 
     def spawn(self, work: Coroutine[Any, Any, None], name: str) -> Callable[[], Awaitable[object]]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import functools
 import logging
 import threading
+import time
 from collections.abc import (
     AsyncIterator,
     Awaitable,
@@ -22,7 +23,7 @@ from collections.abc import (
 from dataclasses import dataclass, replace
 from typing import Any, Concatenate, Final, ParamSpec, TypeVar
 
-from ._errors import MartletError, OutcomeUnknown, TransactionAborted, cause_of, error_of
+from ._errors import MartletError, OutcomeUnknown, TooLarge, TransactionAborted, cause_of, error_of
 from ._facade import adapted, awaited, blocking, unchanged
 from ._operations import Delete, Get, Put
 from ._reads import PAGE_ENTRIES, Reads, keys_of
@@ -120,6 +121,18 @@ class Steps:
             # If the commit has overtaken it, an exception would pass for a failed transaction.
             if self._is_open:
                 raise
+
+    async def lock(self, keys: Iterable[bytes], until: float) -> None:
+        """Locks keys in ascending order, and waits for them until a time of `time.monotonic`."""
+        wanted, size = sorted(keys), PAGE_ENTRIES
+        while batch := wanted[:size]:
+            try:
+                await self.get_many(batch, lock=True, wait=max(1, int(until - time.monotonic())))
+                del wanted[:size]
+            except TooLarge:
+                # A lock comes with the value of its key, and the size of a response is limited.
+                if not (size := len(batch) // 2):
+                    raise
 
     def enter(self) -> None:
         if not self._is_new:

@@ -79,6 +79,10 @@ class Runtime(Protocol):
     async def take_turn(self, seconds: float) -> Callable[[], None] | None:
         """Waits until a request may begin. Returns the function that ends its turn, or None."""
 
+    async def take_locking_turn(self, seconds: float) -> Callable[[], None] | None:
+        """Waits in the same way until `transact` may take locks. During this turn the caller's
+        requests do not queue behind those of other callers, which may wait for its locks."""
+
     def spawn(self, work: Coroutine[Any, Any, None], name: str) -> Callable[[], Awaitable[object]]:
         """Starts work in the background, and returns a function that waits for its end."""
 
@@ -122,6 +126,8 @@ class Blocking:
     async def take_turn(self, seconds: float) -> Callable[[], None] | None:
         # The caller's threads limit the number of requests.
         return lambda: None
+
+    take_locking_turn = take_turn
 
     def spawn(self, work: Coroutine[Any, Any, None], name: str) -> Callable[[], Awaitable[object]]:
         thread = threading.Thread(target=run, args=[work], name=name, daemon=True)

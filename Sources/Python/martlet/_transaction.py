@@ -11,7 +11,7 @@ import weakref
 from collections import deque
 from collections.abc import AsyncIterator, Iterable
 from dataclasses import dataclass
-from typing import Final, NoReturn
+from typing import Final, NamedTuple, NoReturn
 
 from ._facade import adapted, awaited, blocking, unchanged
 from ._operations import Delete, DeleteRange, Operation, Put
@@ -39,6 +39,15 @@ from ._values import (
 KEEP_INTERVAL_SECONDS: Final = 2
 
 
+class UsedRange(NamedTuple):
+    """A range on which the commit of an attempt depends."""
+
+    keys: KeyRange
+    reverse: bool = False
+    #: The number of its first keys that matter, or of its last ones with `reverse`.
+    length: float = math.inf
+
+
 @dataclass(frozen=True)
 class _Write:
     #: None for a deletion.
@@ -51,6 +60,9 @@ class _Progress:
     """How much of its range a scan has shown to the function."""
 
     keys: KeyRange
+    reverse: bool
+    #: The number of entries that the function has taken.
+    taken: int = 0
     #: None before the first entry. It is the whole range once the scan has reported its end.
     seen: KeyRange | None = None
     #: The number of entries that the limit still allows.
@@ -67,15 +79,14 @@ class _Scan(AsyncIterator[Entry]):
         written: dict[bytes, Entry | None],
         deleted: list[KeyRange],
         progress: _Progress,
-        reverse: bool,
     ) -> None:
         self._stored = stored
         self._written = written
         self._deleted = deleted
         self._progress = progress
-        self._reverse = reverse
+        self._reverse = progress.reverse
         own = filter(None, written.values())
-        self._own = deque(sorted(own, key=lambda entry: entry.key, reverse=reverse))
+        self._own = deque(sorted(own, key=lambda entry: entry.key, reverse=self._reverse))
         self._ahead: Entry | None = None
 
     async def __anext__(self) -> Entry:
@@ -96,6 +107,7 @@ class _Scan(AsyncIterator[Entry]):
             self._ahead = None
         progress.seen = progress.keys.through(entry.key, self._reverse)
         progress.allowed -= 1
+        progress.taken += 1
         return entry
 
 
@@ -193,8 +205,8 @@ class Attempt:
             reverse=reverse,
             at=self.version,
         )
-        progress = _Progress(keys, allowed=math.inf if limit is None else limit)
-        scan = _Scan(stored, written, deleted, progress, reverse)
+        progress = _Progress(keys, reverse, allowed=math.inf if limit is None else limit)
+        scan = _Scan(stored, written, deleted, progress)
         self._scans.append((progress, weakref.ref(scan)))
         return scan
 
@@ -203,10 +215,10 @@ class Attempt:
         if not self._written and not self._deleted:
             return None
         # An unfinished scan that outlives the function may still show any part of its range.
-        ranges = (
-            progress.keys if progress.allowed and scan() else progress.seen
-            for progress, scan in self._scans
-        )
+        for progress, scan in self._scans:
+            if progress.allowed and scan():
+                progress.seen = progress.keys
+        ranges = (progress.seen for progress, _ in self._scans)
         read_ranges = [keys.fields for keys in dict.fromkeys(ranges) if keys is not None]
         kept = [key for key, write in self._written.items() if write.ttl is KEEP]
         await self._fetch(kept)
@@ -220,6 +232,17 @@ class Attempt:
             "read_keys": [encode("key", key) for key in read_keys],
             "read_ranges": read_ranges,
         }
+
+    def used_keys(self) -> list[bytes]:
+        return [*self._written, *self._read]
+
+    def used_ranges(self) -> list[UsedRange]:
+        scanned = [
+            UsedRange(each.keys, each.reverse, math.inf if each.seen == each.keys else each.taken)
+            for each, _ in self._scans
+            if each.seen is not None
+        ]
+        return list(dict.fromkeys(scanned + [UsedRange(each.range) for each in self._deleted]))
 
     def _operation(self, key: bytes, write: _Write, now: float) -> Operation:
         if write.entry is None:
