@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import logging
 import warnings
 from collections.abc import Sequence
 from typing import Final
 
 from .._client import Client
+from .._errors import InvalidRequest
 from .._request import Request
 from .._transport import encode_body
 from .._values import KeyRange
@@ -17,6 +19,8 @@ from .columns import Column
 LISTED_KEYS: Final = 1_000_000
 #: The rows of the pages that look for declared members. The first row usually has them all.
 _SEARCHED_ROWS: Final = (1, 100, *[1_000] * 10)
+
+_log = logging.getLogger("martlet")
 
 
 def list_types(client: Client, version: int, prefix: str, limit: int, depth: int) -> dict[str, str]:
@@ -48,7 +52,12 @@ def warn_of_missing(client: Client, version: int, prefix: str, columns: Sequence
         # As a bool, no value makes the page large.
         declared = [{**column.fields, "type": "bool"} for column in columns]
         asked = {**body, "columns": declared, "limit": limit}
-        page = client._send(Request("POST", "/v1/query", encode_body(asked)))
+        try:
+            page = client._send(Request("POST", "/v1/query", encode_body(asked)))
+        except InvalidRequest as error:
+            # A schema may exceed the limits of a query, as long as the selected columns do not.
+            _log.info("The members below %r were not checked: %s", prefix, error)
+            return
         if page["scanned"]:
             scanned += page["scanned"]
             columns = [each for each in columns if each.name in page.get("missing_columns", ())]
