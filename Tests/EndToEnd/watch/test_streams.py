@@ -1,14 +1,14 @@
 """`/v1/watch` and `/v1/changes` with curl, nginx and a browser."""
 
 import json
-import shutil
 import signal
 import socket
 
 import martlet
 import pytest
 from browser import Browser
-from harness import WAIT_SECONDS, free_port, until
+from harness import WAIT_SECONDS, until
+from harness.nginx import start_nginx
 from martlet import Delete, Put
 
 PROTOCOLS = ["--http1.0", "--http1.1", "--http2-prior-knowledge"]
@@ -51,19 +51,7 @@ def test_a_watch_over_tls(tls_node, programs, protocol):
 
 
 def test_nginx_with_its_defaults_holds_no_event_back(db, node, programs):
-    port, folder = free_port(), programs.folder
-    kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
-    (folder / "nginx.conf").write_text(f"""
-        daemon off; master_process off; pid {folder}/nginx.pid; error_log stderr;
-        events {{}}
-        http {{
-            access_log off; {" ".join(f"{kind}_temp_path {folder}/{kind};" for kind in kinds)}
-            server {{ listen 127.0.0.1:{port}; location / {{ proxy_pass {node.url}; }} }}
-        }}""")
-    program = shutil.which("nginx") or "/usr/sbin/nginx"
-    nginx = programs.start(program, "-e", "stderr", "-c", folder / "nginx.conf")
-    nginx.await_that((folder / "nginx.pid").exists, "listening nginx")
-    programs.url = f"http://127.0.0.1:{port}"
+    programs.url = start_nginx(programs, f"location / {{ proxy_pass {node.url}; }}")
     curl = watch(programs, "prefix=a/")
     check_a_transaction_arrives(db, curl)
     curl.kill()

@@ -1,0 +1,22 @@
+"""A real nginx on loopback, with its default settings."""
+
+import shutil
+
+from .ports import free_port
+
+
+def start_nginx(programs, locations):
+    """Returns its address. It ends with the other programs."""
+    port, folder = free_port(), programs.folder
+    kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+    (folder / "nginx.conf").write_text(f"""
+        daemon off; master_process off; pid {folder}/nginx.pid; error_log stderr;
+        events {{}}
+        http {{
+            access_log off; {" ".join(f"{kind}_temp_path {folder}/{kind};" for kind in kinds)}
+            server {{ listen 127.0.0.1:{port}; {locations} }}
+        }}""")
+    program = shutil.which("nginx") or "/usr/sbin/nginx"
+    nginx = programs.start(program, "-e", "stderr", "-p", folder, "-c", folder / "nginx.conf")
+    nginx.await_that((folder / "nginx.pid").exists, "listening nginx")
+    return f"http://127.0.0.1:{port}"

@@ -1,0 +1,33 @@
+"""Addresses with a path, behind nginx."""
+
+import asyncio
+import pickle
+
+import martlet
+import pytest
+from harness.nginx import start_nginx
+from martlet import _watch
+
+
+@pytest.mark.parametrize("path", ["/martlet", "/api/v1/é, x/"])
+def test_every_kind_of_request_stays_below_the_path(node, programs, monkeypatch, path):
+    location = f'location "{path.rstrip("/")}/" {{ proxy_pass {node.url}/; }}'
+    db = martlet.Client([start_nginx(programs, location + " location / { return 404; }") + path])
+    watch, key = db.watch(), "t//../%2F?"
+    assert db.put(key, {"n": 1}) == watch.poll(10).version
+    with db.transaction(ttl=600) as tx:
+        tx.put_many({b"\xff\xff\xff%d" % n: "" for n in range(1001)})
+        assert len(list(tx.scan())) == 1002
+    monkeypatch.delattr(_watch.Follower, "_fetch")
+    with watch:
+        assert next(watch).version == tx.version
+    with db.lock("lock"), martlet.snapshot(db.url) as snapshot:
+        assert snapshot.table("t").to_table().to_pylist() == [{"n": 1}]
+    assert pickle.loads(pickle.dumps(db)).get(key).json() == {"n": 1}
+    assert asyncio.run(martlet.AsyncClient(db.url).increment("n")) == 1
+
+
+@pytest.mark.parametrize("path", ["/v1", "/v1/kv/", "/v1/raw/a", "/martlet/v1/kv"])
+def test_a_route_of_the_node_is_no_address(node, path):
+    with pytest.raises(ValueError, match="Leave out /v1"):
+        martlet.Client(node.url + path)
