@@ -106,7 +106,7 @@ def measure(nodes, lua, kind):
     cluster.wait("the last commits", lambda: not metrics(nodes).get("martlet_txn_locks"))
     after = counters(nodes)
     count = sum(each["count"] for each in loads)
-    figure = {"rate": sum(each["rate"] for each in loads), "p50": loads[0]["p50"]}
+    figure = {"rate": sum(each["rate"] for each in loads), "p50": loads[0]["p50"], "count": count}
     spent = (time - threads.get(path, 0) for path, time in thread_times(nodes).items())
     figure[BUSIEST] = max(spent, default=0) / count
     return figure | {name: (after[name] - before[name]) / count for name in after}

@@ -1,8 +1,10 @@
 # Writes the results of the last `make bench` into the manual: `make bench-docs`.
 #
 # The text between `<!-- bench NAME -->` and `<!-- end -->` becomes the table NAME. A table that the
-# run lacks is removed, so that the manual never mixes two runs.
+# run lacks is removed, so that the manual never mixes two runs unnoticed. TABLES names the only
+# tables to replace, and each of them then states its own run.
 import json
+import os
 import re
 import sys
 from pathlib import Path
@@ -69,17 +71,25 @@ def main():
     rates = summary(tables)
     texts["summary"] = results.markdown(
         ["per second, or ms", *COLUMNS], [[title, *line] for title, line in rates.items()])
+    chosen = os.environ.get("TABLES", "").split()
+    if missing := set(chosen) - set(tables):
+        sys.exit(f"The run has no table {', '.join(missing)}. Choose from {', '.join(tables)}.")
+    for name in chosen:
+        texts[name] = f"This table is from a separate run of {texts['method']}\n\n{texts[name]}"
 
     def block(match):
+        if chosen and match[2] not in chosen:
+            return match[0]
         if match[2] not in texts:
             print(f"The run has no table {match[2]}.", file=sys.stderr)
         return f"{match[1]}\n{texts.get(match[2], 'This run has no figures here.')}\n\n{match[3]}"
 
-    write_chart(rates)
+    if not chosen:
+        write_chart(rates)
     for name in ("README.md", "docs/performance.md"):
         page = Path(ROOT, name)
         page.write_text(BLOCK.sub(block, page.read_text()))
-    print("Wrote README.md, docs/performance.md and docs/performance.svg.")
+    print(f"Wrote {', '.join(chosen) or 'all tables and the chart'} into the manual.")
 
 
 if __name__ == "__main__":

@@ -27,6 +27,7 @@ SUITES = ROOT / "Tests/EndToEnd"
 PARTS = {
     "node": ("bench/bench.py", 14),
     "across": ("bench/across.py", 12),
+    "idempotency": ("bench/idempotency.py", 4),
     "locks": ("bench/locks.py", 7),
     "failover": ("bench/failover.py", 2),
     "tls": ("bench/tls.py", 2),

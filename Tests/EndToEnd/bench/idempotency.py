@@ -1,0 +1,59 @@
+# The transactions of across.py across two regions, without and with an Idempotency-Key.
+#
+#   make bench bench-docs PARTS=idempotency TABLES=idempotency
+#
+# Only a transaction without the header can use async commit. The last row shows that each column
+# has measured its path.
+import contextlib
+import tempfile
+
+import across
+import load
+import results
+
+WITHOUT, WITH = "without `Idempotency-Key`", "with `Idempotency-Key`"
+ASYNC = "martlet_txn_async_commits_total"
+# Each request needs a key of its own, or it would only get a recorded response. Like a UUID, the
+# key begins with random digits.
+NEW_KEYS = r"""
+local plain, count = request, 0
+local run = io.open("/proc/sys/kernel/random/uuid"):read(18)
+request = function()
+  count = count + 1
+  local key = string.format("%08x-%s-%08x", math.random(2147483647), run, count)
+  return (plain():gsub("\r\n", "\r\nIdempotency-Key: " .. key .. "\r\n", 1))
+end
+"""
+
+
+def measure(nodes, lua, kind):
+    before = across.metrics(nodes)[ASYNC]
+    figure = across.measure(nodes, lua, kind)
+    # The requests that the end of a run interrupts still commit.
+    share = min(1, (across.metrics(nodes)[ASYNC] - before) / figure["count"])
+    return figure | {"async": round(100 * share)}
+
+
+def run():
+    with contextlib.ExitStack() as stack:
+        nodes = across.start(stack, across.MANY)
+        request = across.request_for("across", nodes)
+        scripts = {
+            name: load.write_script(
+                stack.enter_context(tempfile.TemporaryDirectory()), request, script)
+            for name, script in ((WITHOUT, ""), (WITH, NEW_KEYS))}
+        rates = results.alternate("rate", lambda lua: measure(nodes, lua, "across"), scripts)
+        times = results.alternate("latency", lambda lua: measure(nodes, lua, "latency"), scripts)
+
+    def row(title, figures, what):
+        return [title, *(results.median(figures[name], what) for name in scripts),
+                None if what == "async" else results.ratio(figures[WITH], figures[WITHOUT], what)]
+
+    results.save("idempotency", ["across two regions", *scripts, "with ÷ without"], [
+        row("transactions/s", rates, "rate"),
+        row("median latency of one client, ms", times, "p50"),
+        row("async commits, %", rates, "async")])
+
+
+if __name__ == "__main__":
+    run()
