@@ -135,6 +135,7 @@ struct CommitTests {
             let conflict = #"{"code":"txn_conflict","conflicts":[{"key":"\#(key)"}]}"#
             let nodes = ScriptedTransport([
                 .succeeded(), .succeeded(), .found(Users.hash), .reply(409, conflict),
+                .failed(comparison: 0), .found("new", "new"),
             ])
             return (
                 commit(on: nodes, .repeatableRead), nodes.requests.last?.keys("read_keys") ?? []

@@ -26,6 +26,25 @@ func checkURLs(_ urls: UnsafePointer<CChar>) -> Bool {
 @_cdecl("martlet_has_writes")
 func hasWrites() -> Bool { Backend.shared.current?.transaction.buffer.hasWrites == true }
 
+@_cdecl("martlet_has_strict_table_lock")
+func hasStrictTableLock() -> Bool { Backend.shared.current?.transaction.hasStrictTableLock == true }
+
+@_cdecl("martlet_lock_table")
+func lockTable(_ number: Int64, _ isStrict: Bool, _ waits: Bool) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (table, access) = try backend.table(number)
+        try backend.transaction(on: access)
+            .lock(table, isStrict: isStrict, waits: waits, at: Stamp(current: 0))
+    }
+}
+
+@_cdecl("martlet_release_table_locks")
+func releaseTableLocks(_ subtransaction: UInt32) -> Bool {
+    succeeds { backend throws(SQLError) in
+        try backend.current?.transaction.releaseTableLocks(from: subtransaction)
+    }
+}
+
 @_cdecl("martlet_commit")
 func commit() -> Bool {
     succeeds { backend throws(SQLError) in try backend.current?.transaction.commit() }
@@ -62,7 +81,7 @@ func releaseLocks() { Backend.shared.current?.transaction.locks?.end() }
 @_cdecl("martlet_take_snapshot")
 func takeSnapshot(_ cluster: UnsafePointer<MartletCluster>) -> Bool {
     succeeds { backend throws(SQLError) in
-        let transaction = try backend.separateTransaction(on: ClusterAccess(cluster))
+        let transaction = try backend.reader(on: ClusterAccess(cluster))
         try transaction.fix(transaction.view())
         backend.early = (ClusterAccess(cluster), transaction)
     }

@@ -87,6 +87,12 @@ extension Limits {
     static let sqlCommitLeaseSeconds = 120
     /// The time between two renewals. The rest of a lease allows for a slow request.
     static let sqlLeaseRenewalMilliseconds = 3_000
+    /// The pause between two requests that a lease always outlasts.
+    static let sqlSafePauseSeconds = sqlLeaseSeconds - sqlLeaseRenewalMilliseconds / 1000
+    /// Leases that one request renews, so that it counts as a small transaction.
+    static let sqlLeasesPerRenewal = sqlKeysPerBatch / (sqlGuardsPerTable + 1)
+    /// Attempts of a commit at a version whose tables other transactions lock again and again.
+    static let sqlTableLockAttempts = 20
     /// The pause between two reads of a leased guard.
     static let sqlLeasePollMilliseconds = 50
     /// Rows in a batch of a larger index. A concurrent write to one of them repeats the batch.

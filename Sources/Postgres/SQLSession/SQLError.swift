@@ -44,6 +44,8 @@ package struct SQLError: Error, Sendable {
     package var shownKey: Key?
     /// The table whose description has changed in the cluster, and has to be loaded again.
     package var staleTable: Table?
+    /// Whether a commit has met a changed guard, and may succeed at a newer version.
+    var isGuardChange = false
 
     package init(
         _ state: State, _ message: String, detail: String? = nil, hint: String? = nil,
@@ -61,6 +63,14 @@ package struct SQLError: Error, Sendable {
             .serializationFailure, "could not serialize access due to concurrent update",
             detail: key.map { "Another transaction has changed the key \(quoted($0.bytes))." },
             hint: "Repeat the transaction.", showing: key)
+    }
+
+    static var guardChange: SQLError {
+        var error = SQLError(
+            .serializationFailure, "other transactions keep locking a table that this one writes",
+            hint: "Repeat the transaction. Begin it with LOCK TABLE if this error persists.")
+        error.isGuardChange = true
+        return error
     }
 
     static func stale(_ table: Table) -> SQLError {

@@ -4,15 +4,23 @@
 /// levels name their snapshot. READ COMMITTED names a version too if it depends on a whole range,
 /// or exceeds one request. A commit with checks of foreign keys or with locked rows prefers
 /// comparisons at every level, because only they can ask for mere existence or for a value.
+/// A lease makes guards newer than a snapshot, so a commit that has or meets one leaves that too.
 internal import Base
 
 extension SQLTransaction {
     /// Commits the buffer. The transaction then continues as a new one.
-    package func commit() throws(SQLError) {
+    package func commit() throws(SQLError) { try commit(isPart: false) }
+
+    private func commit(isPart: Bool) throws(SQLError) {
         if buffer.hasWrites, let begunMigration {
-            // The commit writes the guards, so a renewal or an expiry would be a conflict.
+            // The commit checks the guards, so a renewal or an expiry would be a conflict.
             do {
-                try begunMigration.renew(seconds: Limits.sqlCommitLeaseSeconds, before: sendBuffer)
+                try begunMigration.renew(seconds: Limits.sqlCommitLeaseSeconds) {
+                    () throws(SQLError) in
+                    try begunMigration.locks.addChecks(to: &buffer, isPart: isPart)
+                    try sendBuffer()
+                    begunMigration.locks.noteCommit(of: buffer)
+                }
             } catch  where error.state == .transactionResolutionUnknown {
                 // The commit may still arrive, and needs its leases and drafts.
                 self.begunMigration = nil
@@ -20,6 +28,9 @@ extension SQLTransaction {
             }
         } else if buffer.hasWrites {
             try sendBuffer()
+        } else if hasStrictTableLock {
+            try migration.renew(
+                seconds: Limits.sqlLeaseSeconds, before: migration.locks.requireLeases)
         }
         reset()
     }
@@ -36,21 +47,24 @@ extension SQLTransaction {
                 "writes more than \(Limits.sqlBytesPerTransaction >> 20) MiB")
         }
         let guarded = tables.values.filter {
-            !hasDefined($0) && cluster.migration?.leases[$0.descriptionKey] == nil
+            !hasDefined($0) && cluster.migration?.locks.covers($0) != true
         }
         let guards = GuardChoice(guarded, seed: cluster.transport.uniqueName())
-        if !references.isEmpty {
-            try commit(plan, checking: references, guards)
-        } else if isolation == .readCommitted || (plan.hasHolds && reads.isEmpty),
-            plan.fitsComparisons
-        {
-            try commitByComparison(plan, guards)
-        } else if isolation == .readCommitted {
-            try commit(plan, at: try advance(plan, to: ReadView(), guards), guards)
-        } else {
-            try commitAtSnapshot(plan, guards)
+        guard references.isEmpty else { return try commit(plan, checking: references, guards) }
+        for attempt in 0..<Limits.sqlTableLockAttempts {
+            let usesSnapshot = attempt == 0 && canCommitAtSnapshot
+            do throws(SQLError) {
+                if !usesSnapshot || plan.hasHolds, reads.isEmpty, plan.fitsComparisons {
+                    return try commitByComparison(plan, guards)
+                }
+                if usesSnapshot { return try commitAtSnapshot(plan, guards) }
+                return try commit(plan, at: try advance(plan, to: ReadView(), guards), guards)
+            } catch  where error.isGuardChange { continue }
         }
+        throw .guardChange
     }
+
+    private var canCommitAtSnapshot: Bool { isolation != .readCommitted && !hasTableLocks }
 
     /// Commits the entries from a position of the buffer on, and keeps the earlier ones.
     func commitEntries(from start: Int) throws(SQLError) {
@@ -95,7 +109,8 @@ extension SQLTransaction {
         }
         (buffer, carrier) = (part, carrier.map { ClusterTransaction(on: $0.cluster) })
         defer { (buffer, links, carrier) = (earlier, LinkMemory(), locks?.remote) }
-        try commit()
+        unlockedScans = unlockedScans.filter { !part.hasWrites(under: $0.key) }
+        try commit(isPart: true)
     }
 
     private func commitByComparison(_ plan: CommitBody, _ guards: GuardChoice) throws(SQLError) {
@@ -115,11 +130,11 @@ extension SQLTransaction {
         let keys = plan.comparisons.filter { guards.replace($0) != $0 }
             .map { guards.replace($0).key }
         let found = try cluster.newest(keys)
-        for case let row? in found where row.isLease {
-            guard let table = tables[guards.original(of: row.key)] else { continue }
-            // The commit of the migration may need the locked rows.
-            carrier?.rollBack()
-            try cluster.waitForLease(on: table, at: row.key)
+        for (key, row) in zip(keys, found) where row?.isLease != false {
+            guard let table = tables[guards.original(of: key)] else { continue }
+            // The holder of the lease may need the locked rows.
+            if row != nil { carrier?.rollBack() }
+            try cluster.restoreGuard(key, of: table)
         }
         return found.allSatisfy { $0?.isLease == false && $0?.version ?? .max <= version }
     }
@@ -136,7 +151,7 @@ extension SQLTransaction {
             return try commitByComparison(direct, guards)
         }
         let triesSnapshot =
-            isolation != .readCommitted && !references.hasRemovals
+            canCommitAtSnapshot && !references.hasRemovals
             && references.parents.count <= Limits.sqlReferencesPerCommit
         var failure = SQLError.conflict(on: nil)
         for attempt in 0..<Limits.sqlReferenceAttempts {
@@ -205,10 +220,9 @@ extension SQLTransaction {
     }
 
     private func commit(
-        _ plan: CommitBody, at version: UInt64, _ chosen: GuardChoice
+        _ plan: CommitBody, at version: UInt64, _ guards: GuardChoice
     ) throws(SQLError) {
-        // A migration that was rolled back has changed the guards, but not the descriptions.
-        let guards = try waitForLeases(plan, chosen, since: version) ? chosen : GuardChoice()
+        guard try waitForLeases(plan, guards, since: version) else { throw .guardChange }
         var whole = plan
         whole.reads.keys += reads.keys.union(plan.comparisons.map { guards.replace($0).key })
         whole.reads.ranges.formUnion(reads.ranges + plan.watched.keys.map { KeyRange(prefix: $0) })
@@ -216,7 +230,9 @@ extension SQLTransaction {
         if reply.status == 409, Cluster.member("code", of: reply) == "txn_conflict" {
             let conflicts = JSON(reply.body).object?["conflicts"]?.array ?? []
             let changed = conflicts.compactMap { $0.object?.bytes("key", "key_base64") }
-            throw conflict(on: changed.map { guards.original(of: Key($0)) })
+                .map { Key($0) }
+            if changed.contains(where: { guards.original(of: $0) != $0 }) { throw .guardChange }
+            throw conflict(on: changed)
         }
         guard try Cluster.body(of: reply).version != nil else {
             throw .unexpectedResponse("a commit without a version")
@@ -234,7 +250,11 @@ extension SQLTransaction {
     }
 
     private func conflict(on keys: [Key]) -> SQLError {
-        keys.lazy.compactMap { self.tables[$0] }.first.map(SQLError.stale)
-            ?? .conflict(on: keys.first)
+        if let table = keys.lazy.compactMap({ self.tables[$0] }).first { return .stale(table) }
+        var error = SQLError.conflict(on: keys.first)
+        if let key = keys.first, begunMigration?.locks.covers(row: key) == true {
+            error.hint = "Repeat the transaction. Begin it with LOCK TABLE, and avoid long pauses."
+        }
+        return error
     }
 }

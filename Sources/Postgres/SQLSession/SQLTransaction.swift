@@ -32,8 +32,10 @@ package final class SQLTransaction {
     var changedCounters: Set<Key> = []
     /// Tables that the commit has marked as being emptied, each with its definition afterwards.
     var truncations: [(marked: Table, final: Table)] = []
-    /// nil until the transaction changes a schema.
+    /// nil until the transaction locks a table or changes a schema.
     var begunMigration: Migration?
+    /// The view of the first scan of each table that was not locked, by the prefix of its rows.
+    var unlockedScans: [Key: ReadView] = [:]
     var links = LinkMemory()
     private var snapshot = ReadView()
     /// nil for the transactions that the extension runs beside that of its user.

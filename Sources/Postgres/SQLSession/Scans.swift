@@ -134,6 +134,7 @@ package final class RowScan {
     ) throws(SQLError) {
         try table.checkIsUsable()
         guard table.paths.indices.contains(path) else { throw .stale(table) }
+        try transaction.noteScan(of: table, in: view, before: command)
         self.table = table
         self.path = table.paths[path]
         self.transaction = transaction
@@ -316,9 +317,11 @@ extension SQLTransaction {
 extension Table {
     func checkIsUsable() throws(SQLError) {
         guard description.isClearing else { return }
-        throw SQLError(
+        var error = SQLError(
             .objectNotInPrerequisiteState, "table \(quoted(description.name)) is being emptied",
             hint: "Run CALL martlet.refresh() after the DROP or TRUNCATE has ended. "
                 + "If that statement was interrupted, repeat it.")
+        error.staleTable = self
+        throw error
     }
 }

@@ -129,11 +129,25 @@ static void clean_up(ResourceReleasePhase phase, bool is_commit UNUSED, bool is_
                       "They only take space. Run VACUUM for any table of the schema.");
 }
 
+// Runs before PostgreSQL releases its own locks, so that their next holder finds the tables free.
+static void release_table_locks(SubTransactionId first) {
+    is_cleaning_up = true;
+    bool is_done = martlet_release_table_locks(first);
+    is_cleaning_up = false;
+    if (is_done) return;
+    QueryCancelPending = false;
+    warn_of_leftovers("a table may remain locked in Martlet",
+                      "Wait until the lock expires, at most two minutes.");
+}
+
 static void end_transaction(XactEvent event, void *argument UNUSED) {
     if (proc_exit_inprogress) return;
     switch (event) {
     case XACT_EVENT_PRE_COMMIT:
-        if (!martlet_has_writes()) break;
+        if (!martlet_has_writes()) {
+            if (martlet_has_strict_table_lock()) require(martlet_commit());
+            break;
+        }
         refuse_after_local_write();
         run_pending_checks(0, true);
         require(martlet_commit());
@@ -144,12 +158,13 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
         QueryCancelPending = false;
         break;
     case XACT_EVENT_PRE_PREPARE:
-        if (martlet_has_writes())
+        if (martlet_has_writes() || martlet_has_strict_table_lock())
             refuse("PREPARE TRANSACTION", "Use COMMIT, which takes effect exactly once.");
         break;
     case XACT_EVENT_PARALLEL_PRE_COMMIT: break;
     default:
         martlet_release_locks();
+        release_table_locks(InvalidSubTransactionId);
         martlet_end_transaction();
         forget_pending_checks();
         has_run_query = has_imported_snapshot = false;
@@ -174,6 +189,7 @@ static void end_subtransaction(SubXactEvent event, SubTransactionId id,
     martlet_roll_back_subtransaction(id);
     roll_back_pending_checks(id);
     roll_back_locks(id);
+    release_table_locks(id);
     if (first_local_write >= id) first_local_write = InvalidSubTransactionId;
     for (Statement *open = statements; open; open = open->next)
         if (open->subtransaction >= id) open->snapshot = NULL;

@@ -257,6 +257,13 @@ static void refuse_inheritance(AlterTableStmt *statement) {
     }
 }
 
+// Each server has its own owners and statistics, and a validation allows writes.
+static bool excludes_writers(const AlterTableCmd *action) {
+    AlterTableType type = action->subtype;
+    return type != AT_ChangeOwner && type != AT_SetStatistics && type != AT_SetOptions &&
+           type != AT_ResetOptions && type != AT_ValidateConstraint;
+}
+
 bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
     // VALIDATE CONSTRAINT takes the exclusive lock only after it has read the rows.
     bool only_validates =
@@ -273,6 +280,8 @@ bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
     // A later action must not fail after an earlier one has committed.
     if (list_length(statement->cmds) > 1) may_commit = false;
     ListCell *cell;
+    foreach (cell, statement->cmds)
+        if (excludes_writers(lfirst(cell))) lock_on_all_servers(alteration.relation);
     for (Pass pass = DROPS; pass <= OTHER_ACTIONS; pass++)
         foreach (cell, statement->cmds)
             if (pass_of(lfirst(cell)) == pass) perform(&alteration, lfirst(cell));
@@ -287,6 +296,7 @@ bool handle_rename(const Command *command, RenameStmt *statement) {
     if (!OidIsValid(relation))
         return (kind == OBJECT_INDEX || kind == OBJECT_TABLE) &&
                rename_index(statement->relation, statement->newname);
+    lock_on_all_servers(relation);
     const char *name = statement->subname, *new_name = statement->newname;
     if (kind == OBJECT_TABCONSTRAINT &&
         (rename_foreign_key(relation, name, new_name) || rename_key(relation, name, new_name)))

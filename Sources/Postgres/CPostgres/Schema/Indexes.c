@@ -179,6 +179,7 @@ bool handle_create_index(IndexStmt *statement) {
         refuse("this index method", "Omit USING.");
     if (statement->whereClause) refuse("partial indexes", "Index a generated column instead.");
     if (statement->nulls_not_distinct) refuse("NULLS NOT DISTINCT", "Make the columns NOT NULL.");
+    if (!may_commit) lock_on_all_servers(relation);
     if (statement->if_not_exists && is_taken(relation, statement->idxname))
         ereport(NOTICE, errcode(ERRCODE_DUPLICATE_TABLE),
                 errmsg("relation \"%s\" already exists, skipping", statement->idxname));

@@ -136,13 +136,6 @@ static void refuse_unsupported(Node *statement) {
         has_imported_snapshot |= set->name && strcmp(set->name, "TRANSACTION SNAPSHOT") == 0;
         break;
     }
-    case T_LockStmt: {
-        ListCell *cell;
-        foreach (cell, ((LockStmt *)statement)->relations)
-            if (is_in_martlet(lfirst(cell)))
-                refuse("LOCK TABLE", "Use SERIALIZABLE, which also covers other servers.");
-        break;
-    }
     default: break;
     }
 }
@@ -201,8 +194,11 @@ static bool handle(const Command *command, Node *statement) {
         (void *)copyObject(statement));
     case T_CommentStmt: return handle_comment(command, (void *)copyObject(statement));
     case T_TruncateStmt: handle_truncate(command, (void *)statement); return true;
+    case T_LockStmt: handle_lock(command, (void *)statement); return true;
+    case T_CreateTrigStmt: return handle_create_trigger(command, (void *)statement);
     case T_DropStmt:
         return handle_drop_table(command, (void *)copyObject(statement)) ||
+               handle_drop_trigger(command, (void *)statement) ||
                handle_drop_index(command, (void *)copyObject(statement));
     default: return false;
     }

@@ -245,6 +245,10 @@ bool martlet_end_migration(void);
 void martlet_roll_back_subtransaction(uint32_t subtransaction);
 bool martlet_roll_back_locks(uint32_t subtransaction);
 void martlet_release_locks(void);
+// See TableLocks. The subtransaction 0 releases all.
+bool martlet_lock_table(int64_t table, bool is_strict, bool waits);
+bool martlet_has_strict_table_lock(void);
+bool martlet_release_table_locks(uint32_t subtransaction);
 bool martlet_take_snapshot(const MartletCluster *cluster);
 bool martlet_fix_statement(int64_t statement, int64_t table);
 void martlet_end_statement(int64_t statement);

@@ -217,6 +217,13 @@ bool handle_copy(const Command *command, CopyStmt *statement);
 List *schemas_for(RangeVar *name);
 const MartletPath *path_named(const Table *table, const char *name);
 
+// TableLocks.c
+// Extends a local lock that excludes writers. It does nothing for a local table.
+void lock_on_all_servers(Oid relation);
+void handle_lock(const Command *command, const LockStmt *statement);
+bool handle_create_trigger(const Command *command, CreateTrigStmt *statement);
+bool handle_drop_trigger(const Command *command, DropStmt *statement);
+
 // Statistics.c
 void install_statistics_hook(void);
 bool handle_vacuum(const Command *command, VacuumStmt *statement);

@@ -23,7 +23,7 @@ struct PrefixRecord {
         [KeyRange(start: key, end: key.successor), KeyRange(prefix: Key(key.bytes + ".".utf8))]
     }
 
-    fileprivate static func folder(_ schemaSegment: Bytes) -> Key {
+    static func folder(_ schemaSegment: Bytes) -> Key {
         Key(schemaSegment + "/.prefixes/".utf8)
     }
 }
@@ -94,7 +94,7 @@ extension SchemaChange {
 
     /// Deletes what interrupted migrations have left in a schema, when the transaction has ended.
     package func sweepSchema(of table: Table) throws(SQLError) {
-        try confirm(table)
+        _ = try transaction.askNewest([], [.get(table.descriptionKey)], of: table)
         transaction.migration.sweptSchemas.insert(table.schema)
     }
 }

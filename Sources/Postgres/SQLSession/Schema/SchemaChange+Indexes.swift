@@ -51,6 +51,7 @@ extension SchemaChange {
                 .featureNotSupported, "\(quoted(name)) determines the keys of the rows",
                 hint: Self.copyHint)
         }
+        try transaction.lock(table, at: stamp)
         var new = table.description
         new.indexes.removeAll { $0.name == name }
         try deleteEntries(of: index, in: table)
@@ -86,6 +87,7 @@ extension SchemaChange {
     /// Builds one index again, or all of them.
     package func reindex(_ name: Bytes?, of table: Table) throws(SQLError) -> Table {
         try table.checkIsUsable()
+        try transaction.lock(table, at: stamp)
         var result = table
         for (number, index) in table.description.indexes.enumerated()
         where name == nil || name == index.name {

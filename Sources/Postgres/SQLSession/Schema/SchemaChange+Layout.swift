@@ -106,7 +106,7 @@ extension SchemaChange {
                 try transaction.buffer.insert(entry, of: new, at: stamp)
             }
         }
-        try drop(old)
+        try remove(old)
         return new
     }
 }

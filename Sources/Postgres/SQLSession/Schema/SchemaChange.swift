@@ -1,7 +1,7 @@
 /// DDL. A change is part of its transaction, like a write of rows, and returns the new table.
 ///
-/// A change that depends on the rows leases their table and watches their range. No change commits
-/// its transaction. The histories are in docs/dev/migrations.md.
+/// Every change locks its table, and one that depends on the rows also watches their range. No
+/// change commits its transaction. The histories are in docs/dev/migrations.md.
 package import Base
 
 package struct SchemaChange {
@@ -86,6 +86,9 @@ package struct SchemaChange {
             return table
         }
         let result = try publish(new, replacing: table)
+        if !removed.isEmpty, transaction.buffer.hasRows(in: table.schema) {
+            try transaction.protectEarlierScans(of: table)
+        }
         let hasNewMember = rename != nil || added.contains { new.layout.members[$0] != nil }
         return hasNewMember ? try rewriteIfSmall(result) : result
     }
@@ -108,12 +111,21 @@ package struct SchemaChange {
     }
 
     package func drop(_ table: Table) throws(SQLError) {
+        try remove(table)
+        try transaction.protectEarlierScans(of: table)
+    }
+
+    func remove(_ table: Table) throws(SQLError) {
         try discardKeys(of: table)
         try transaction.store(table, exists: false, at: stamp)
     }
 
     package func truncate(_ table: Table, restartsSequences: Bool) throws(SQLError) -> Table {
         try confirm(table)
+        try transaction.protectEarlierScans(of: table)
+        let version = try transaction.fix(ReadView())
+        transaction.migration.keep(version, of: table)
+        transaction.migration.locks.noteTruncation(of: table, at: version)
         let prefixes = [table.rowPrefix, table.indexesPrefix]
         if try !reserveClearing(prefixes, of: table) {
             try transaction.store(table, exists: true, at: stamp)
@@ -140,11 +152,10 @@ package struct SchemaChange {
     /// Returns false if the writes of other transactions cannot matter.
     @discardableResult
     func lease(_ table: Table) throws(SQLError) -> Bool {
-        guard !transaction.buffer.isCleared(table.rowPrefix),
-            let original = transaction.original(of: table)
+        guard !transaction.buffer.isCleared(table.rowPrefix), transaction.original(of: table) != nil
         else { return false }
-        // A commit at an earlier snapshot would take its own lease for a conflict.
-        if transaction.isolation == .readCommitted { try transaction.migration.lease(original) }
+        try transaction.lock(table, at: stamp)
+        transaction.migration.sweptSchemas.insert(table.schema)
         return true
     }
 
@@ -169,8 +180,9 @@ package struct SchemaChange {
         return table
     }
 
-    /// Fails now, and not only at the commit, if the table has another description in the cluster.
+    /// Locks a table. Fails now, and not only at the commit, if the cluster has changed it.
     func confirm(_ table: Table) throws(SQLError) {
+        try transaction.lock(table, at: stamp)
         if transaction.buffer.change(of: table.descriptionKey) == nil {
             _ = try transaction.askNewest([], [.get(table.descriptionKey)], of: table)
             transaction.migration.originals[table.rowPrefix] = table

@@ -42,7 +42,7 @@ UNSUPPORTED = [
     "CREATE FUNCTION f() RETURNS SETOF bool STABLE LANGUAGE sql "
     "AS 'SELECT is_called FROM t_id_seq'; SELECT * FROM f()",
     "DELETE FROM t WHERE ctid = '(0,1)'",
-    "BEGIN; LOCK TABLE t",
+    "BEGIN; LOCK TABLE t; PREPARE TRANSACTION 'p'",
     f"BEGIN; {WRITE}; PREPARE TRANSACTION 'p'",
     f"BEGIN; {WRITE}; INSERT INTO public.local VALUES (1)",
     f"BEGIN; INSERT INTO public.local VALUES (1); {WRITE}; COMMIT",

@@ -1,0 +1,48 @@
+/// Connects a transaction with its `TableLocks`: it waits for them, and tells them of its reads.
+internal import Base
+
+extension SQLTransaction {
+    var hasTableLocks: Bool { begunMigration?.locks.isEmpty == false }
+
+    /// Whether the commit has to check a lock even if it writes nothing.
+    package var hasStrictTableLock: Bool { begunMigration?.locks.hasStrictLock == true }
+
+    /// Makes other transactions wait with their commits of a table. It chooses no snapshot.
+    /// - Parameter isStrict: the commit fails if the lock expires, as `LOCK TABLE` needs it.
+    package func lock(
+        _ table: Table, isStrict: Bool = false, waits: Bool = true, at stamp: Stamp
+    ) throws(SQLError) {
+        guard let stored = original(of: table) else { return }
+        migration.beginRenewals()
+        while try !migration.locks.take(
+            stored, isStrict: isStrict, subtransaction: stamp.subtransaction)
+        {
+            // The holder may wait for a row of this transaction, and no detector sees that cycle.
+            try cluster.waitForLease(on: stored, at: stored.guardKey(0), waits: waits) {
+                carrier?.rollBack()
+            }
+        }
+    }
+
+    package func releaseTableLocks(from subtransaction: UInt32 = 0) throws(SQLError) {
+        try begunMigration?.locks.release(from: subtransaction)
+    }
+
+    /// History: (1) A copies a column and pauses, so its lease expires; (2) B inserts a row;
+    /// (3) A drops the old column. So the commit checks each locked table from its first read on.
+    func noteScan(of table: Table, in view: ReadView, before command: UInt32) throws(SQLError) {
+        guard !buffer.isCleared(table.rowPrefix, before: command) else { return }
+        if begunMigration?.locks.covers(table) == true {
+            migration.watch(table, since: try fix(view))
+        } else if unlockedScans[table.rowPrefix]?.hasVersion != true {
+            unlockedScans[table.rowPrefix] = view
+        }
+    }
+
+    /// History: (1) A copies a table without a lock; (2) B inserts a row; (3) A drops the table.
+    /// So a statement that destroys values also has the reads before its lock checked.
+    func protectEarlierScans(of table: Table) throws(SQLError) {
+        guard let view = unlockedScans[table.rowPrefix], view.hasVersion else { return }
+        migration.watch(table, since: try fix(view))
+    }
+}
