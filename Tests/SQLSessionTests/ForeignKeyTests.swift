@@ -18,9 +18,10 @@ struct ForeignKeyTests {
         let expected = try table(#""old","# + Self.stored)
         let key = try #require(expected.description.foreignKeys.first)
         #expect(key.onDelete == .cascade && key.isDeferrable && !key.isDeferred)
-        let change = SchemaChange(
-            in: try ScriptedTransport([.succeeded("{}")]).begin(), at: Stamp())
-        #expect(try change.put(key, in: try table(#""link","old""#)).text == expected.text)
+        let old = try table(#""link","old""#)
+        let script: [Step] = [.found(nil, text(old.text)), .succeeded(), .succeeded("{}")]
+        let change = SchemaChange(in: try ScriptedTransport(script).begin(), at: Stamp())
+        #expect(try change.put(key, in: old).text == expected.text)
     }
 
     @Test(arguments: [

@@ -14,7 +14,7 @@
 PG_MODULE_MAGIC;
 
 int batch_rows;
-bool pushes_down;
+bool pushes_down, allows_unenforced_keys;
 static int timeout_milliseconds;
 
 void _PG_init(void) {
@@ -26,6 +26,10 @@ void _PG_init(void) {
                             &batch_rows, 0, 0, INT_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
     DefineCustomBoolVariable("martlet.pushdown", "Lets the nodes filter and aggregate rows.", NULL,
                              &pushes_down, true, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+    DefineCustomBoolVariable("martlet.unenforced_foreign_keys",
+                             "Accepts a foreign key that Martlet cannot enforce, with a warning.",
+                             NULL, &allows_unenforced_keys, false, PGC_USERSET, 0, NULL, NULL,
+                             NULL);
     MarkGUCPrefixReserved("martlet");
     install_transaction_hooks();
     install_query_hooks();

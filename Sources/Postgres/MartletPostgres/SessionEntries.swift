@@ -177,6 +177,7 @@ extension SchemaChange {
         case CHANGE_PUT_FOREIGN_KEY: return try put(try ForeignKey(request.key), in: table)
         case CHANGE_DROP_FOREIGN_KEY:
             return try dropForeignKey(id: try ForeignKey(request.key).id, from: table)
+        case CHANGE_ADD_UNENFORCED: return try addUnenforcedKey(name ?? [], to: table)
         case CHANGE_DROP_UNENFORCED: return try dropUnenforcedKey(name ?? [], from: table)
         case CHANGE_TRUNCATE: return try truncate(table, restartsSequences: false)
         case CHANGE_TRUNCATE_AND_RESTART: return try truncate(table, restartsSequences: true)

@@ -120,6 +120,12 @@ extension SchemaChange {
         return try publish(new, replacing: table)
     }
 
+    package func addUnenforcedKey(_ name: Bytes, to table: Table) throws(SQLError) -> Table {
+        var new = table.description
+        if !new.unenforcedKeys.contains(name) { new.unenforcedKeys.append(name) }
+        return try publish(new, replacing: table)
+    }
+
     package func dropUnenforcedKey(_ name: Bytes, from table: Table) throws(SQLError) -> Table {
         var new = table.description
         new.unenforcedKeys.removeAll { $0 == name }

@@ -67,7 +67,8 @@ extension SQLTransaction {
     private var canCommitAtSnapshot: Bool { isolation != .readCommitted && !hasTableLocks }
 
     /// Commits the entries from a position of the buffer on, and keeps the earlier ones.
-    func commitEntries(from start: Int) throws(SQLError) {
+    /// - Returns: false if they depend on the earlier ones, and so have to stay in the buffer.
+    func commitEntries(from start: Int) throws(SQLError) -> Bool {
         var part = buffer
         if start > 0 {
             part = try buffer.filter { position, entry in
@@ -76,14 +77,10 @@ extension SQLTransaction {
             }
         }
         var earlier = try buffer.filter { position, _ in position < start }
-        let refusal = SQLError(
-            .featureNotSupported,
-            "COPY cannot commit in parts, because it depends on earlier changes of its transaction",
-            hint: "Commit before the COPY, or set martlet.batch_rows to 0.")
         for table in tables.values where earlier.hasWrites && part.hasWrites(under: table.rowPrefix)
         {
             guard !hasDefined(table), !earlier.hasWrites(under: table.rowPrefix) else {
-                throw refusal
+                return false
             }
             for key in table.description.foreignKeys where key.parent != table.description.name {
                 guard let parent = tables[Table.descriptionKey(table.schema, key.parent)] else {
@@ -91,18 +88,18 @@ extension SQLTransaction {
                 }
                 guard !hasDefined(parent), !earlier.hasWrites(under: parent.rowPrefix),
                     !earlier.isCleared(parent.rowPrefix)
-                else { throw refusal }
+                else { return false }
             }
             // Loaders such as pgbench truncate a table that is empty, which changes nothing.
             for prefix in [table.rowPrefix, table.indexesPrefix] where earlier.isCleared(prefix) {
                 guard try count(KeyRange(prefix: prefix), of: table, in: view()) == 0 else {
-                    throw refusal
+                    return false
                 }
                 earlier = try earlier.filter { $1 != .clear(prefix) }
             }
         }
         let written = earlier.hasWrites ? part.changes(in: .all, before: .max) : []
-        guard written.allSatisfy({ earlier.change(of: $0.key) == nil }) else { throw refusal }
+        guard written.allSatisfy({ earlier.change(of: $0.key) == nil }) else { return false }
         // The part has an open transaction of its own, so that the other locks remain.
         if let remote = locks?.remote, remote.count > 0 {
             try remote.unlock(CommitBody(part).writes.map(\.key))
@@ -111,6 +108,7 @@ extension SQLTransaction {
         defer { (buffer, links, carrier) = (earlier, LinkMemory(), locks?.remote) }
         unlockedScans = unlockedScans.filter { !part.hasWrites(under: $0.key) }
         try commit(isPart: true)
+        return true
     }
 
     private func commitByComparison(_ plan: CommitBody, _ guards: GuardChoice) throws(SQLError) {

@@ -46,6 +46,8 @@ package final class TableWriter {
     private var unlocked: [Key] = []
     /// A part is committed at once, so locks on its new keys would only cost time.
     private var commitsParts = false
+    /// Whether a part has depended on earlier statements, so that all rows wait for the commit.
+    private var keepsParts = false
     private var reliesOnDescription = false
     /// The position in the buffer at which the writes of this command begin.
     private var start: Int
@@ -265,15 +267,16 @@ package final class TableWriter {
     /// Commits what this command and its triggers have written, for a `COPY` in parts.
     package func commitPart() throws(SQLError) {
         try checkUniqueness()
-        let claims = exchange(&unchecked, with: [])
-        do { try transaction.commitEntries(from: start) } catch
+        guard !keepsParts else { return }
+        do { keepsParts = try !transaction.commitEntries(from: start) } catch
             where error.state == .serializationFailure
         {
-            let taken = claims.first { $0.key == error.shownKey }
+            let taken = unchecked.first { $0.key == error.shownKey }
             throw taken.map { table.duplicate(in: $0.path, $0.cells) } ?? error
         }
-        start = transaction.buffer.count
-        (reliesOnDescription, commitsParts) = (false, true)
+        commitsParts = !keepsParts
+        guard commitsParts else { return try checkUniqueness() }
+        (start, unchecked, reliesOnDescription) = (transaction.buffer.count, [], false)
     }
 
     /// The keys that `FOR KEY SHARE` protects. The cluster lacks an index of this transaction.

@@ -218,6 +218,7 @@ package struct WriteBuffer: Sendable {
     static func tooLarge(_ problem: String) -> SQLError {
         SQLError(
             .programLimitExceeded, "the transaction \(problem)",
-            hint: "Use several transactions. SET martlet.batch_rows lets COPY commit in parts.")
+            hint: "Use several transactions. SET martlet.batch_rows lets COPY commit in parts, "
+                + "unless its transaction has changed the table or a parent before.")
     }
 }

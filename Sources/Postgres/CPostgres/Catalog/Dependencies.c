@@ -59,12 +59,27 @@ static List *users_of(ObjectAddress object) {
     return add_users(NIL, object, new_object_addresses());
 }
 
-// Rows contain the labels of an enum, and the fields of a row type by their positions.
-static void require_unused(Oid type) {
+static void note_changed_type(Oid type) {
     List *tables = users_of(type_address(type));
-    if (tables != NIL)
-        refuse(psprintf("this change of type %s, which table \"%s\" uses", format_type_be(type),
-                        get_rel_name(linitial_oid(tables))),
+    effects->retyped = list_concat_unique_oid(effects->retyped, tables);
+    effects->tables = list_concat_unique_oid(effects->tables, tables);
+}
+
+static void validate_table(void *relation) { validate_rows(*(Oid *)relation); }
+
+static bool has_unreadable_rows(Oid relation) {
+    ErrorData *error = try_step(validate_table, &relation);
+    if (error && ERRCODE_TO_CATEGORY(error->sqlerrcode) != ERRCODE_DATA_EXCEPTION)
+        ReThrowError(error);
+    return error != NULL;
+}
+
+// Rows contain the labels of an enum, and the fields of a row type by their positions.
+static void require_unaffected_rows(Oid relation, Node *statement) {
+    if (!is_martlet_table(relation)) return;
+    if (IsA(statement, AlterEnumStmt) ? has_unreadable_rows(relation) : has_rows(relation))
+        refuse(psprintf("this change of a type whose values table \"%s\" stores",
+                        get_rel_name(relation)),
                "Create a new type, and convert the column with ALTER TABLE ... TYPE ... USING.");
 }
 
@@ -100,7 +115,7 @@ static void note_access(ObjectAccessType access, Oid class, Oid oid, int column,
     MemoryContext outer = MemoryContextSwitchTo(effects->memory);
     if (class == RelationRelationId && column > 0 &&
         (access != OAT_POST_ALTER || changes_a_type(statement)))
-        require_unused(get_rel_type_id(oid));
+        note_changed_type(get_rel_type_id(oid));
     if (access == OAT_DROP) note_drop(object);
     // An internal deletion only replaces the copy of a key.
     if (access == OAT_DROP && class == ConstraintRelationId &&
@@ -110,7 +125,7 @@ static void note_access(ObjectAccessType access, Oid class, Oid oid, int column,
     }
     if (access == OAT_POST_ALTER && IsA(statement, AlterEnumStmt) &&
         ((AlterEnumStmt *)statement)->oldVal)
-        require_unused(oid);
+        note_changed_type(oid);
     if (access == OAT_POST_ALTER &&
         (IsA(statement, RenameStmt) || IsA(statement, AlterObjectSchemaStmt)))
         effects->tables = list_concat_unique_oid(effects->tables, users_of(object));
@@ -120,12 +135,11 @@ static void note_access(ObjectAccessType access, Oid class, Oid oid, int column,
 // The subtypes are ADD CONSTRAINT, SET NOT NULL and VALIDATE CONSTRAINT.
 static void validate_domain(AlterDomainStmt *statement) {
     if (!strchr("COV", statement->subtype)) return;
+    if (statement->subtype == 'C' && castNode(Constraint, statement->def)->skip_validation) return;
     CommandCounterIncrement();
     Oid type = typenameTypeId(NULL, makeTypeNameFromNameList(statement->typeName));
     ListCell *cell;
     foreach (cell, users_of(type_address(type))) {
-        if (statement->subtype == 'C' && castNode(Constraint, statement->def)->skip_validation)
-            refuse("NOT VALID", "Correct the rows first, then add the constraint.");
         LockRelationOid(lfirst_oid(cell), ShareLock);
         validate_rows(lfirst_oid(cell));
     }
@@ -151,6 +165,7 @@ void apply_effects(const Effects *noted, Oid handled) {
         CommandCounterIncrement();
         if (lfirst_oid(cell) != handled) share_catalog(lfirst_oid(cell));
     }
+    foreach (cell, noted->retyped) require_unaffected_rows(lfirst_oid(cell), noted->statement);
 }
 
 void install_dependency_hook(void) {

@@ -5,6 +5,8 @@
 #include "commands/tablecmds.h"
 #include "parser/parse_coerce.h"
 
+#define OR_UNENFORCED " With martlet.unenforced_foreign_keys, a new key is accepted and ignored."
+
 static void put_key(Oid relation, const MartletForeignKey *key) {
     change_table(relation, (MartletChange){.kind = CHANGE_PUT_FOREIGN_KEY, .key = key});
 }
@@ -61,7 +63,8 @@ static Table *open_parent(Oid child, RangeVar *name) {
                 errhint("Refer to a table of the same schema."));
     // Another server may have attached only one of two schemas.
     if (!is_martlet_table(parent) || get_rel_namespace(parent) != get_rel_namespace(child))
-        refuse("a foreign key to a table outside the schema", "Create both tables in one schema.");
+        refuse("a foreign key to a table outside the schema",
+               "Create both tables in one schema." OR_UNENFORCED);
     return open_table_by_oid(parent);
 }
 
@@ -136,7 +139,7 @@ static void check_types(const Link *link) {
             psprintf("Give column \"%s\" the type and collation of \"%s\".", name, parent_name);
         if (OidIsValid(equality_of(to->type, from->type)) ||
             can_coerce_type(1, &from->type, &to->type, COERCION_IMPLICIT))
-            refuse("a foreign key that converts its values", hint);
+            refuse("a foreign key that converts its values", psprintf("%s" OR_UNENFORCED, hint));
         ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
                 errmsg("foreign key constraint \"%s\" cannot be implemented", key->name),
                 errdetail("Key columns \"%s\" and \"%s\" are of incompatible types: %s and %s.",
@@ -151,7 +154,7 @@ static void check_rows(const Link *link, bool is_rewritten) {
     if (orphan) report_orphan(link, orphan);
 }
 
-void add_foreign_key(Oid relation, Constraint *constraint) {
+static void add_enforced_key(Oid relation, Constraint *constraint) {
     require_update();
     MartletForeignKey key = {.id = "",
                              .name = choose_name(relation, constraint),
@@ -178,6 +181,34 @@ void add_foreign_key(Oid relation, Constraint *constraint) {
     if (constraint->skip_validation) return;
     Table *child = open_table_by_oid(relation);
     check_rows(open_link(child, foreign_key_named(child, key.name)), false);
+}
+
+typedef struct {
+    Oid relation;
+    Constraint *constraint;
+} NewKey;
+
+static void try_new_key(void *key) {
+    add_enforced_key(((NewKey *)key)->relation, ((NewKey *)key)->constraint);
+}
+
+void add_foreign_key(Oid relation, Constraint *constraint) {
+    if (!allows_unenforced_keys) {
+        add_enforced_key(relation, constraint);
+        return;
+    }
+    ErrorData *error = try_step(try_new_key, &(NewKey){relation, constraint});
+    if (!error) return;
+    // Version 1.0 has also accepted a key without a unique parent, or between unrelated types.
+    int code = error->sqlerrcode;
+    if (code != ERRCODE_FEATURE_NOT_SUPPORTED && code != ERRCODE_INVALID_FOREIGN_KEY &&
+        code != ERRCODE_UNDEFINED_OBJECT && code != ERRCODE_DATATYPE_MISMATCH)
+        ReThrowError(error);
+    const char *name = choose_name(relation, constraint);
+    change_table(relation, (MartletChange){.kind = CHANGE_ADD_UNENFORCED, .name = name});
+    ereport(WARNING, errmsg("foreign key \"%s\" is not enforced", name),
+            errdetail_internal("%s", error->message),
+            errhint("The application has to check its references and to cascade changes."));
 }
 
 static MartletForeignKey *enforced_key(const Table *table, const char *name) {

@@ -173,7 +173,9 @@ bool handle_create_index(IndexStmt *statement) {
     Oid relation = lock_table(statement->relation);
     if (!OidIsValid(relation)) return false;
     require_no_pending_checks(relation, "CREATE INDEX");
-    if (statement->concurrent) PreventInTransactionBlock(may_commit, "CREATE INDEX CONCURRENTLY");
+    if (statement->concurrent && !may_commit)
+        ereport(WARNING, errmsg("CONCURRENTLY has no effect inside a transaction block"),
+                errhint("Run the statement alone, so that other sessions can write the table."));
     if (strcmp(statement->accessMethod, "btree") != 0 && strcmp(statement->accessMethod,
         "hash") != 0)
         refuse("this index method", "Omit USING.");
@@ -185,7 +187,7 @@ bool handle_create_index(IndexStmt *statement) {
                 errmsg("relation \"%s\" already exists, skipping", statement->idxname));
     else
         add_index(relation, statement->idxname, columns_of(statement), statement->unique,
-                  FOR_NO_CONSTRAINT, statement->concurrent);
+                  FOR_NO_CONSTRAINT, statement->concurrent && may_commit);
     return true;
 }
 

@@ -99,6 +99,16 @@ static void revisit_rows(Oid oid, Node *value) {
 
 void validate_rows(Oid relation) { revisit_rows(relation, NULL); }
 
+bool has_rows(Oid relation) {
+    change_table(relation, (MartletChange){.kind = CHANGE_WATCH_ROWS});
+    Table *table = read_table(relation);
+    EState *estate = CreateExecutorState();
+    MartletRow row;
+    require(martlet_scan_next(scan_all_rows(table, estate, all_columns(table), 0), &row));
+    FreeExecutorState(estate);
+    return row.cells != NULL;
+}
+
 void fill_column(Oid oid, AttrNumber number, bool has_check) {
     Relation relation = table_open(oid, NoLock);
     Table *table = open_table(relation);

@@ -172,6 +172,7 @@ typedef enum {
     CHANGE_REINDEX,          // name, or none for all
     CHANGE_PUT_FOREIGN_KEY,  // key
     CHANGE_DROP_FOREIGN_KEY, // key
+    CHANGE_ADD_UNENFORCED,   // name
     CHANGE_DROP_UNENFORCED,  // name
     CHANGE_RENAME_KEY,       // name, new_name
     CHANGE_RENAME,           // name

@@ -31,7 +31,7 @@
 
 // Module.c
 extern int batch_rows;
-extern bool pushes_down;
+extern bool pushes_down, allows_unenforced_keys;
 // Raises the error of a function of the bridge that has returned false.
 void require(bool succeeded);
 pg_attribute_noreturn() void refuse(const char *what, const char *hint);
@@ -145,6 +145,8 @@ void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate);
 // Rewrites.c
 // Checks all rows against the constraints of their table.
 void validate_rows(Oid relation);
+// The commit fails if another transaction changes the result.
+bool has_rows(Oid relation);
 // Gives the rows the default of a new column, and validates them.
 void fill_column(Oid relation, AttrNumber column, bool has_check);
 // Returns the rows of a table with new values in one column. `put_rows` replaces the old ones.
@@ -254,6 +256,8 @@ typedef struct {
     Node *statement;
     MemoryContext memory;
     List *tables, *dropped_sequences, *dropped_keys, *restarted;
+    // The tables that use an enum with a renamed value, or a row type with other fields.
+    List *retyped;
 } Effects;
 
 // The effects of the running utility statement, or NULL.

@@ -70,13 +70,7 @@ package final class RowLocks {
             return .busy
         }
         guard case .unlocked = outcome else { return outcome }
-        if mirrors.holds(name), !mode.isExplicit || remote.count < limit { return .locked }
-        guard mode.isExplicit else { return .unlocked }
-        throw SQLError(
-            .programLimitExceeded,
-            "the transaction locks more than \(max(remote.count, mirrors.count)) rows",
-            hint: remote.isAvailable
-                ? "Lock fewer rows." : "Lock fewer rows, or raise max_locks_per_transaction.")
+        return mirrors.holds(name) ? .locked : .unlocked
     }
 
     /// Locks rows with one request, up to the first that needs a wait or is gone. So a statement

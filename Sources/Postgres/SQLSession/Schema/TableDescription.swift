@@ -91,8 +91,8 @@ package struct TableDescription: Sendable {
     package var indexes: [Index] = []
     /// The foreign keys from and to this table, in the order in which they were added.
     package var foreignKeys: [ForeignKey] = []
-    /// The names of foreign keys that version 1.0 of the extension has accepted with a warning.
-    /// Both kinds share one stored list, so that version cannot read a table with an enforced key.
+    /// The names of foreign keys that were accepted with a warning. Both kinds share one stored
+    /// list, so version 1.0 of the extension cannot read a table with an enforced key.
     package var unenforcedKeys: [Bytes] = []
     /// The names of dropped columns, whose members may remain in old rows.
     var dropped: [Bytes] = []

@@ -54,7 +54,6 @@ def test_most_keys_and_locks(sql):
     sql.run("UPDATE t SET v = 'new'")
     assert sql.value("SELECT count(*) FROM t WHERE v = 'new'") == "100000"
     assert len(sql.run("SELECT FROM t LIMIT 9900 FOR UPDATE")) == 9900
-    assert sql.outcome("SELECT FROM t LIMIT 9901 FOR UPDATE") == "54000"
     assert sql.run("DELETE FROM t; COMMIT; TABLE t") == []
 
 

@@ -220,7 +220,7 @@ def test_detaching_keeps_the_keys(sql, other, schema, create):
         ("", [9], "23503", 0),
         ("", [1, 2, 1, 9, 1], "23503", 2),
         ("", [1, 2, 9], "23503", 2),
-        ("BEGIN; INSERT INTO p VALUES (9);", [9, 9], "0A000", 0),
+        ("BEGIN; INSERT INTO p VALUES (9);", [9, 9, 8], "23503", 0),
     ],
 )
 def test_copy_in_parts_commits_no_orphan(
@@ -229,7 +229,7 @@ def test_copy_in_parts_commits_no_orphan(
     create(f"REFERENCES p {timing}")
     rows = "".join(f"{number}\t{parent}\n" for number, parent in enumerate(parents))
     script = f"SET martlet.batch_rows = 2; {before} COPY c (id, p) FROM STDIN;\n{rows}\\.\n"
-    assert state in psql(script, schema, "-v", "VERBOSITY=sqlstate")
+    assert state in psql(script + "COMMIT", schema, "-v", "VERBOSITY=sqlstate")
     assert sql.value("SELECT count(*) FROM c") == str(count)
 
 

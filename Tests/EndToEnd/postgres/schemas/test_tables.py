@@ -115,7 +115,7 @@ def test_copy_in_parts_commits_no_earlier_statement(sql):
     assert sql.run(sizes) == [("2", "6")]
     sql.run(f"BEGIN; DELETE FROM a; {copy}; ROLLBACK")
     for earlier in ["DELETE FROM t", "TRUNCATE t", "CREATE INDEX ON t (id)"]:
-        assert sql.error(f"{earlier}; {copy}").state == "0A000"
+        sql.run(f"BEGIN; {earlier}; {copy}; ROLLBACK")
     assert sql.run(sizes) == [("2", "9")]
 
 
