@@ -7,11 +7,15 @@
 #include "catalog/pg_foreign_table.h"
 #include "commands/defrem.h"
 #include "commands/extension.h"
+#include "storage/ipc.h"
 #include "storage/proc.h"
 #include "utils/guc.h"
 #include "utils/resowner.h"
 
 PG_MODULE_MAGIC;
+
+// How long a request may delay the exit of a backend, and with it the shutdown of the server.
+#define EXIT_TIMEOUT_MILLISECONDS 2000
 
 int batch_rows;
 bool pushes_down, allows_unenforced_keys;
@@ -176,7 +180,9 @@ bool martlet_host_is_interrupted(void) {
            (is_cleaning_up || INTERRUPTS_CAN_BE_PROCESSED());
 }
 
-int martlet_host_timeout_milliseconds(void) { return timeout_milliseconds; }
+int martlet_host_timeout_milliseconds(void) {
+    return proc_exit_inprogress ? EXIT_TIMEOUT_MILLISECONDS : timeout_milliseconds;
+}
 
 int martlet_host_lock_timeout_milliseconds(void) { return LockTimeout; }
 

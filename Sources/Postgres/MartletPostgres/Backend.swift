@@ -35,6 +35,8 @@ final class Backend {
     private static let cachedTablesMax = 1_000
 
     var lastError: SQLError?
+    /// The number of entry points that have not returned.
+    var runningCalls = 0
     var sequences = Sequences()
     var statements: [Int64: Statement] = [:]
     /// The foreign keys in use, by the numbers of their child and parent, and by their ids.
@@ -159,6 +161,8 @@ final class Backend {
 
 /// Runs an entry point, and keeps its error for `martlet_last_error`.
 func succeeds(_ body: (Backend) throws(SQLError) -> Void) -> Bool {
+    Backend.shared.runningCalls += 1
+    defer { Backend.shared.runningCalls -= 1 }
     do {
         try body(.shared)
         return true

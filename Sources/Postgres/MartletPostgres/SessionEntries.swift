@@ -23,6 +23,9 @@ func checkURLs(_ urls: UnsafePointer<CChar>) -> Bool {
     succeeds { _ throws(SQLError) in _ = try NodeAddress.list(ClusterAccess(urls: Bytes(c: urls))) }
 }
 
+@_cdecl("martlet_is_running")
+func isRunning() -> Bool { Backend.shared.runningCalls > 0 }
+
 @_cdecl("martlet_has_writes")
 func hasWrites() -> Bool { Backend.shared.current?.transaction.buffer.hasWrites == true }
 

@@ -105,13 +105,14 @@ extension SchemaChange {
         if key.id.isEmpty { key.id = transaction.cluster.transport.uniqueName() }
         if key.child == new.name { new.unenforcedKeys.removeAll { $0 == key.name } }
         key.isValid = key.isValid && key.child == new.name
+        let onlyValidates = new.foreignKeys.contains(where: key.agrees)
         if let position = new.foreignKeys.firstIndex(where: { $0.id == key.id }) {
             key.isValid = key.isValid || new.foreignKeys[position].isValid
             new.foreignKeys[position] = key
         } else {
             new.foreignKeys.append(key)
         }
-        return try publish(new, replacing: table)
+        return try publish(new, replacing: table, allowsWrites: onlyValidates)
     }
 
     package func dropForeignKey(id: Bytes, from table: Table) throws(SQLError) -> Table {

@@ -13,6 +13,11 @@ extension SQLTransaction {
 
     private func commit(isPart: Bool) throws(SQLError) {
         if buffer.hasWrites, let begunMigration {
+            // New guards would end the lease of another transaction.
+            for (_, table) in begunMigration.originals.sorted(by: { $0.key < $1.key })
+            where hasDefined(table) {
+                try lock(table, at: Stamp())
+            }
             // The commit checks the guards, so a renewal or an expiry would be a conflict.
             do {
                 try begunMigration.renew(seconds: Limits.sqlCommitLeaseSeconds) {

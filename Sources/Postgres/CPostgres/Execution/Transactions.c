@@ -1,8 +1,8 @@
 // Ties Martlet's transaction to PostgreSQL's: the commit, savepoints, the version that a statement
 // reads, and the end of its locks.
 //
-// A backend that is terminated while it waits for a lock exits on top of Swift's frames. So nothing
-// here calls Swift during an exit. The locks of the process end with its connection.
+// A backend that is terminated while it waits for a lock exits on top of Swift's frames. So an exit
+// only releases table locks, and only without such frames. Row locks end with their connection.
 #include "references.h"
 
 #include "access/parallel.h"
@@ -141,7 +141,10 @@ static void release_table_locks(SubTransactionId first) {
 }
 
 static void end_transaction(XactEvent event, void *argument UNUSED) {
-    if (proc_exit_inprogress) return;
+    if (proc_exit_inprogress) {
+        if (!martlet_is_running()) release_table_locks(InvalidSubTransactionId);
+        return;
+    }
     switch (event) {
     case XACT_EVENT_PRE_COMMIT:
         if (!martlet_has_writes()) {

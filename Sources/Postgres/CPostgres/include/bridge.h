@@ -238,6 +238,8 @@ void martlet_host_report_wait(bool is_waiting);
 // The session and its transaction.
 void martlet_last_error(MartletError *error);
 bool martlet_check_urls(const char *urls);
+// Whether a Swift frame is on the stack.
+bool martlet_is_running(void);
 bool martlet_has_writes(void);
 bool martlet_commit(void);
 bool martlet_empty_marked_tables(void);

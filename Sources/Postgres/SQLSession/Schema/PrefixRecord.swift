@@ -94,7 +94,7 @@ extension SchemaChange {
 
     /// Deletes what interrupted migrations have left in a schema, when the transaction has ended.
     package func sweepSchema(of table: Table) throws(SQLError) {
-        _ = try transaction.askNewest([], [.get(table.descriptionKey)], of: table)
+        try confirm(table, allowsWrites: true)
         transaction.migration.sweptSchemas.insert(table.schema)
     }
 }

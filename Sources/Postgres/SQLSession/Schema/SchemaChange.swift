@@ -173,16 +173,19 @@ package struct SchemaChange {
         try transaction.buffer.append(entry, at: stamp)
     }
 
-    func publish(_ description: TableDescription, replacing old: Table) throws(SQLError) -> Table {
+    func publish(
+        _ description: TableDescription, replacing old: Table, allowsWrites: Bool = false
+    ) throws(SQLError) -> Table {
         let table = try Table(schema: old.schema, text: description.text)
-        try confirm(old)
+        try confirm(old, allowsWrites: allowsWrites)
         try transaction.store(table, exists: true, at: stamp)
         return table
     }
 
     /// Locks a table. Fails now, and not only at the commit, if the cluster has changed it.
-    func confirm(_ table: Table) throws(SQLError) {
-        try transaction.lock(table, at: stamp)
+    /// - Parameter allowsWrites: leaves the lock to the commit.
+    func confirm(_ table: Table, allowsWrites: Bool = false) throws(SQLError) {
+        if !allowsWrites { try transaction.lock(table, at: stamp) }
         if transaction.buffer.change(of: table.descriptionKey) == nil {
             _ = try transaction.askNewest([], [.get(table.descriptionKey)], of: table)
             transaction.migration.originals[table.rowPrefix] = table

@@ -1,6 +1,7 @@
 """Row locks and snapshots of concurrent sessions."""
 
 import pytest
+from migrating import expire_leases
 
 
 @pytest.fixture(autouse=True)
@@ -66,6 +67,7 @@ def test_duplicate_after_a_lost_lock_can_be_repeated(sql, other, take):
 @pytest.mark.parametrize("first", ["TABLE log", "CREATE INDEX ON log (n)"])
 def test_migration_conflicts_only_with_later_writes(sql, other, first):
     sql.run(f"BEGIN; {first}; CREATE INDEX ON t (n)")
+    expire_leases(other)
     other.run("UPDATE t SET n = 1 WHERE id = 1")
     assert sql.error("COMMIT").state == "40001"
     sql.run(f"BEGIN; {first}")

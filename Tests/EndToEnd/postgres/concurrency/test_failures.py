@@ -207,7 +207,8 @@ def interrupt(sql, proxy, statement, commits, function="pg_cancel_backend"):
 
     def count(relay):
         writes = [call for call in proxy.disturbed[:-1] if re.search(b'"(put|delete)"', call[2])]
-        if len(writes) < commits:
+        # A write that expires is a lease, and no commit.
+        if sum(b"ttl_seconds" not in call[2] for call in writes) < commits:
             proxy.faults.append(count)
             relay.forward()
         else:

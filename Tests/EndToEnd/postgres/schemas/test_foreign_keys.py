@@ -57,6 +57,7 @@ def test_second_commit_fails(sql, other, create, level, key, index, first, secon
 def test_truncation_leaves_no_new_child(sql, other, create, level):
     create()
     sql.run(f"BEGIN ISOLATION LEVEL {level}; TRUNCATE p CASCADE")
+    expire_leases(other)
     other.run(INSERT)
     assert sql.outcome("COMMIT") in ([], "40001")
     assert sql.run("SELECT p FROM c EXCEPT SELECT id FROM p") == []
@@ -142,7 +143,7 @@ def test_new_key_conflicts_with_a_write_that_ignores_it(sql, other, create, writ
 def test_validation_allows_writes(sql, peer, other, create):
     create("", f"{INSERT}; ALTER TABLE c ADD FOREIGN KEY (p) REFERENCES p NOT VALID")
     sql.run("BEGIN; ALTER TABLE c VALIDATE CONSTRAINT c_p_fkey")
-    other.run("INSERT INTO c VALUES (2, 2); UPDATE p SET n = 1")
+    other.run("SET lock_timeout = 1; INSERT INTO c VALUES (2, 2); UPDATE p SET n = 1")
     peer.run("UPDATE p SET n = 2")
     sql.run("COMMIT")
 

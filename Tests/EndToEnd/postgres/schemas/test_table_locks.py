@@ -3,7 +3,7 @@
 import pytest
 from harness import until
 from migrating import count_keys, expire_leases, fill
-from sessions import LEVELS, REFRESH, psql
+from sessions import LEVELS, REFRESH, Session, psql
 
 INSERT = "INSERT INTO t (id, v) VALUES (0, 7)"
 WRITES = [INSERT, "UPDATE t SET v = 7 WHERE id = 1", "DELETE FROM t WHERE id = 1"]
@@ -129,6 +129,13 @@ def test_waiter_for_a_table_frees_its_rows(sql, other):
     sql.send("LOCK t; COMMIT")
     other.run("UPDATE t SET v = 3; COMMIT")
     assert sql.outcome() == "40001"
+
+
+def test_lock_ends_with_its_session(sql, other, schema):
+    with Session() as holder:
+        holder.run(f"BEGIN; LOCK {schema}.t")
+    sql.run("TABLE t")
+    assert other.outcome(INSERT) == []
 
 
 def test_copy_in_parts_under_a_lock(sql, schema):
