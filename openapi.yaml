@@ -2476,7 +2476,7 @@ components:
     BackupSince:
       name: since
       in: query
-      description: The `version` of an earlier backup, of any age. Versioned values up to it are left out.
+      description: The `version` of an earlier backup of this cluster, of any age. Versioned values up to it are left out.
       schema: { type: string, pattern: '^[0-9]{1,20}$' }
     BackupWithTokens:
       name: with_tokens

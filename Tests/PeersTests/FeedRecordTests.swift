@@ -52,9 +52,10 @@ import Transactions
         let changes = [put, Change(.expire, at: .init(Self.version, Key([8])))]
         var grant = TimestampGrant(first: Self.version, safePoint: .zero)
         grant.isIndexed = true
-        let news = FeedNews(
+        var news = FeedNews(
             version: Self.version, quietThrough: Self.version, ranges: [Self.range],
             indexedFrom: .zero)
+        (news.pauses.bounds, news.safePoint) = ([1, 5], Self.version)
         let outcomes: [Outcome] = [
             .feed(.page(ChangePage())),
             .feed(.page(ChangePage(changes: changes, next: .init(.zero)))),

@@ -29,7 +29,10 @@ package struct BackupRun: Sendable {
     private static let entriesToSpareOne = 100
 
     private let at: Timestamp?
-    private var hasVersion: Bool
+    /// Whether a cursor has fixed the version.
+    package let isResumed: Bool
+    /// Whether the first read has found the version in the cluster's history.
+    private var hasVersion = false
     /// The place behind the last written block.
     private var written: BackupCursor
     /// The checksum of all written bytes.
@@ -44,7 +47,7 @@ package struct BackupRun: Sendable {
         header.cluster = cluster
         try header.tokens?.checkSize()
         at = request.at
-        hasVersion = request.cursor != nil
+        isResumed = request.cursor != nil
         written = request.cursor ?? BackupCursor(header)
         read = written
         guard let cursor = request.cursor else { return }
@@ -92,7 +95,7 @@ package struct BackupRun: Sendable {
         case .refused(.versionExpired(let oldest)):
             let advice = "A restore also ends it. Begin a new backup, without at and cursor."
             throw .historyDeleted(before: oldest, advice)
-        case .refused(.versionUnknown): throw Self.notIssued(hasVersion ? .cursor : .at)
+        case .refused(.versionUnknown): throw Self.notIssued(isResumed ? .cursor : .at)
         // A backup asks for no replica, so the usual advice to choose another does not apply.
         case .refused(.replicaTooStale): throw Problem(Refusal.noLeader)
         case .refused(let refusal): throw Problem(refusal)
@@ -110,15 +113,26 @@ package struct BackupRun: Sendable {
     private mutating func begin(
         at version: Timestamp, with report: SettingsReport
     ) throws(Problem) {
-        guard written.header.since ?? .zero <= version else { throw Self.notIssued(.since) }
-        guard written.header.since.map(report.pauses.contains) != true else {
+        func isForeign(_ named: Timestamp?) -> Bool {
+            named.flatMap { report.pauses.end(ofForeign: $0, safePoint: report.oldest) } != nil
+        }
+        guard !isForeign(isResumed ? self.version : at) else {
+            throw .mistake(
+                isResumed ? .cursorMismatch : .invalidArgument,
+                at: (isResumed ? FieldName.cursor : .at).text,
+                "The version \(Problem.ofAnotherHistory). Begin a new backup without it.")
+        }
+        hasVersion = true
+        guard !isResumed else { return }
+        guard !isForeign(written.header.since) else {
             throw Problem(
                 .backupChain,
-                "The history of this cluster does not have the version of the earlier backup, as "
-                    + "after a return to a disk snapshot. Take a full backup, without since.")
+                "The version of the earlier backup \(Problem.ofAnotherHistory). Take a full "
+                    + "backup, without since.")
         }
+        guard written.header.since ?? .zero <= version else { throw Self.notIssued(.since) }
         (written.header.version, written.header.settings) = (version, report.settings)
-        (read, hasVersion) = (written, true)
+        read = written
     }
 
     private mutating func add(_ content: VersionedPage) {

@@ -40,6 +40,20 @@ extension Problem {
         }
     }
 
+    /// - Parameter next: the first later version that belongs to this cluster's history.
+    package static func watchOfAnotherHistory(next: Timestamp) -> Problem {
+        var problem = Problem(
+            .historyLost,
+            "This version \(ofAnotherHistory). Drop what you have, and read the present state "
+                + "again: GET /v1/watch with initial=true.")
+        problem.oldestVersion = String(next.rawValue)
+        return problem
+    }
+
+    static let ofAnotherHistory =
+        "is not in the history of this cluster: it is of another cluster, from before a recovery, "
+        + "or was undone by a return to a disk snapshot"
+
     package static func commitTooLarge(at version: Timestamp, limit: Int) -> Problem {
         Problem(
             .answerTooLarge,

@@ -63,6 +63,8 @@ enum FeedOutcomeRecord {
                 bytes.appendField(2, varint: news.quietThrough.rawValue)
                 for range in news.ranges { bytes.appendField(3, range: range) }
                 bytes.appendField(4, optionalVarint: news.indexedFrom?.rawValue)
+                for bound in news.pauses.bounds { bytes.appendField(7, optionalVarint: bound) }
+                bytes.appendField(8, varint: news.safePoint.rawValue)
             case .page(let page):
                 for change in page.changes { bytes.appendMessage(5) { append(change, to: &$0) } }
                 if let next = page.next { bytes.appendField(6, position: next) }
@@ -94,6 +96,8 @@ enum FeedOutcomeRecord {
             case 4: news.indexedFrom = Timestamp(rawValue: try reader.varint(field))
             case 5: page.changes.append(try change(reader.message(field)))
             case 6: page.next = try reader.position(field)
+            case 7: news.pauses.bounds.append(try reader.varint(field))
+            case 8: news.safePoint = Timestamp(rawValue: try reader.varint(field))
             default: try reader.skip(field)
             }
         }

@@ -93,6 +93,7 @@ package struct QuorumRecovery: Sendable {
         let stored = try SafePoint.read(view.get(.raw, SafePoint.key, tier: .disk)) ?? .zero
         history = WriteBatch()
         history.put(.raw, TimeRecord.key, time.encoded)
+        history.put(.raw, VersionPauses.key, VersionPauses(before: time.bound).encoded)
         history.put(.raw, SafePoint.key, SafePoint.encode(max(wanted, stored)))
     }
 

@@ -50,6 +50,11 @@ package struct FeedNews: Hashable, Sendable {
     package var ranges: [KeyRange]
     /// Every later commit is in the `ChangeIndex`; nil while none is written.
     package var indexedFrom: Timestamp?
+    /// The pauses that end after the poll's version. The gateway checks each new watch with them,
+    /// because a poll has only the least version of several.
+    package var pauses = VersionPauses()
+    /// The safe point of region 1, if there are pauses.
+    package var safePoint = Timestamp.zero
 
     package init(
         version: Timestamp, quietThrough: Timestamp, ranges: [KeyRange],

@@ -95,7 +95,8 @@ extension Gateway {
             backups.put(job)
             return failJob(client, error, failure: outcome.failure, at: now, into: &effects)
         }
-        if case .backup(let run, _) = job.work, case .transaction(let found) = outcome,
+        if case .backup(let run, _) = job.work, !run.isResumed,
+            case .transaction(let found) = outcome,
             case .settings? = found.results.first
         {
             report(VersionUse(.scanBegins, of: run.version), at: now, into: &effects)

@@ -83,7 +83,9 @@ extension ChangeFeed {
     ) {
         for watch in arrivals(of: number) {
             let version = version(of: watch) ?? news.version
-            if version > news.version {
+            if let next = news.pauses.end(ofForeign: version, safePoint: news.safePoint) {
+                fail([watch], .foreign(next: next), in: &turn)
+            } else if version > news.version {
                 fail([watch], .unissued(last: news.version), in: &turn)
             } else {
                 turn.outputs.append(.accepted(watch, at: version))

@@ -24,6 +24,8 @@ package struct ChangeFeed: Sendable {
         case refused(Refusal)
         /// The watch begins above the last version of the cluster.
         case unissued(last: Timestamp)
+        /// The watch begins at a version of another history. That of the cluster goes on at `next`.
+        case foreign(next: Timestamp)
         case commitTooLarge(Timestamp)
     }
 

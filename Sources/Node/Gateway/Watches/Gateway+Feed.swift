@@ -80,6 +80,7 @@ extension Gateway {
                 switch failure {
                 case .refused(let refusal): Problem(ofWatch: refusal)
                 case .unissued(let last): request.unissuedVersion(last: last)
+                case .foreign(let next): .watchOfAnotherHistory(next: next)
                 case .commitTooLarge(let version):
                     .commitTooLarge(
                         at: version, limit: watches.limits.commitBytes(with: request.format.detail))

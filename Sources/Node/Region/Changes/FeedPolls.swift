@@ -64,7 +64,9 @@ package struct FeedPolls: Sendable {
     }
 
     /// Gives the polls that are due their news, oldest first.
-    package mutating func collectNews(last: Timestamp, at now: Instant) {
+    package mutating func collectNews(
+        last: Timestamp, pauses: VersionPauses = VersionPauses(), at now: Instant
+    ) {
         guard let recent else { return }
         let burst = Limits.pollPause * Limits.pollsAtOnce
         var rest: [Waiting] = []
@@ -81,7 +83,9 @@ package struct FeedPolls: Sendable {
                 continue
             }
             pacedUntil = max(pacedUntil, now) + Limits.pollPause
-            let news = recent.news(of: next.poll.range, after: next.poll.after ?? last, last: last)
+            var news = recent.news(of: next.poll.range, after: next.poll.after ?? last, last: last)
+            // The first poll of a watch does not wait.
+            if !next.poll.waits, let after = next.poll.after { news.pauses = pauses.after(after) }
             unrecorded.append((next.handle, news))
         }
         waiting = rest

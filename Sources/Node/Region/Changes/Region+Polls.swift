@@ -64,13 +64,15 @@ extension Region {
         else { return }
         let (last, indexedFrom) = (time.last, leadership?.time.indexedFrom)
         leadership?.polls.keep { shard.requests.contains($0) }
-        leadership?.polls.collectNews(last: last, at: now.instant)
+        let pauses = leadership?.pauses ?? VersionPauses()
+        leadership?.polls.collectNews(last: last, pauses: pauses, at: now.instant)
         for (handle, var news) in leadership?.polls.takeRecorded(through: bound) ?? [] {
             guard news.quietThrough >= safePoint || !rules.watchesCheckSafePoint else {
                 refuseReads(handle, .versionExpired(oldest: safePoint.rawValue), on: &shard)
                 continue
             }
             news.indexedFrom = indexedFrom
+            if !news.pauses.bounds.isEmpty { news.safePoint = safePoint }
             complete(CommandPlace(request: handle, index: 0), .feed(.news(news)), on: &shard)
         }
         // Usually the entry of the write that has woken the poll has the bound.

@@ -23,8 +23,10 @@ struct Leadership: Sendable {
     var drain = MergeDrain()
     /// In region 1, the last registry that this leader has proposed.
     var registry: RegionRegistry?
-    /// In region 1, the record with the pause before this leader, until it is applied.
-    var pauses: VersionPauses?
+    /// In region 1, all pauses up to the beginning of this leader.
+    var pauses = VersionPauses()
+    /// Whether the data lacks the last pause.
+    var isPauseUnrecorded = false
     /// The last safe point that region 1 was told of.
     var reportedSafePoint = Timestamp.zero
 }

@@ -52,7 +52,7 @@ extension Region {
                 finishes: WaitingFinishes(
                     patience: min(Limits.finishPatience, settings.lockTimeToLive / 4)))
             if let closing = succession.closing(in: term) { new.closing = closing }
-            if isOracle { new.pauses = try pauses(after: record, at: now, on: shard) }
+            if isOracle { try new.loadPauses(at: now, on: shard) }
             replaceLeadership(by: new)
             time.beginLeading(after: record)
         } catch {

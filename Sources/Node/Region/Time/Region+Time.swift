@@ -51,7 +51,11 @@ extension Region {
     mutating func namedVersion(
         of transaction: Transaction, at now: Now
     ) -> Result<Timestamp, Refusal> {
-        time.version(namedBy: transaction, recorded: recordedStart, at: now)
+        let named = time.version(namedBy: transaction, recorded: recordedStart, at: now)
+        switch transaction.asOf {
+        case .latest, .version: return named
+        case .time, .age: return named.map { leadership?.pauses.marking($0) ?? $0 }
+        }
     }
 
     /// A timestamp is returned once the data contains a bound that is not lower, and all holds.
@@ -77,26 +81,16 @@ extension Region {
         let term = term
         guard let record = leadership?.time.take(at: now, in: term) else { return nil }
         proposals.put(TimeRecord.key(of: group), record.encoded)
-        if let pauses = leadership?.pauses { proposals.put(VersionPauses.key, pauses.encoded) }
+        if leadership?.isPauseUnrecorded == true, let pauses = leadership?.pauses {
+            proposals.put(VersionPauses.key, pauses.encoded)
+        }
         return record
-    }
-
-    /// Adds the time since the last leader's record; nil if none has passed.
-    func pauses(
-        after record: TimeRecord, at now: Now, on shard: borrowing ShardState
-    ) throws(StorageError) -> VersionPauses? {
-        // Reads may still get versions of the millisecond after the record.
-        let first = WallTime(milliseconds: record.start.milliseconds + 2)
-        guard record.bound.milliseconds > 0, first < now.wall else { return nil }
-        var pauses = try VersionPauses(shard.readRecord(.raw, VersionPauses.key))
-        pauses?.add(first..<now.wall)
-        return pauses
     }
 
     /// Continues the work that waited for this applied record.
     mutating func timeRecorded(_ record: TimeRecord, at now: Now, on shard: inout ShardState) {
         leadership?.time.applied(record)
-        leadership?.pauses = nil
+        leadership?.isPauseUnrecorded = false
         for work in leadership?.timeWaiters.take(through: record.expired) ?? [] {
             switch work {
             case .request(let handle): readAgain(handle, at: now, on: &shard)
@@ -248,6 +242,23 @@ extension Region {
     mutating func recordTime(ifBefore needed: WallTime, at now: Now) {
         let pause = settings.timeRecordedEvery * Limits.idleTimeRecordFactor
         leadership?.time.record(ifBefore: needed, every: pause, at: now.instant)
+    }
+}
+
+extension Leadership {
+    /// Reads the pauses, and adds the time since the last leader's record.
+    mutating func loadPauses(at now: Now, on shard: borrowing ShardState) throws(StorageError) {
+        let stored = try VersionPauses(shard.readRecord(.raw, VersionPauses.key)) ?? VersionPauses()
+        let recorded = time.record.start.milliseconds
+        // Reads may still get versions of the millisecond after the record.
+        let first = WallTime(milliseconds: recorded + 2)
+        pauses = stored
+        if recorded == 0 {
+            pauses = VersionPauses(before: now.wall)
+        } else if first < now.wall {
+            pauses.add(first..<now.wall)
+        }
+        isPauseUnrecorded = pauses != stored
     }
 }
 
