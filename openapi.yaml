@@ -741,6 +741,10 @@ paths:
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Initial' }
         - { $ref: '#/components/parameters/LastEventId' }
+        - { $ref: '#/components/parameters/OrKey' }
+        - { $ref: '#/components/parameters/OrKeyBase64' }
+        - { $ref: '#/components/parameters/OrPrefix' }
+        - { $ref: '#/components/parameters/OrPrefixBase64' }
       responses:
         '200':
           description: The events, until the client leaves or a problem occurs. The schema is that of the data of one.
@@ -775,6 +779,10 @@ paths:
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/WaitSeconds' }
         - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/OrKey' }
+        - { $ref: '#/components/parameters/OrKeyBase64' }
+        - { $ref: '#/components/parameters/OrPrefix' }
+        - { $ref: '#/components/parameters/OrPrefixBase64' }
       responses:
         '200':
           description: The commits, or none after the wait.
@@ -2574,6 +2582,26 @@ components:
       description: The name of the failpoint, as in the list.
       schema: { type: string }
       example: log.sync
+    OrKey:
+      name: or_key
+      in: query
+      description: A further key. It may be repeated, up to 64 keys and ranges in all.
+      schema: { type: array, items: { type: string } }
+    OrKeyBase64:
+      name: or_key_base64
+      in: query
+      description: A further key, in base64.
+      schema: { type: array, items: { type: string } }
+    OrPrefix:
+      name: or_prefix
+      in: query
+      description: A further prefix. It may be repeated, up to 64 keys and ranges in all.
+      schema: { type: array, items: { type: string } }
+    OrPrefixBase64:
+      name: or_prefix_base64
+      in: query
+      description: A further prefix, in base64.
+      schema: { type: array, items: { type: string } }
     Since:
       name: since
       in: query
@@ -3862,6 +3890,7 @@ components:
         query_group_columns: { type: integer, format: int64 }
         query_aggregates: { type: integer, format: int64 }
         ranges_listed: { type: integer, format: int64 }
+        watch_ranges: { type: integer, format: int64 }
         watch_event_bytes: { type: integer, format: int64 }
         merge_bytes: { type: integer, format: int64 }
         tokens: { type: integer, format: int64 }

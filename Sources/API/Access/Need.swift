@@ -78,7 +78,8 @@ extension Operation {
     package func forEachDemand(_ visit: (Demand) -> Void) {
         switch self {
         case .commands(let request): request.forEachDemand(visit)
-        case .watch(let watch): visit(.range(.read, .versioned, watch.range))
+        case .watch(let watch):
+            for range in watch.namedRanges { visit(.range(.read, .versioned, range)) }
         case .stores(.sizes(let query), _):
             for range in query.ranges { visit(.range(.read, query.space, range)) }
         case .readiness(let verbose): if verbose { visit(.role(.monitor)) }

@@ -42,6 +42,7 @@ extension Limits {
         "history_seconds_min": historySeconds.lowerBound,
         "history_seconds_max": historySeconds.upperBound,
         "watches": watches,
+        "watch_ranges": rangesPerWatch,
         "changes_wait_seconds": changesWaitSecondsMax,
         "open_txn_seconds": openSecondsMax,
         "open_txn_keys": openKeys,

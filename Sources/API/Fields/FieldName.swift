@@ -60,6 +60,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case less, atMost, greater, atLeast
     case stream
     case since, initial, previous, wait
+    case orKey, orKeyBase64, orPrefix, orPrefixBase64
     case replicas, spreadBy, replaceAfter, mergeAfter, moveRate, balance
     case empty, safeToStop
     case fromStoreID, toStoreID
@@ -168,6 +169,10 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .initial: "initial"
         case .previous: "previous"
         case .wait: "wait_seconds"
+        case .orKey: "or_key"
+        case .orKeyBase64: "or_key_base64"
+        case .orPrefix: "or_prefix"
+        case .orPrefixBase64: "or_prefix_base64"
         case .replicas: "replicas"
         case .spreadBy: "spread_by"
         case .replaceAfter: "replace_after_seconds"
@@ -191,7 +196,20 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .end: .endBase64
         case .delimiter: .delimiterBase64
         case .previousValue: .previousValueBase64
+        case .orKey: .orKeyBase64
+        case .orPrefix: .orPrefixBase64
         case .notEqual: .notEqualBase64
+        default: nil
+        }
+    }
+
+    /// The name under which a watch takes more of the same.
+    var repeatableForm: FieldName? {
+        switch self {
+        case .key: .orKey
+        case .keyBase64: .orKeyBase64
+        case .prefix: .orPrefix
+        case .prefixBase64: .orPrefixBase64
         default: nil
         }
     }

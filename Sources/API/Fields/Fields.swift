@@ -75,6 +75,12 @@ struct Fields {
                 throw Self.unknown(name, at: .query, allowed: allowed.subtracting(unnamed))
             }
             let value = try Self.decoded(pair[min(equals + 1, pair.endIndex)...], of: known.text)
+            if names.contains(known), let further = known.repeatableForm, allowed.contains(further)
+            {
+                throw mistake(
+                    .invalidArgument, known,
+                    "This parameter occurs twice. Name the further ones \(further.text).")
+            }
             if repeatable.contains(known) { names.subtract(FieldNames(known)) }
             try add(known, .parameter(value))
         }
@@ -282,6 +288,15 @@ struct Fields {
     func parameters(_ name: FieldName) -> [Bytes] {
         values.compactMap {
             if $0.name == name, case .parameter(let text) = $0.value { text } else { nil }
+        }
+    }
+
+    /// Returns each occurrence of these repeatable parameters, as if it were the only field.
+    func occurrences(of wanted: FieldNames) -> [Fields] {
+        values.filter { wanted.contains($0.name) }.map { field in
+            var single = Fields(place)
+            (single.names, single.values) = (FieldNames(field.name), [field])
+            return single
         }
     }
 

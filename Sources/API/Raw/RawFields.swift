@@ -117,7 +117,7 @@ extension Fields {
         return Bounds(range: KeyRange(start: start, end: end))
     }
 
-    private func bound(_ name: FieldName) throws(Problem) -> Key? {
+    func bound(_ name: FieldName) throws(Problem) -> Key? {
         guard let bytes = try bytes(name) else { return nil }
         guard bytes.count <= Limits.keyBytes else {
             throw .keyTooLarge(bytes.count, at: place.pointer(to: given(name).text))

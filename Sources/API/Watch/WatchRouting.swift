@@ -13,8 +13,10 @@ package struct WatchRequest: Hashable, Sendable {
         case answer(wait: Duration, isPretty: Bool)
     }
 
-    /// It is never empty.
-    package var range: KeyRange
+    /// The ranges as the client has named them. A token needs the right for each.
+    let namedRanges: [KeyRange]
+    /// The same keys in ascending and disjoint ranges. There is at least one, and none is empty.
+    package let ranges: [KeyRange]
     /// The last version that the client has; nil for the present.
     package var since: Timestamp?
     /// Whether the entries at the present version come first.
@@ -23,8 +25,9 @@ package struct WatchRequest: Hashable, Sendable {
     /// The parameter or header field that has named `since`.
     var sinceName = FieldName.since.text
 
-    package init(range: KeyRange, since: Timestamp? = nil, format: WatchFormat) {
-        self.range = range
+    package init(ranges: [KeyRange], since: Timestamp? = nil, format: WatchFormat) {
+        namedRanges = ranges
+        self.ranges = KeySet(Transaction.Footprint(ranges: ranges)).ranges
         self.since = since
         self.format = format
     }
@@ -40,7 +43,7 @@ package struct WatchRequest: Hashable, Sendable {
         let read = Transaction(then: [.scan(scan)], asOf: version.map { .version($0) } ?? .latest)
         return CommandRequest(
             commands: [.transaction(read)],
-            answer: AnswerFormat(.versioned(.stream(ScanCursor(origin: range)))))
+            answer: AnswerFormat(.versioned(.stream(ScanCursor(origin: rest)))))
     }
 }
 
@@ -50,7 +53,10 @@ extension Router {
     ) throws(Problem) -> WatchRequest {
         let own = route == .watch ? FieldNames(.initial) : FieldNames(.wait, .pretty)
         let shared = FieldNames(.key, .keyBase64, .since, .keysOnly, .previous, .encoding)
-        let fields = try Fields(query: query, allowed: Fields.boundNames.union(shared).union(own))
+        let fields = try Fields(
+            query: query,
+            allowed: Fields.boundNames.union(shared).union(own).union(Fields.furtherKeys),
+            repeatable: Fields.furtherKeys)
 
         var format = WatchFormat(Self.prefers(.ndjson, request.headers) ? .lines : .events)
         if route == .changes {
@@ -64,7 +70,7 @@ extension Router {
         format.forcesBase64 = try fields.forcesBase64()
 
         var watch = WatchRequest(
-            range: try fields.watchedRange(), since: try fields.timestamp(.since), format: format)
+            ranges: try fields.watchedRanges(), since: try fields.timestamp(.since), format: format)
         watch.isInitial = try fields.flag(.initial) ?? false
         guard !watch.isInitial || watch.since == nil else {
             throw fields.mistake(
@@ -86,11 +92,36 @@ extension Router {
 }
 
 extension Fields {
-    fileprivate func watchedRange() throws(Problem) -> KeyRange {
+    fileprivate static let furtherKeys = FieldNames(
+        .orKey, .orKeyBase64, .orPrefix, .orPrefixBase64)
+
+    fileprivate func watchedRanges() throws(Problem) -> [KeyRange] {
+        var ranges = try firstRange().map { [$0] } ?? []
+        for field in occurrences(of: Self.furtherKeys) {
+            guard ranges.count < Limits.rangesPerWatch else {
+                throw mistake(
+                    .invalidArgument, field.names.names[0],
+                    "A watch has at most \(Limits.rangesPerWatch) keys and ranges. Watch a common "
+                        + "prefix, or open a second watch.")
+            }
+            if let prefix = try field.bound(.orPrefix) {
+                ranges.append(KeyRange(prefix: prefix))
+            } else if let key = try field.bound(.orKey), key != .least {
+                ranges.append(KeyRange(only: key))
+            } else {
+                throw mistake(.keyEmpty, field.given(.orKey), Problem.keyEmptyAdvice)
+            }
+        }
+        return ranges.isEmpty ? [.all] : ranges
+    }
+
+    private func firstRange() throws(Problem) -> KeyRange? {
         let bounds = try bounds()
         guard names.isDisjoint(with: FieldNames(.key, .keyBase64)) else {
             guard bounds == nil else {
-                throw mistake(.invalidArgument, given(.key), "Give a key or bounds, not both.")
+                throw mistake(
+                    .invalidArgument, given(.key),
+                    "Give a key or bounds. To watch both, use or_key.")
             }
             return KeyRange(only: try key())
         }
@@ -99,7 +130,7 @@ extension Fields {
                 .invalidRange, given(.end),
                 "Equals the start, so nothing could change. For one key, use key.")
         }
-        return bounds?.range ?? .all
+        return bounds?.range
     }
 }
 

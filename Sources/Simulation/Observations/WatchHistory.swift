@@ -5,6 +5,8 @@ package import Base
 /// The keys that a client follows, and what it wants to know of them.
 package struct WatchQuery: Hashable, Sendable {
     package var range: KeyRange
+    /// The prefixes of `or_prefix`.
+    package var furtherPrefixes: [String] = []
     package var wantsPrevious: Bool
     package var isKeysOnly: Bool
 
@@ -12,6 +14,10 @@ package struct WatchQuery: Hashable, Sendable {
         self.range = range
         self.wantsPrevious = wantsPrevious
         self.isKeysOnly = isKeysOnly
+    }
+
+    func contains(_ key: Key) -> Bool {
+        range.contains(key) || furtherPrefixes.contains { key.bytes.starts(with: $0.utf8) }
     }
 }
 

@@ -3,8 +3,10 @@ package import Base
 
 extension Limits {
     /// Maximum number of watches and waiting requests for changes on a node: one for each of its
-    /// connections. Each core has an equal share.
+    /// connections. Each core has an equal share, and each range of a watch counts.
     package static let watches = connections
+    /// Maximum number of keys and ranges of one watch, so that a round can read all at a time.
+    package static let rangesPerWatch = regionsPerRound
     /// Default and maximum of `wait_seconds`. Proxies end a silent request after a minute.
     package static let changesWaitSecondsDefault: UInt64 = 30
     package static let changesWaitSecondsMax: UInt64 = 600

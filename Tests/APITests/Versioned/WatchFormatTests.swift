@@ -20,6 +20,8 @@ import Transactions
         ("/v1/watch?since=1&initial=true", ProblemCode.invalidArgument),
         ("/v1/watch?key=a&prefix=a", .invalidArgument), ("/v1/watch?since=now", .invalidArgument),
         ("/v1/watch?start=a&end=a", .invalidRange), ("/v1/watch?key=", .keyEmpty),
+        ("/v1/watch?or_key=", .keyEmpty), ("/v1/watch?or_prefix_base64=*", .invalidBase64),
+        ("/v1/watch?key=a" + String(repeating: "&or_key=b", count: 64), .invalidArgument),
         ("/v1/watch?wait_seconds=1", .unknownParameter),
         ("/v1/changes?initial=true", .unknownParameter),
         ("/v1/changes?wait_seconds=601", .invalidArgument),
@@ -31,10 +33,10 @@ import Transactions
     @Test func aBrowserResumesWithItsLastEvent() throws {
         let watch = try route("/v1/watch?key=a&initial=true", [.lastEventID: "7"]).get()
         #expect(watch?.since == Timestamp(rawValue: 7) && watch?.isInitial == false)
-        #expect(watch?.range == KeyRange(only: Key(utf8: "a")) && watch?.format.form == .events)
+        #expect(watch?.ranges == [KeyRange(only: Key(utf8: "a"))] && watch?.format.form == .events)
         #expect(throws: Problem.self) { try route("/v1/watch", [.lastEventID: "x"]).get() }
         let lines = try route("/v1/watch", [.accept: "application/x-ndjson"]).get()
-        #expect(lines?.format.form == .lines && lines?.range == .all)
+        #expect(lines?.format.form == .lines && lines?.ranges == [.all])
     }
 
     private static let changes: [Change] = {

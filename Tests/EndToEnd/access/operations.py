@@ -126,10 +126,13 @@ OPERATIONS = {
     "GET /v1/watch": [
         Case("kv:r", "/v1/watch?prefix=a/&initial=true"),
         Case("kv:r", "/v1/watch?key=a/k"),
+        Case("kv:r", "/v1/watch?or_key=a/k&or_prefix=a/m"),
+        Case("admin", "/v1/watch?prefix=a/&or_key=a/k&or_key=z"),
         Case("admin", "/v1/watch"),
     ],
     "GET /v1/changes": [
         Case("kv:r", "/v1/changes?prefix=a/&wait_seconds=0"),
+        Case("admin", "/v1/changes?key=a/k&or_prefix=z&wait_seconds=0"),
         Case("admin", "/v1/changes?start=a/&wait_seconds=0"),
     ],
     "GET /v1/query": [Case("kv:r", "/v1/query?prefix=a/&select=_key")],

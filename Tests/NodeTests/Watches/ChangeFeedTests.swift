@@ -48,9 +48,10 @@ private struct Feeding {
         }
     }
 
-    mutating func follow(_ number: Int32, _ prefix: String, after version: UInt64) {
+    mutating func follow(_ number: Int32, _ prefixes: String..., after version: UInt64) {
         step {
-            $0.follow(watch(number), of: keys(prefix), after: at(version), detail: .init(), in: &$1)
+            $0.follow(
+                watch(number), of: prefixes.map(keys), after: at(version), detail: .init(), in: &$1)
         }
     }
 
@@ -108,6 +109,31 @@ private struct Feeding {
         feeding.news(60, quiet: 40, keys("a"))
         feeding.page(change(45, "a"), change(55, "a"))
         #expect(feeding.versions == [1: [45, 55], 2: [55]])
+    }
+
+    @Test func aWatchOfSeveralRangesGetsItsCommitsInOrder() {
+        var feeding = Feeding.merged()
+        feeding.follow(3, "a", "z", after: 10)
+        feeding.news(10)
+        feeding.news(20, quiet: 10, .all)
+        feeding.page(change(12, "z"))
+        feeding.page(change(11, "a"), change(13, "a"))
+        #expect(feeding.versions == [1: [11, 13], 2: [12], 3: [11, 12, 13]])
+    }
+
+    @Test func aRefusalOfTheKeysBetweenItsRangesEndsNoWatch() {
+        var feeding = Feeding()
+        feeding.follow(1, "a", "c", after: 10)
+        feeding.news(10)
+        feeding.follow(2, "b", after: 10)
+        feeding.news(10)
+        feeding.news(20, quiet: 10, .all)
+        feeding.step { $0.leave(watch(2), in: &$1) }
+        feeding.answer(.refused(.versionExpired(oldest: 15)))
+        feeding.news(20, quiet: 10, .all)
+        #expect(feeding.failures.isEmpty && feeding.ranges == [keys("a"), keys("c")])
+        feeding.answer(.refused(.versionExpired(oldest: 15)))
+        #expect(feeding.failures == [1: .refused(.versionExpired(oldest: 15))])
     }
 
     @Test func aSlowRegionDelaysOnlyItsOwnWatches() {

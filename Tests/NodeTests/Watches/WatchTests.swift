@@ -78,6 +78,19 @@ private final class Watching {
         #expect(watch.gateway.isIdle && watch.gateway.streamed.last == .abort)
     }
 
+    @Test func oneWatchFollowsSeveralKeysAndPrefixes() throws {
+        let keys = "or_prefix=z&or_key=z1&or_key=c&or_prefix_base64=YQ"
+        let watch = try Watching("?initial=true&" + keys, after: ["a1", "b", "z1"])
+        try watch.put("z1")
+        try watch.put("b", "c1")
+        try watch.put("a2", "b", "c", "z2")
+        try watch.read()
+        #expect(
+            watch.events == [
+                "snapshot a1", "snapshot z1", "progress", "commit z1", "commit a2 c z2",
+            ])
+    }
+
     @Test func aReadWaitsForTheGrantThatIsOnItsWay() throws {
         let watch = try Watching("?prefix=a")
         var grant: Outcome?
@@ -159,13 +172,16 @@ private final class Watching {
 
     @Test func aNodeHasALimitOfWatches() {
         var limits = FeedLimits()
-        limits.watches = 2
+        limits.watches = 4
         var watches = Watches(limits: limits, cores: 2)
         let context = ExchangeContext(
             exchange: Watching.client, method: .get, route: .watch, requestID: [],
             startedAt: .origin)
         #expect(!watches.isFull)
-        watches.open(Watch(.init(range: .all, format: .init(.events)), context, timeout: .zero))
+        let ranges = ["a", "z"].map { KeyRange(only: Key(utf8: $0)) }
+        watches.open(Watch(.init(ranges: ranges, format: .init(.events)), context, timeout: .zero))
         #expect(watches.isFull)
+        #expect(watches.remove(Watching.client) != nil)
+        #expect(!watches.isFull)
     }
 }

@@ -94,6 +94,8 @@ extension ChangeFeed {
         guard let detail = groups[number]?.members.detail else { return }
         groups[number]?.members.advance(to: min(news.quietThrough, news.version))
         let pieces = groups[number]?.members.pieces(of: news.ranges, by: turn.map) ?? []
+        let isExact = groups[number]?.members.isUniform == true
+        groups[number]?.isRoundExact = isExact
         groups[number]?.poll = nil
         groups[number]?.round = FeedRound(pieces, of: news, detail: detail, limits: limits)
         groups[number]?.since = turn.now
@@ -175,12 +177,11 @@ extension ChangeFeed {
     }
 
     /// Repeats a failed round in two groups, which finds the ranges that the failure concerns.
-    /// - Returns: false if all members have the same range.
+    /// - Returns: false if it concerns all members.
     private mutating func halve(_ number: GroupNumber, in turn: inout Turn) -> Bool {
-        guard let members = groups[number]?.members else { return false }
-        let ranges = members.ranges()
-        guard ranges.count > 1 else { return false }
-        separate(ranges[(ranges.count / 2)...].flatMap(members.watches(of:)), from: number)
+        guard groups[number]?.isRoundExact == false else { return false }
+        let all = audiences(of: number)
+        if all.count > 1 { separate(Array(all[(all.count / 2)...].joined()), from: number) }
         turn.outputs.append(.withdraw(number))
         beginPoll(of: number, waits: false, in: &turn)
         return true

@@ -63,6 +63,8 @@ package struct ChangeFeed: Sendable {
         /// The poll in flight.
         var poll: FeedPoll?
         var round: FeedRound?
+        /// Whether the round reads only keys that every member watches.
+        var isRoundExact = false
         /// When the first attempt of the poll was sent, or when the round got its news.
         var since = Instant.origin
         /// When the round is next examined for slow regions.
@@ -78,7 +80,7 @@ package struct ChangeFeed: Sendable {
     let limits: FeedLimits
     private let mutations: Mutations
     var groups: [GroupNumber: Group] = [:]
-    private var places: [ExchangeID: (group: GroupNumber, range: KeyRange)] = [:]
+    private var places: [ExchangeID: (group: GroupNumber, ranges: [KeyRange])] = [:]
     /// The groups that poll or read, oldest first.
     private(set) var running: [GroupNumber] = []
     private var queue: Deque<GroupNumber> = []
@@ -106,7 +108,7 @@ package struct ChangeFeed: Sendable {
 
     /// - Parameter version: nil to begin now.
     package mutating func follow(
-        _ watch: ExchangeID, of range: KeyRange, after version: Timestamp?, detail: ChangeDetail,
+        _ watch: ExchangeID, of ranges: [KeyRange], after version: Timestamp?, detail: ChangeDetail,
         in turn: inout Turn
     ) {
         let admission = Admission(
@@ -114,9 +116,9 @@ package struct ChangeFeed: Sendable {
         let number = admissions[admission] ?? enqueueGroup(at: version, detail: detail)
         admissions[admission] = number
         admissionOfGroup[number] = admission
-        groups[number]?.members.add(watch, of: range, at: version)
+        groups[number]?.members.add(watch, of: ranges, at: version)
         groups[number]?.arrivals.append(watch)
-        places[watch] = (number, range)
+        places[watch] = (number, ranges)
         startQueued(in: &turn)
     }
 
@@ -129,7 +131,7 @@ package struct ChangeFeed: Sendable {
 
     private mutating func remove(_ watch: ExchangeID) {
         guard let place = places.removeValue(forKey: watch) else { return }
-        groups[place.group]?.members.remove(watch, of: place.range)
+        groups[place.group]?.members.remove(watch, of: place.ranges)
     }
 
     mutating func fail(_ watches: [ExchangeID], _ failure: Failure, in turn: inout Turn) {
@@ -142,6 +144,20 @@ package struct ChangeFeed: Sendable {
     /// The arrivals of a group that are still its members.
     func arrivals(of number: GroupNumber) -> [ExchangeID] {
         groups[number]?.arrivals.filter { places[$0]?.group == number } ?? []
+    }
+
+    /// The members of a group, divided into those that watch the same keys.
+    func audiences(of number: GroupNumber) -> [[ExchangeID]] {
+        var indices: [[KeyRange]: Int] = [:]
+        var audiences: [[ExchangeID]] = []
+        for watch in groups[number]?.members.watches() ?? [] {
+            guard let ranges = places[watch]?.ranges else { continue }
+            let index = indices[ranges] ?? audiences.count
+            if index == audiences.count { audiences.append([]) }
+            indices[ranges] = index
+            audiences[index].append(watch)
+        }
+        return audiences
     }
 
     // MARK: Groups
@@ -222,11 +238,11 @@ package struct ChangeFeed: Sendable {
 
     private mutating func move(_ watches: [ExchangeID], to number: GroupNumber) {
         for watch in watches {
-            guard let range = places[watch]?.range else { continue }
+            guard let ranges = places[watch]?.ranges else { continue }
             let version = version(of: watch)
             remove(watch)
-            groups[number]?.members.add(watch, of: range, at: version)
-            places[watch] = (number, range)
+            groups[number]?.members.add(watch, of: ranges, at: version)
+            places[watch] = (number, ranges)
         }
     }
 }

@@ -14,7 +14,8 @@ extension Gateway {
         watches[exchange]?.stage = .following
         stepFeed(at: now, into: &effects) {
             $0.follow(
-                exchange, of: request.range, after: version, detail: request.format.detail, in: &$1)
+                exchange, of: request.ranges, after: version, detail: request.format.detail, in: &$1
+            )
         }
     }
 

@@ -126,7 +126,9 @@ extension Gateway {
         if !page.entries.isEmpty {
             queue(format.snapshot(page, at: read.version), for: exchange, at: now)
         }
-        if page.rest == nil { beginWatch(exchange, at: read.version, at: now, into: &effects) }
+        if watches[exchange]?.stage == .paused {
+            beginWatch(exchange, at: read.version, at: now, into: &effects)
+        }
         if watches[exchange]?.isWritable == true { resumeWatch(exchange, at: now, into: &effects) }
         readSnapshots(at: now, into: &effects)
     }

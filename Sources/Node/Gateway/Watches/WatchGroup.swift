@@ -13,7 +13,7 @@ package struct WatchGroup: Sendable {
     /// The same changes for several watches.
     package struct Delivery: Hashable, Sendable {
         package var watches: [ExchangeID]
-        /// Whole commits within the range of these watches, in order.
+        /// Whole commits within the ranges of these watches, in order.
         package var changes: [Change]
     }
 
@@ -25,6 +25,8 @@ package struct WatchGroup: Sendable {
     /// nil until the first news, for watches that begin now.
     private var version: Timestamp?
     private var ownVersions: [ExchangeID: Timestamp] = [:]
+    /// The members with more than one range.
+    private var scattered: Set<ExchangeID> = []
     package private(set) var count = 0
 
     package init(at version: Timestamp?, detail: ChangeDetail, mutations: Mutations = Mutations()) {
@@ -35,35 +37,41 @@ package struct WatchGroup: Sendable {
 
     // MARK: Members
 
-    package mutating func add(_ watch: ExchangeID, of range: KeyRange, at reached: Timestamp?) {
-        if audiences[range] == nil { tree.insert(range) }
-        audiences[range, default: []].append(watch)
+    /// - Parameter ranges: disjoint.
+    package mutating func add(_ watch: ExchangeID, of ranges: [KeyRange], at reached: Timestamp?) {
+        for range in ranges {
+            if audiences[range] == nil { tree.insert(range) }
+            audiences[range, default: []].append(watch)
+        }
+        if ranges.count > 1 { scattered.insert(watch) }
         if reached != version { ownVersions[watch] = reached }
         count += 1
     }
 
-    package mutating func remove(_ watch: ExchangeID, of range: KeyRange) {
-        guard let place = audiences[range]?.firstIndex(of: watch) else { return }
-        audiences[range]?.remove(at: place)
-        if audiences[range]?.isEmpty == true {
-            audiences[range] = nil
-            tree.remove(range)
+    package mutating func remove(_ watch: ExchangeID, of ranges: [KeyRange]) {
+        for range in ranges {
+            guard let place = audiences[range]?.firstIndex(of: watch) else { return }
+            audiences[range]?.remove(at: place)
+            if audiences[range]?.isEmpty == true {
+                audiences[range] = nil
+                tree.remove(range)
+            }
         }
+        scattered.remove(watch)
         ownVersions[watch] = nil
         count -= 1
     }
 
-    /// The distinct ranges that overlap this one, in their order.
-    package func ranges(overlapping range: KeyRange = .all) -> [KeyRange] {
-        tree.ranges(overlapping: range)
-    }
+    /// Whether all members watch the same keys.
+    var isUniform: Bool { audiences.values.allSatisfy { $0.count == count } }
 
-    package func watches(of range: KeyRange) -> [ExchangeID] { audiences[range] ?? [] }
+    private func watches(of range: KeyRange) -> [ExchangeID] { audiences[range] ?? [] }
 
     /// The members with a key in any of these ranges, each once.
     package func watches(overlapping ranges: [KeyRange] = [.all]) -> [ExchangeID] {
-        var seen: Set<KeyRange> = []
+        var (seen, listed) = (Set<KeyRange>(), Set<ExchangeID>())
         return ranges.flatMap(tree.ranges).filter { seen.insert($0).inserted }.flatMap(watches(of:))
+            .filter { !scattered.contains($0) || listed.insert($0).inserted }
     }
 
     // MARK: Versions
@@ -87,8 +95,18 @@ package struct WatchGroup: Sendable {
 
     // MARK: Rounds
 
-    /// One range for each region in which a named range meets a watch.
+    /// The ranges that a round reads. A uniform group leaves out the keys between its ranges.
+    /// History otherwise: (1) a watch has `a` and `c`, (2) a restore closes `b`, (3) the watch
+    /// ends.
     package func pieces(of named: [KeyRange], by map: RegionMap) -> [KeyRange] {
+        guard !scattered.isEmpty, isUniform else { return hulls(of: named, by: map) }
+        return tree.ranges(overlapping: .all).flatMap { own in
+            hulls(of: named.filter(own.overlaps).map(own.intersection), by: map)
+        }
+    }
+
+    /// One range for each region in which a named range meets a watch.
+    private func hulls(of named: [KeyRange], by map: RegionMap) -> [KeyRange] {
         var pieces: [KeyRange] = []
         var lastPlace: RegionMap.Place?
         for range in named {
@@ -124,7 +142,32 @@ package struct WatchGroup: Sendable {
                 }
             }
         }
-        return found.flatMap { deliveries(of: $0.changes, to: watches(of: $0.range)) }
+        let byRange = found.map { Delivery(watches: watches(of: $0.range), changes: $0.changes) }
+        return joined(byRange).flatMap { deliveries(of: $0.changes, to: $0.watches) }
+    }
+
+    /// Gives a member that is in several deliveries a single one, so that its commits are whole and
+    /// in order. Members share it if the same ranges of theirs have changed, whatever else they
+    /// watch.
+    private func joined(_ parts: [Delivery]) -> [Delivery] {
+        guard parts.count > 1, !scattered.isEmpty else { return parts }
+        var partsOfWatch: [ExchangeID: [Int]] = [:]
+        for (index, part) in parts.enumerated() {
+            for watch in part.watches { partsOfWatch[watch, default: []].append(index) }
+        }
+        var places: [[Int]: Int] = [:]
+        var joined: [Delivery] = []
+        for watch in parts.lazy.flatMap(\.watches) {
+            guard let own = partsOfWatch.removeValue(forKey: watch) else { continue }
+            let place = places[own] ?? joined.count
+            if place == joined.count {
+                places[own] = place
+                let changes = own.flatMap { parts[$0].changes }.sorted { $0.position < $1.position }
+                joined.append(Delivery(watches: [], changes: changes))
+            }
+            joined[place].watches.append(watch)
+        }
+        return joined
     }
 
     private func deliveries(of changes: [Change], to watches: [ExchangeID]) -> [Delivery] {

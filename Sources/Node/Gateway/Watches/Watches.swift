@@ -40,6 +40,8 @@ package struct Watch: Sendable {
 
     /// Ascends in the order of opening.
     fileprivate var number = 0
+    /// The index of the range whose initial entries are being read.
+    fileprivate var snapshotRange = 0
     fileprivate var dueAt = Instant.distantFuture
     fileprivate var parts: Deque<Bytes> = []
     fileprivate var queuedBytes = 0
@@ -50,7 +52,7 @@ package struct Watch: Sendable {
         self.context = context
         self.request = request
         self.timeout = timeout
-        stage = request.isInitial ? .snapshot(request.range) : .paused
+        stage = request.isInitial ? .snapshot(request.ranges[0]) : .paused
         version = request.since
     }
 
@@ -68,6 +70,7 @@ package struct Watches: Sendable {
     private let capacity: Int
     private var watches: [ExchangeID: Watch] = [:]
     private var openedCount = 0
+    private var rangeCount = 0
     /// The bytes that wait for all clients. A large part that several share counts once.
     private var held = HeldResponses(limit: 0)
     private let heldLimit: Int
@@ -90,7 +93,7 @@ package struct Watches: Sendable {
 
     package var count: Int { watches.count }
     package var isEmpty: Bool { watches.isEmpty }
-    package var isFull: Bool { count >= capacity }
+    package var isFull: Bool { rangeCount >= capacity }
 
     /// The open watches, oldest first.
     package var exchanges: [ExchangeID] { Self.inOrder(watches) }
@@ -102,12 +105,14 @@ package struct Watches: Sendable {
 
     package mutating func open(_ watch: Watch) {
         openedCount += 1
+        rangeCount += watch.request.ranges.count
         watches[watch.context.exchange] = watch
         watches[watch.context.exchange]?.number = openedCount
     }
 
     package mutating func remove(_ exchange: ExchangeID) -> Watch? {
         guard let watch = watches.removeValue(forKey: exchange) else { return nil }
+        rangeCount -= watch.request.ranges.count
         for part in watch.parts + [watch.sent] { held.release(part) }
         if watch.stage == .starved { starved.removeAll { $0 == exchange } }
         if watch.stage == .readingPage { pagesInFlight -= 1 }
@@ -215,10 +220,13 @@ package struct Watches: Sendable {
         return (watch, rest)
     }
 
-    /// - Parameter rest: nil after the last page.
+    /// - Parameter rest: nil after the last page of a range.
     package mutating func pageArrived(for exchange: ExchangeID, rest: KeyRange?) {
         guard watches[exchange]?.stage == .readingPage else { return }
-        watches[exchange]?.stage = rest.map { .snapshot($0) } ?? .paused
+        if rest == nil { watches[exchange]?.snapshotRange += 1 }
+        let next =
+            rest ?? watches[exchange].flatMap { $0.request.ranges[$0.snapshotRange...].first }
+        watches[exchange]?.stage = next.map { .snapshot($0) } ?? .paused
         pagesInFlight -= 1
     }
 

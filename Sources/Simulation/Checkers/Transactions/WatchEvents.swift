@@ -86,7 +86,7 @@ package struct WatchEvents {
         if let page = snapshot.first(where: { $0.version != start }) {
             return "got a snapshot at \(page.version), and continues at \(start)"
         }
-        let expected = replay.keys(in: call.query.range).compactMap { key in
+        let expected = replay.keys(in: .all).filter(call.query.contains).compactMap { key in
             replay.entry(key, at: start).map {
                 WatchedValue(
                     key, call.query.isKeysOnly ? nil : $0.value, version: $0.version,
@@ -135,7 +135,7 @@ package struct WatchEvents {
 
     /// The event for the commit at this version.
     private func commit(at version: UInt64, _ query: WatchQuery) -> [WatchedChange] {
-        let writes = replay.committed(at: version).filter { query.range.contains($0.key) }
+        let writes = replay.committed(at: version).filter { query.contains($0.key) }
         return writes.sorted { $0.key < $1.key }.map { write in
             var change = WatchedChange(
                 write.value != nil ? .put : write.isExpiry ? .expire : .delete, write.key,

@@ -17,7 +17,8 @@ struct WatchForm: Hashable, Sendable {
     var waitSeconds = 30
 
     func request(_ query: WatchQuery, from start: WatchStart) -> Request {
-        var parameters = query.range.boundParameters
+        var parameters =
+            query.range.boundParameters + query.furtherPrefixes.map { "or_prefix=\($0)" }
         var headers = RequestHeaders()
         switch start {
         case .now: break

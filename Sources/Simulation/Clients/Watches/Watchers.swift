@@ -72,6 +72,11 @@ struct Watchers {
             clients[client].query = WatchQuery(
                 generator.pick(Self.ranges), wantsPrevious: generator.chance(1, in: 2),
                 isKeysOnly: generator.chance(1, in: 4))
+            if client % 4 == 3, clients[client].query.range != .all {
+                clients[client].query.furtherPrefixes = [
+                    "bank/account/2", "bank/line/", "v/1", "v/4",
+                ]
+            }
             clients[client].form.transport = generator.pick(WatchForm.Transport.allCases)
             let since = past.randomElement(using: &generator).map { WatchStart.since($0) } ?? .now
             clients[client].start = generator.pick([.now, .snapshot, since, since])
@@ -153,7 +158,7 @@ struct Watchers {
         calls = []
         for (index, client) in clients.enumerated() {
             clients[index].hasLostState = lost.contains {
-                client.query.range.contains($0.key) && $0.version <= client.position ?? 0
+                client.query.contains($0.key) && $0.version <= client.position ?? 0
             }
         }
     }

@@ -138,7 +138,10 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         // the pages of a stream are the scans that it already sends.
         // Watches and open transactions have clients of their own.
         let ofOpen = ["/v1/txns", "txn", "lock", "ends_with_connection"]
-        let ofWatches = ["since", "initial", "previous", "wait_seconds"]
+        let ofWatches = [
+            "since", "initial", "previous", "wait_seconds", "or_key", "or_key_base64", "or_prefix",
+            "or_prefix_base64",
+        ]
         let ofTokens = [
             "role", "rights", "read", "write", "requests_per_second", "bytes_per_second", "streams",
             "audit", "secret_sha256", "rotate",
