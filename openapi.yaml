@@ -725,7 +725,9 @@ paths:
         their JSON lines. Each is a WatchEvent. One `commit` event is one transaction, and versions
         ascend across all regions. `progress` comes first and after every 5 idle seconds. To resume
         on any node, send the last `version` of these two as `since`. A `problem` event ends the
-        stream. Generated clients use listChanges instead.
+        stream. With `Accept: text/event-stream`, a refusal with `retry: same_request` is such an
+        event too, because a browser does not reconnect after an error status. Generated clients
+        use listChanges instead.
       parameters:
         - { $ref: '#/components/parameters/Key' }
         - { $ref: '#/components/parameters/KeyBase64' }

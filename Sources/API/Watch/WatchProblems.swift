@@ -1,5 +1,5 @@
 /// Why a watch is refused or ends, and how its client goes on.
-internal import Base
+package import Base
 package import Commands
 package import Transactions
 
@@ -64,11 +64,34 @@ extension Problem {
 }
 
 extension WatchRequest {
+    /// The response to a watch that does not begin. An `EventSource` closes for good after any
+    /// status but 200, so it gets a problem that passes as an event, and then reconnects.
+    package func refusal(_ problem: Problem, requestID: Bytes) -> Response {
+        guard isEventSource, let seconds = problem.retryAfter else {
+            return Response(problem, requestID: requestID)
+        }
+        var response = format.head(requestID: requestID)
+        response.problem = problem.code
+        response.body = Bytes("retry: \(seconds * 1_000)\n".utf8)
+        response.body += format.problem(problem, at: since, requestID: requestID)
+        return response
+    }
+
     /// - Parameter last: the newest version of the cluster.
     package func unissuedVersion(last: Timestamp) -> Problem {
         .mistake(
             .invalidArgument, at: sinceName,
             "This version does not exist yet: the cluster is at \(last.rawValue). It may come from "
                 + "another cluster. Leave it out to begin now.")
+    }
+}
+
+extension Routed {
+    /// The response to a request that is not admitted, in the form that its client can take.
+    package func refusal(_ problem: Problem) -> Response {
+        guard case .success(.watch(let watch)) = result else {
+            return Response(problem, requestID: requestID)
+        }
+        return watch.refusal(problem, requestID: requestID)
     }
 }

@@ -24,6 +24,8 @@ package struct WatchRequest: Hashable, Sendable {
     package var format: WatchFormat
     /// The parameter or header field that has named `since`.
     var sinceName = FieldName.since.text
+    /// Whether the client asks for server-sent events by name, as an `EventSource` does.
+    var isEventSource = false
 
     package init(ranges: [KeyRange], since: Timestamp? = nil, format: WatchFormat) {
         namedRanges = ranges
@@ -71,6 +73,7 @@ extension Router {
 
         var watch = WatchRequest(
             ranges: try fields.watchedRanges(), since: try fields.timestamp(.since), format: format)
+        watch.isEventSource = format.form == .events && Self.prefers(.events, request.headers)
         watch.isInitial = try fields.flag(.initial) ?? false
         guard !watch.isInitial || watch.since == nil else {
             throw fields.mistake(

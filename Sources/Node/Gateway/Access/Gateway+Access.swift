@@ -35,7 +35,7 @@ extension Gateway {
             }
             // A refusal is not charged, so that a client that retries gets through in the end.
             context.caller = nil
-            refuse(context, error, at: now, into: &effects)
+            answer(context, routed.refusal(error), at: now, into: &effects)
             return nil
         }
     }

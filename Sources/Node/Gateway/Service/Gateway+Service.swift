@@ -41,7 +41,7 @@ extension Gateway {
         let context = ExchangeContext(
             exchange: exchange, method: request.method, route: routed.route,
             requestID: routed.requestID, startedAt: now.instant)
-        refuse(context, problem, at: now, into: &effects)
+        answer(context, routed.refusal(problem), at: now, into: &effects)
     }
 
     mutating func refuse(

@@ -16,7 +16,10 @@ extension Gateway {
         if problem == nil, watches.isFull {
             problem = .tooManyWatches(limit: watches.limits.watches)
         }
-        if let problem { return refuse(context, problem, at: now, into: &effects) }
+        if let problem {
+            let refusal = request.refusal(problem, requestID: context.requestID)
+            return answer(context, refusal, at: now, into: &effects)
+        }
         watches.open(Watch(request, context, timeout: timeout))
         watches.setDue(context.exchange, at: now.instant + timeout + (request.format.wait ?? .zero))
         if request.format.wait == nil { streams.open(context) }
@@ -179,7 +182,8 @@ extension Gateway {
         guard let watch = removeWatch(exchange, at: now, into: &effects) else { return }
         if streams[exchange]?.begunAt == nil {
             _ = streams.close(exchange)
-            refuse(watch.context, problem, at: now, into: &effects)
+            let refusal = watch.request.refusal(problem, requestID: watch.context.requestID)
+            answer(watch.context, refusal, at: now, into: &effects)
         } else {
             let last = watch.request.format.problem(
                 problem, at: watch.isResumable ? watch.version : nil,
