@@ -556,6 +556,8 @@ paths:
         - { $ref: '#/components/parameters/IdempotencyKey' }
         - { $ref: '#/components/parameters/OpenTxn' }
         - { $ref: '#/components/parameters/LockWaitSeconds' }
+        - { $ref: '#/components/parameters/StateLock' }
+        - { $ref: '#/components/parameters/StateLockId' }
       requestBody:
         required: true
         content:
@@ -584,6 +586,7 @@ paths:
         - { $ref: '#/components/parameters/IdempotencyKey' }
         - { $ref: '#/components/parameters/OpenTxn' }
         - { $ref: '#/components/parameters/LockWaitSeconds' }
+        - { $ref: '#/components/parameters/StateLock' }
       responses:
         '200': { $ref: '#/components/responses/Written' }
         '202': { $ref: '#/components/responses/TxnState' }
@@ -2584,6 +2587,19 @@ components:
       description: The name of the failpoint, as in the list.
       schema: { type: string }
       example: log.sync
+    StateLock:
+      name: state_lock
+      in: query
+      description: |
+        For Terraform's `http` backend: takes or releases the lock with this key, which ends in
+        `.lock`. The body is a JSON object with an `ID`. Another holder is 409 `state_lock_conflict`.
+        A DELETE without a body releases the lock of any holder.
+      schema: { type: boolean }
+    StateLockId:
+      name: ID
+      in: query
+      description: Write only while this id holds the `state_lock` of the key; otherwise 409 `state_lock_conflict`.
+      schema: { type: string }
     OrKey:
       name: or_key
       in: query
@@ -4535,6 +4551,7 @@ components:
         actual_version: { type: string, description: 'With `precondition_failed`, the version of the current value.' }
         oldest_version: { type: string, description: 'With `snapshot_expired` and `history_lost`, the oldest readable version.' }
         txn_id: { type: string, description: 'With `outcome_unknown` and an Idempotency-Key or an open transaction; see resolveTxn.' }
+        id: { type: string, description: 'With `state_lock_conflict`, the holder of the lock.' }
         key: { type: string, description: 'With `not_a_number`, `number_overflow`, `type_mismatch` and `lock_timeout`, the versioned key. With `txn_conflict`, a key whose lock was lost.' }
         key_base64: { type: string }
         conflicts:

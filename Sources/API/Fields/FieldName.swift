@@ -65,6 +65,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case empty, safeToStop
     case fromStoreID, toStoreID
     case path
+    case stateLock, stateLockID
     case transaction, lock, endsWithConnection
 
     package var text: String {
@@ -127,6 +128,8 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .rotate: "rotate"
         case .space: "space"
         case .path: "path"
+        case .stateLock: "state_lock"
+        case .stateLockID: "ID"
         case .transaction: "txn"
         case .lock: "lock"
         case .endsWithConnection: "ends_with_connection"

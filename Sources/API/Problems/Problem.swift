@@ -65,6 +65,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case notANumber = "not_a_number"
     case numberOverflow = "number_overflow"
     case versionExpired = "snapshot_expired"
+    case stateLockConflict = "state_lock_conflict"
     case historyLost = "history_lost"
     case transactionConflict = "txn_conflict"
     case transactionAborted = "txn_aborted"
@@ -117,6 +118,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .backupInvalid: 400
         case .restoreNotFound: 404
         case .rangeNotEmpty, .backupChain, .clockBehind, .restoreConflict: 409
+        case .stateLockConflict: 409
         case .restoring: 503
         case .hostForbidden: 421
         case .keyNotFound, .routeNotFound, .storeNotFound, .regionNotFound: 404
@@ -170,7 +172,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .answerTooLarge, .targetTooLong, .expectationFailed, .headersTooLarge, .internal,
             .outcomeUnknown, .versionNotSupported, .idempotencyKeyReused, .outcomeExpired:
             "no"
-        case .historyLost, .storeCopied: "no"
+        case .historyLost, .storeCopied, .stateLockConflict: "no"
         }
     }
 
@@ -208,6 +210,8 @@ package struct Problem: Error, Hashable, Sendable {
         package var actualVersion: String?
         /// For `snapshot_expired` and `history_lost`: the oldest readable version.
         package var oldestVersion: String?
+        /// For `state_lock_conflict`: the id of the holder.
+        var lockHolder: String?
         /// For `txn_conflict`: some of the keys that other clients have changed.
         package var conflicts: [ConflictingKey] = []
         /// For a failed increment of a versioned key, and for `type_mismatch`: that key.

@@ -154,6 +154,9 @@ extension ProblemCode {
         case .versionExpired:
             "The version is older than the retained history. oldest_version is the oldest readable "
                 + "one; a new scan or GET /v1/version uses the newest."
+        case .stateLockConflict:
+            "This run of Terraform does not hold the lock of the state. Nothing was written. Wait "
+                + "for the holder, or remove the lock of a dead one with terraform force-unlock."
         case .historyLost:
             "The changes after since are no longer retained. Read the present state again, with "
                 + "GET /v1/watch?initial=true. The setting history_seconds keeps more."

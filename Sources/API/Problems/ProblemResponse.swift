@@ -226,6 +226,8 @@ extension Problem.Particulars {
             for use in chain { json.write(use, forcesBase64: forcesBase64) }
             json.endArray()
         }
+        // Terraform shows this member.
+        if let lockHolder { json.member("id", lockHolder) }
         if let limit { json.member("limit", limit) }
         if let actual { json.member("actual", actual) }
         if let leader { json.member("leader", leader) }

@@ -35,6 +35,7 @@ package enum VersionedAnswer: Hashable, Sendable {
     /// How an earlier request ended.
     case outcome
     case batch
+    indirect case stateLock(StateLockStep)
 }
 
 func respond(
@@ -72,6 +73,9 @@ private func respond(
     if !outcome.conflicts.isEmpty {
         let problem = Problem.conflicting(outcome.conflicts)
         return Response(problem.encoded(as: request.answer), requestID: requestID)
+    }
+    if case .stateLock(let step) = answer {
+        return step.response(to: outcome, isPretty: request.answer.isPretty, requestID: requestID)
     }
     if let mismatch = outcome.mismatch, answer != .transaction {
         return Response(

@@ -62,8 +62,9 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
         let key = FieldNames(.key, .keyBase64)
         let read = Fields.ruleNames.union(FieldNames(.at))
         return switch (self, method) {
-        case (.value, .put): shown.union(FieldNames(.timeToLive, .returnPrevious))
-        case (.value, .delete): shown.union(FieldNames(.returnPrevious))
+        case (.value, .put):
+            shown.union(FieldNames(.timeToLive, .returnPrevious, .stateLock, .stateLockID))
+        case (.value, .delete): shown.union(FieldNames(.returnPrevious, .stateLock))
         case (.value, _): read.union(FieldNames(.timeout))
         case (.entry, .put): shown
         case (.entry, .delete):

@@ -80,6 +80,9 @@ extension Router {
         _ preconditions: Preconditions
     ) throws(Problem) -> CommandRequest {
         let key = try Self.pathKey(tail)
+        if try fields.flag(.stateLock) == true || fields.names.contains(.stateLockID) {
+            return try Self.stateLockStep(request, fields, key, preconditions)
+        }
         switch request.method {
         case .put:
             try request.refuseForm()

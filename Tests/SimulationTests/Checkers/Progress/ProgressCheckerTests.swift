@@ -149,7 +149,10 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         let ofRestores = [
             "replace", "with_tokens", "with_settings", "ignore_clock", "more", "restore_id",
         ]
-        let unused = Set(AnyRequests.unused(in: 3_000)).subtracting(ofTokens + ofRestores)
+        // These make ordinary transactions.
+        let ofTerraform = ["state_lock", "ID"]
+        let unused = Set(AnyRequests.unused(in: 3_000)).subtracting(
+            ofTokens + ofRestores + ofTerraform)
         #expect(unused == others.union(["cursor", "stream", "ranges"]).union(ofWatches + ofOpen))
     }
 }
