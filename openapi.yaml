@@ -4535,7 +4535,7 @@ components:
         version: 0.3.0
         api_version: 1.0.0
         links: { status: /v1/status }
-        examples: { read: curl HOST/v1/raw/kv/greeting }
+        examples: { read: curl HOST/v1/kv/greeting }
     Problem:
       type: object
       required: [type, title, status, code, detail, retry]

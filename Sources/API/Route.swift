@@ -288,66 +288,6 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         }
         return (.unknown, [])
     }
-
-    /// Maximum number of doubled slashes that are corrected in a suggestion.
-    private static let doubledSlashesMax = 8
-
-    /// Returns the path without doubled slashes before its key; nil if this is not a known path
-    /// either. Slashes in a key are part of it.
-    private static func withoutDoubledSlashes(_ path: ArraySlice<UInt8>) -> Bytes? {
-        let slash = UInt8(ascii: "/")
-        var shorter = Bytes(path)
-        for _ in 0..<doubledSlashesMax {
-            let doubled = shorter.indices.dropLast().first {
-                shorter[$0] == slash && shorter[$0 + 1] == slash
-            }
-            guard let doubled else { return nil }
-            shorter.remove(at: doubled)
-            if of(shorter[...]).route != .unknown { return shorter }
-        }
-        return nil
-    }
-
-    /// Paths at which other services report whether they are ready.
-    private static let healthPathsElsewhere = [
-        "/health", "/healthz", "/v1/health", "/ready", "/status", "/ping",
-    ]
-
-    /// Suggests the probable path for an unknown one.
-    static func notFound(_ path: ArraySlice<UInt8>) -> Problem {
-        let text = String(decoding: path.prefix(128), as: UTF8.self)
-        if text == "/v1/raw" || text == "/v1/raw/" || text == "/v1/raw/kv" {
-            return Problem(
-                .routeNotFound,
-                "A key follows /v1/raw/kv/. If the key was . or .., the client removed it from the "
-                    + "path: send %2E%2E, or use /v1/raw/entry?key=.")
-        }
-        if let key = ["/kv/", "/raw/kv/"].first(where: text.hasPrefix) {
-            let rest = text.dropFirst(key.count)
-            return Problem(
-                .routeNotFound, "The path \(text) does not exist. Did you mean /v1/raw/kv/\(rest)?")
-        }
-        if text == "/problems" || text == "/problems/" {
-            let codes = ProblemCode.allCases.map(\.rawValue).joined(separator: ", ")
-            return Problem(.routeNotFound, "A code follows /problems/, one of \(codes).")
-        }
-        if let path = withoutDoubledSlashes(path) {
-            let right = String(decoding: path.prefix(128), as: UTF8.self)
-            return Problem(
-                .routeNotFound,
-                "The path \(text) does not exist. Did you mean \(right)? It has a double "
-                    + "slash: the base URL ends in one, and the path begins with another.")
-        }
-        // The page's path is so short that it would be near to every short path.
-        let known = allCases.filter { $0 != .unknown && $0 != .page }.map(\.template)
-        let nearest =
-            healthPathsElsewhere.contains(text)
-            ? readiness.template : NearestName.find(text, among: known)
-        let advice =
-            nearest.map { "Did you mean \($0)?" }
-            ?? "GET / lists the paths."
-        return Problem(.routeNotFound, "The path \(text) does not exist. \(advice)")
-    }
 }
 
 extension ArraySlice<UInt8> {

@@ -36,7 +36,7 @@ package struct Router: Sendable {
             }
             guard route.methods.contains(request.method) else {
                 let advice =
-                    route == .rawValue && request.method == .post
+                    (route == .rawValue || route == .value) && request.method == .post
                     ? " PUT writes a value (curl: -T FILE, or -X PUT -d TEXT)." : ""
                 throw Problem(
                     .methodNotAllowed, "\(route.template) takes \(route.allow).\(advice)",

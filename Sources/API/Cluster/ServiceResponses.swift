@@ -61,9 +61,9 @@ extension Response {
             json.endObject()
             json.name("examples")
             json.beginObject()
-            json.member("write", "curl -X PUT -d hello HOST/v1/raw/kv/greeting")
-            json.member("read", "curl HOST/v1/raw/kv/greeting")
-            json.member("list", "curl 'HOST/v1/raw/scan?prefix=g&pretty=true'")
+            json.member("write", "curl -X PUT -d hello HOST/v1/kv/greeting")
+            json.member("read", "curl HOST/v1/kv/greeting")
+            json.member("list", "curl 'HOST/v1/scan?prefix=g&pretty=true'")
             json.endObject()
             json.endObject()
         }

@@ -149,7 +149,7 @@ struct Fields {
         let text = String(decoding: name.prefix(64), as: UTF8.self)
         let known = allowed.names.map(\.text)
         let advice =
-            if let nearest = NearestName.find(text, among: known) {
+            if let nearest = intendedName(for: text, among: known) {
                 "Did you mean \(nearest)?"
             } else if known.isEmpty {
                 "No \(place.noun) is taken here."
@@ -159,6 +159,21 @@ struct Fields {
         return .mistake(
             place == .query ? .unknownParameter : .unknownField, at: place.pointer(to: text),
             "Unknown \(place.noun). \(advice)")
+    }
+
+    /// A name that other requests take is no misspelling, and a similar one means something else.
+    /// History otherwise: (1) a range delete has `key_base64`, (2) its client is advised to write
+    /// `end_base64`, (3) all keys before that one are deleted.
+    private static func intendedName(for text: String, among known: [String]) -> String? {
+        let pastVersions = ["version", "read_version", "max_version", "revision"]
+        if pastVersions.contains(text), known.contains(FieldName.at.text) {
+            return FieldName.at.text
+        }
+        guard FieldName.allCases.contains(where: { $0.text == text }) else {
+            return NearestName.find(text, among: known)
+        }
+        let forms = ["if_" + text, "read_" + text, "return_" + text, text + "s"]
+        return known.first { forms.contains($0) || $0 + "s" == text }
     }
 
     // MARK: Access

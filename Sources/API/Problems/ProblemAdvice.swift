@@ -74,7 +74,7 @@ extension ProblemCode {
                 + "Correct the clocks."
         case .storeNotFound: "The cluster has no such store; GET /v1/stores lists them."
         case .wrongRegion:
-            "The key is not in this region. GET /v1/regions?key=KEY returns its region."
+            "The key is not in this region. GET /v1/regions?key=KEY&space=SPACE returns its region."
         case .regionNotFound: "The cluster has no such region; GET /v1/regions lists them."
         case .membershipConflict:
             "This change of the stores is not possible; nothing was done. The detail contains the "
