@@ -3070,6 +3070,7 @@ components:
           type: array
           description: The used columns that none of these keys has. Check their spelling; a nested member needs `path`.
           items: { type: string }
+        hint: { type: string, description: Advice for a missing column whose name looks like a path. }
       example: { rows: [{ channel: air, count: 2, sum_amount: 10.3 }], scanned: 3, version: '9' }
     ColumnList:
       type: object

@@ -124,6 +124,7 @@ extension Transaction {
     fileprivate var level: ProgramLevel {
         if hold != nil { return .health }
         if restoringUndo != nil || identity?.subject != nil { return .services }
+        if query?.comparesLocalTimeWithZ == true { return .zones }
         if let query { return query.isBeyondFirstRelease ? .health : .services }
         for comparison in comparisons {
             switch comparison.expectation {

@@ -74,7 +74,7 @@ struct Condition: Hashable, Sendable {
         case .timestamp:
             number = TimeCell.microseconds(of: constant).map { ExactNumber(whole: $0) }
         case .localTimestamp:
-            number = TimeCell.microseconds(ofLocal: constant).map { ExactNumber(whole: $0) }
+            number = TimeCell.microseconds(ofLocalOrUTC: constant).map { ExactNumber(whole: $0) }
         case .float64:
             let isNumber = JSONScanner(constant)?.number(at: 0) == constant.count
             let value = isNumber ? Double(number: constant) : Double(notFinite: constant)

@@ -82,6 +82,13 @@ package struct Query: Hashable, Sendable {
             || columns.contains { $0.path != nil || $0.type == .localTimestamp }
     }
 
+    var comparesLocalTimeWithZ: Bool {
+        zip(conditions, text.conditions).contains { condition, written in
+            columns[condition.column].type == .localTimestamp
+                && written.constants.contains { TimeCell.endsInZ($0) }
+        }
+    }
+
     static func isValid(path: Bytes) -> Bool {
         path.count <= Limits.columnNameBytes
             && path.count(where: { $0 == PathReader.dot }) < Limits.partsPerPath

@@ -40,6 +40,11 @@ package struct QueryStep: Hashable, Sendable {
         }
     }
 
+    /// Whether a constant of `timestamp_ntz` ends in `Z`. Release 0.3.0 cannot decode such a step.
+    package var comparesLocalTimeWithZ: Bool {
+        if case .evaluate(let query, _, _) = work { query.comparesLocalTimeWithZ } else { false }
+    }
+
     /// Whether no key has to be read. HEAD asks for no rows, and so only learns the version.
     package var isEmpty: Bool {
         if case .evaluate(_, _, limit: 0) = work { true } else { range.isEmpty }

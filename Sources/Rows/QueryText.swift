@@ -99,7 +99,8 @@ extension QueryText {
         return names
     }
 
-    /// Reads `id:int64,amount:decimal(12,2)`. A name with a dot is a path.
+    /// Reads `id:int64,amount:decimal(12,2)`. A name with a dot is a path, unless it has too
+    /// many parts for one.
     package mutating func add(columns list: Bytes) throws(QueryMistake) {
         for item in Self.names(in: list) {
             guard let colon = item.lastIndex(of: UInt8(ascii: ":")) else {
@@ -109,7 +110,7 @@ extension QueryText {
             }
             let type = String(decoding: item[(colon + 1)...], as: UTF8.self)
             let name = Bytes(item[..<colon])
-            let isPath = name.contains(Self.dot)
+            let isPath = name.contains(Self.dot) && Query.isValid(path: name)
             columns.append(Column(name: name, type: type, path: isPath ? name : nil))
         }
     }

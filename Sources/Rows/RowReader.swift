@@ -156,7 +156,7 @@ struct RowReader {
         case .text: .bytes(text)
         case .date: TimeCell.days(of: text).map { .number(Int128($0)) }
         case .timestamp: TimeCell.microseconds(of: text).map { .number(Int128($0)) }
-        case .localTimestamp: TimeCell.microseconds(ofLocal: text).map { .number(Int128($0)) }
+        case .localTimestamp: TimeCell.microseconds(ofLocalOrUTC: text).map { .number(Int128($0)) }
         case .bytes: Base64.decode(canonical: text).map { .bytes(scratch.keep($0)) }
         case .float64: Double(notFinite: text).map { .float($0) }
         case .digits: Double(notFinite: text).map { _ in .bytes(text) }

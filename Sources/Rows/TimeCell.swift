@@ -14,6 +14,16 @@ enum TimeCell {
         count(CivilTime(text, allowing: [.local, .space]))
     }
 
+    /// A value of `timestamp_ntz`. It may end in `Z`, with which release 0.2.0 stored those of
+    /// Spark.
+    static func microseconds(ofLocalOrUTC text: UnsafeRawBufferPointer) -> Int? {
+        endsInZ(text) ? count(CivilTime(text, allowing: .space)) : microseconds(ofLocal: text)
+    }
+
+    static func endsInZ(_ text: some BidirectionalCollection<UInt8>) -> Bool {
+        text.last == UInt8(ascii: "Z") || text.last == UInt8(ascii: "z")
+    }
+
     private static func count(_ time: CivilTime?) -> Int? {
         guard let time, validDays.contains(time.days) else { return nil }
         return time.days * CivilTime.microsecondsPerDay + time.microsecondOfDay

@@ -83,7 +83,6 @@ struct QueryTests {
         ("a:int64", "", "count,count", "two columns"),
         ("a.b:int64", "a.c.eq.1", "", "no column \"a.c\""), ("a:float64", "a.lt.0x1", "", "is not"),
         ("a.b:int64", "a.b.like.1", "", "\"like\" is no"),
-        ("................:json", "", "", "16 parts"),
     ])
     func aMistakeSaysWhatIsWrong(
         columns: String, condition: String, aggregates: String, fact: String

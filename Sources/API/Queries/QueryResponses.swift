@@ -39,12 +39,7 @@ func queryResponse(
     rest.beginObject()
     rest.member("scanned", result.scannedCount)
     if result.scannedCount > 0, !result.missingColumns.isEmpty {
-        rest.name("missing_columns")
-        rest.beginArray()
-        for place in result.missingColumns where query.text.columns.indices.contains(place) {
-            rest.string(query.text.columns[place].name)
-        }
-        rest.endArray()
+        rest.write(missing: result.missingColumns, of: query.text.columns)
     }
     rest.member("version", version)
     if let next { rest.member("next_cursor", next) }
@@ -73,6 +68,23 @@ private func object(withRows rows: Bytes, _ format: RowFormat, before rest: Byte
     }
     body += rest.dropFirst()
     return body
+}
+
+extension JSONWriter {
+    fileprivate mutating func write(missing places: [Int], of columns: [QueryText.Column]) {
+        let missing = places.filter(columns.indices.contains).map { columns[$0] }
+        name("missing_columns")
+        beginArray()
+        for column in missing { string(column.name) }
+        endArray()
+        // Released programs rely on a name for a top-level member, so it cannot become a path.
+        guard missing.contains(where: { $0.path == nil && $0.name.contains(UInt8(ascii: ".")) })
+        else { return }
+        member(
+            "hint",
+            "In a POST, a name with a dot reads the top-level member of that name. For a nested "
+                + "member, give the column a path with the same text.")
+    }
 }
 
 private func columnsResponse(
