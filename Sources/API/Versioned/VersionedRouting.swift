@@ -48,7 +48,7 @@ extension Router {
             }
         if isStep { try made.becomeStep(request, fields) }
         made.answer.alteredVersions = preconditions.ifMatch?.alteredVersions ?? []
-        try made.identify(by: request)
+        try made.identify(by: request, orByAliasOn: route)
         made.answer.isPretty = try fields.flag(.pretty) ?? false
         made.answer.forcesBase64 = try fields.forcesBase64()
         if route == .batch { try made.readBatch(at: fields.asOf(), fields) }

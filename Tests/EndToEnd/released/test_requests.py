@@ -24,3 +24,19 @@ def test_a_name_in_a_post_stays_a_member_and_gets_a_hint(node):
     assert page["rows"] == [{"user.name": None}] and "path" in page["hint"]
     page = node.succeed("POST", "/v1/query", {"columns": [column | {"path": "user.name"}]})
     assert page["rows"] == [{"user.name": "ada"}] and "hint" not in page
+
+
+def test_a_malformed_x_idempotency_key_is_ignored(node):
+    for name in "", "order 17", '"open', "x" * 1000:
+        assert node.send("PUT", "/v1/kv/a", b"1", {"X-Idempotency-Key": name}).status == 200
+
+
+def test_x_idempotency_key_is_ignored_where_no_outcome_can_be_recorded(node):
+    headers = {"X-Idempotency-Key": "session"}
+    batch = {"ops": [{"op": "increment", "key": key} for key in "ab"]}
+    for count in 1, 2:
+        results = node.succeed("POST", "/v1/batch", batch, headers)["results"]
+        assert [result["value"] for result in results] == [str(count)] * 2
+        page = node.succeed("POST", "/v1/query", {"select": ["_key"], "limit": count}, headers)
+        assert len(page["rows"]) == count
+        assert node.succeed("POST", "/v1/increment", {"key": "c"}, headers)["value"] == "1"
