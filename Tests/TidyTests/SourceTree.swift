@@ -1,33 +1,20 @@
 // The repository as the rules see it: every text file that a person wrote, with its path from the
 // top.
 import Foundation
+import ProcessSupport
+import Testing
 
 enum SourceTree {
     static let root = URL(filePath: #filePath).deletingLastPathComponent()
         .deletingLastPathComponent().deletingLastPathComponent()
 
-    /// Paths from the top, sorted; without what is built, fetched or stored.
+    /// The tracked paths from the top, sorted.
     static let paths: [String] = {
-        var found: [String] = []
-        func visit(_ folder: String) throws {
-            let here = folder.isEmpty ? root : root.appending(path: folder)
-            let names = try FileManager.default.contentsOfDirectory(atPath: here.path)
-            for name in names.sorted() {
-                let path = folder.isEmpty ? name : "\(folder)/\(name)"
-                let hidden =
-                    name.hasPrefix(".") && ![".ci", ".gitignore", ".swift-format"].contains(name)
-                let generated = ["martlet-data", "__pycache__", "Package.resolved"]
-                if hidden || generated.contains(name) || name.hasSuffix(".egg-info") { continue }
-                var isFolder: ObjCBool = false
-                let full = root.appending(path: path).path
-                guard FileManager.default.fileExists(atPath: full, isDirectory: &isFolder) else {
-                    continue
-                }
-                if isFolder.boolValue { try visit(path) } else { found.append(path) }
-            }
-        }
-        do { try visit("") } catch { fatalError("cannot list the repository: \(error)") }
-        return found
+        let list = Tool.named("sh", [root.appending(path: "make/tracked").path])
+        do {
+            return try Tool.succeed(list, within: .seconds(60)).split(separator: "\n").map(
+                String.init)
+        } catch { fatalError("cannot list the repository: \(error)") }
     }()
 
     static func text(_ path: String) throws -> String {

@@ -21,7 +21,7 @@ import Testing
         let allowed: Set<String> = [
             "Package.swift", "Sources", "Tests", "openapi.yaml", "docker", "README.md",
             "ARCHITECTURE.md", "LICENSE", "Makefile", "CHANGELOG.md", "codegen", "docs", ".ci",
-            "make", ".gitignore", ".swift-format",
+            "make", ".github", ".gitignore", ".swift-format",
         ]
         let top = Set(
             SourceTree.paths.compactMap { $0.split(separator: "/").first.map(String.init) })

@@ -4,7 +4,7 @@ import importlib.resources
 import shutil
 
 import pytest
-from harness import ROOT
+from harness.tracked import tracked
 from tools import DESCRIPTION, HERE, installed, script, succeed, system
 
 FILES = "apis,models,supportingFiles,apiTests=false,modelTests=false,apiDocs=false,modelDocs=false"
@@ -22,7 +22,7 @@ def client(tmp_path):
 
 
 def test_every_language_of_the_settings_is_tested_here():
-    languages = sorted(path.stem for path in (ROOT / "codegen").glob("*.yaml"))
+    languages = sorted(path.stem for path in tracked("codegen/*.yaml"))
     assert languages == ["go", "java", "python", "swift6", "typescript-fetch"]
 
 

@@ -6,6 +6,7 @@ import pytest
 import yaml
 from harness import ROOT, SMALL, Node
 from harness.pages import check_console, check_examples
+from harness.tracked import tracked
 
 
 @pytest.fixture
@@ -60,7 +61,7 @@ def anchors(page):
 
 def test_every_link_has_a_target():
     broken = []
-    for page in [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), ROOT / "codegen/README.md"]:
+    for page in tracked("*.md"):
         for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", prose(page)):
             path, _, anchor = link.partition("#")
             target = page.parent / path if path else page

@@ -5,7 +5,8 @@ import re
 import signal
 import subprocess
 
-from harness import PROGRAM, ROOT, WAIT_SECONDS, clean_environment, free_port, send, until
+from harness import PROGRAM, WAIT_SECONDS, clean_environment, free_port, send, until
+from harness.tracked import tracked
 
 TYPES = {".html": "text/html", ".css": "text/css", ".js": "text/javascript"}
 
@@ -13,7 +14,7 @@ TYPES = {".html": "text/html", ".css": "text/css", ".js": "text/javascript"}
 def test_every_file_is_served_with_the_policy(node):
     compressed = 0
     with node.connect() as client:
-        for file in (ROOT / "Sources/Page").glob("[!.]*"):
+        for file in tracked("Sources/Page/[!.]*"):
             response = client.send("GET", f"/ui/{file.name}")
             assert response.body == file.read_bytes(), f"{file.name}: see Sources/C/CPage"
             assert response.headers["Content-Type"] == f"{TYPES[file.suffix]}; charset=utf-8"
