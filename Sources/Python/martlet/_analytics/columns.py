@@ -161,6 +161,9 @@ def _timestamp(value: object) -> int:
 
 def _local_timestamp(value: object) -> int:
     text = _text(value).replace(" ", "T")
+    # Version 0.2.0 has stored the TIMESTAMP_NTZ of Spark with a Z.
+    if text.endswith(("Z", "z")):
+        return _timestamp(text)
     return _timestamp(text + {10: "T00:00:00Z", 16: ":00Z"}.get(len(text), "Z"))
 
 
