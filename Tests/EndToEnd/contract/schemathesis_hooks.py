@@ -84,7 +84,11 @@ def judge_undo(raw):
 
 
 def judge_changes(query: dict[str, object]) -> None:
-    fields = decoded(query)
+    further = {name: query[name] for name in query if name.startswith("or_")}
+    for name, texts in further.items():
+        for text in texts if isinstance(texts, list) else [texts]:
+            judge_changes({name.removeprefix("or_"): text})
+    fields = decoded({name: query[name] for name in query if name not in further})
     if any(len(fields.get(name, b"")) > KEY_BYTES for name in ("key", *BOUNDS)):
         raise Wrong("keys and bounds are limited in bytes")
     if "key" in fields and (not fields["key"] or fields.keys() & {*BOUNDS}):
@@ -189,6 +193,8 @@ def broken_rule(case):
         for value in conditions:
             if not TAGS.fullmatch(str(value)) or not str(value).strip(" ,\t"):
                 raise Wrong("an entity tag is written as RFC 9110 writes it")
+        if query.get("state_lock") or "ID" in query:
+            raise Wrong("a lock of Terraform has its own key and body, and no other options")
         if where[1] in VALUES:
             key = str(case.path_parameters["key"])
             # Schemathesis may hand out the key already encoded; it is then only longer.
@@ -247,6 +253,7 @@ def map_case(context, case):
                 del case.headers[name]
     if case.query:
         case.query = repaired_rule(case.query)
+        case.query = {k: v for k, v in case.query.items() if k not in ("state_lock", "ID")}
         if case.path in STEP_PATHS:
             case.query = {k: v for k, v in case.query.items() if k not in STEP_PARAMETERS}
     if where in QUERIES:
@@ -323,6 +330,9 @@ def filter_failure(context, failure, case, response):
     if name == "RejectedPositiveData" and response.status_code == 409 and "commit" in case.path:
         # The same: whether another client has written the key since.
         return False
+    if name == "RejectedPositiveData" and response.status_code == 409 and case.path in VALUES:
+        # The same: whether this id holds the lock.
+        return "ID" not in (case.query or {})
     if name == "RejectedPositiveData" and response.status_code == 412:
         # Whether a condition holds is a matter of what is stored, not of the request.
         return False
