@@ -9,8 +9,12 @@ package struct CSVMistake: Error, Hashable, Sendable {
         /// The fact says what to change in the file.
         case edit
         case convertEncoding
-        /// The input may be a table with other columns, such as this one.
-        case nameKeyColumn(String)
+        /// The header lacks the wanted columns. These ones may have been meant.
+        case nameKeyColumns([String])
+        /// Not every row has a key.
+        case numberRows
+        case ignoreQuotes
+        case allowShortRows
     }
 
     package var line: Int
@@ -25,9 +29,12 @@ struct CSVColumns {
     }
 
     /// A column without a name, such as the index that pandas saves, is named by its number.
-    let members: [(name: String, isNamed: Bool)]
+    private(set) var members: [(name: String, isNamed: Bool)]
+    /// The new names of the columns whose name an earlier column has.
+    private(set) var renamed: [String] = []
+    private(set) var keys: RowKeys
     private let names: [String]
-    private let key: Source
+    private let keySources: [Source]
     /// Nil if the value is the whole row as a JSON object.
     private let value: Source?
     private var timeToLive: Int?
@@ -35,17 +42,17 @@ struct CSVColumns {
     /// The number of cells up to the last named column. Further cells have to be empty.
     private let width: Int
     /// The number of cells up to the last column that is required.
-    private let widthMin: Int
+    let widthMin: Int
 
     /// The named columns that are not imported.
     var ignored: [String] {
         guard let value else { return [] }
-        let used = [key.column, value.column, timeToLive, expiresAt]
+        let used = [keySources[0].column, value.column, timeToLive, expiresAt]
         return names.indices.filter { !used.contains($0) && !names[$0].isEmpty }.map { names[$0] }
     }
 
-    /// - Parameter header: one that `CSVHeader.find` has returned for this `keyColumn`.
-    init(_ header: CSVHeader, keyColumn: String?) throws(CSVMistake) {
+    /// - Parameter header: one that `CSVHeader.find` has returned for these `keys`.
+    init(_ header: CSVHeader, keys: RowKeys?) throws(CSVMistake) {
         func source(_ name: String) throws(CSVMistake) -> Source {
             let spellings = [name, "\(name)_base64"]
             let found = header.names.indices.filter {
@@ -61,24 +68,31 @@ struct CSVColumns {
         members = zip(1...width, header.names).map {
             ($1.isEmpty ? "column_\($0)" : $1, !$1.isEmpty)
         }
-        guard let column = keyColumn.flatMap(header.column) else {
+        self.keys = keys ?? RowKeys(columns: ["key"])
+        guard let keys else {
             let (key, value) = (try source("key"), try source("value"))
-            (self.key, self.value, names) = (key, value, header.names)
+            (keySources, self.value, names) = ([key], value, header.names)
             widthMin = max(key.column, value.column) + 1
             (timeToLive, expiresAt) = (header.column("ttl_seconds"), header.column("expires_at"))
             return
         }
-        (key, value, names, widthMin) = (Source(column: column), nil, header.names, width)
-        var seen = Set<String>()
-        if let name = header.names.first(where: { !$0.isEmpty && !seen.insert($0).inserted }) {
-            throw CSVMistake(
-                line: header.line,
-                fact: "two columns have the name \"\(TextTable.printable(name))\"; rename one")
+        keySources = keys.columns.compactMap(header.column).map { Source(column: $0) }
+        (value, names, widthMin) = (nil, header.names, width)
+        var (seen, taken) = (Set<String>(), Set(members.map(\.name)))
+        for index in members.indices where members[index].isNamed {
+            guard !seen.insert(members[index].name).inserted else { continue }
+            repeat {
+                members[index].name += "_\(index + 1)"
+            } while !taken.insert(members[index].name).inserted
+            renamed.append(members[index].name)
         }
     }
 
+    /// Returns nil for a row without a key.
     /// - Parameter cells: UTF-8 text.
-    func entry(_ cells: [Bytes], line: Int, withObject: Bool) throws(CSVMistake) -> ImportEntry {
+    mutating func entry(_ cells: [Bytes], line: Int, withObject: Bool) throws(CSVMistake)
+        -> ImportEntry?
+    {
         func refused(_ fact: String) -> CSVMistake { CSVMistake(line: line, fact: fact) }
         func bytes(_ source: Source) throws(CSVMistake) -> Bytes {
             guard source.isBase64 else { return cells[source.column] }
@@ -89,19 +103,18 @@ struct CSVColumns {
             }
         }
         guard cells.count >= widthMin else {
-            throw refused(
-                "it has only \(cells.count) of the header's \(width) cells; complete or remove it")
+            throw CSVMistake(
+                line: line, fact: "it has only \(cells.count) of the table's \(width) cells",
+                remedy: .allowShortRows)
         }
         guard cells.dropFirst(width).allSatisfy({ CSVRow.Cell(bytes: $0).isBlank }) else {
             throw refused(
                 "it has more cells than the header's \(width); put quotes around a cell that "
                     + "contains the separator, or name the column")
         }
-        let key = try bytes(key)
-        guard !key.isEmpty else {
-            let name = TextTable.printable(names[self.key.column])
-            throw refused("its \"\(name)\" is empty; fill it in or remove the row")
-        }
+        var keyCells: [Bytes] = []
+        for source in keySources { keyCells.append(try bytes(source)) }
+        guard let key = keys.next(keyCells) else { return nil }
         let value = if let value { try bytes(value) } else { withObject ? object(cells) : Bytes() }
         do throws(TimeMistake) {
             return ImportEntry(key: key, value: value, expiry: try expiry(cells), line: line)

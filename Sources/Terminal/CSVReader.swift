@@ -1,7 +1,7 @@
 /// Reads the entries of a CSV or TSV file in pieces, as spreadsheets save it.
 ///
 /// A row with two readings is a mistake. What is read in one way but may surprise, such as a
-/// skipped title or a repeated key, becomes a warning.
+/// skipped title, becomes a warning.
 package import Base
 
 package struct CSVReader {
@@ -13,7 +13,11 @@ package struct CSVReader {
             case encoding = "encoding_assumed"
             case header = "header_repeated"
             case spaces = "spaces_kept"
-            case key = "key_repeated"
+            case names = "columns_renamed"
+            case doubtfulHeader = "header_assumed"
+            case quotedRows = "rows_in_quotes"
+            case bareQuotes = "quotes_kept"
+            case keyless = "rows_skipped"
             case total = "total_imported"
         }
 
@@ -30,10 +34,10 @@ package struct CSVReader {
     /// At most one of each kind.
     package private(set) var warnings: [Warning] = []
     private let header: CSVHeader
-    private let columns: CSVColumns
+    private let layout: CSVLayout
+    private var columns: CSVColumns
     private var splitter: CSVSplitter
     private var encoding: Encoding
-    private var keys = SeenKeys()
     /// The row of the last entry, with at least a cell for each of `members`.
     package private(set) var cells: [Bytes] = []
     /// If false, the values of whole rows stay empty, for a caller that makes them from `cells`.
@@ -50,21 +54,35 @@ package struct CSVReader {
         })
     private static let byteOrderMark: Bytes = [0xEF, 0xBB, 0xBF]
 
-    /// - Parameters:
-    ///   - start: the first `startBytes` of the input or more, or all of it.
-    ///   - keyColumn: the column with the keys; each value is then the row as a JSON object. Nil
-    ///     for a table with the columns `key` and `value`.
-    package init(start: Bytes, keyColumn: String?) throws(CSVMistake) {
+    /// - Parameter start: the first `startBytes` of the input or more, or all of it.
+    package init(start: Bytes, layout: CSVLayout) throws(CSVMistake) {
         let text = Bytes(start.trimmingPrefix(Self.byteOrderMark))
         let sample = Bytes(text.prefix(Self.startBytes))
-        guard let header = CSVHeader.find(in: sample, keyColumn: keyColumn) else {
-            throw Self.missingHeader(in: sample, keyColumn: keyColumn)
+        var layout = layout
+        let isWhole = start.count < Self.startBytes
+        let bareLine = BareQuotes.firstLine(in: sample, isWhole: isWhole, layout)
+        if bareLine != nil { layout.hasQuotes = false }
+        guard let header = CSVHeader.find(in: sample, layout) else {
+            throw Self.missingHeader(in: sample, layout)
         }
-        self.header = header
-        columns = try CSVColumns(header, keyColumn: keyColumn)
+        (self.header, self.layout) = (header, layout)
+        columns = try CSVColumns(header, keys: layout.keys)
         encoding = text.count < start.count ? .utf8 : .undecided
-        splitter = CSVSplitter(separator: header.separator, bytesMax: ImportEntry.textBytesMax)
+        splitter = CSVSplitter(
+            separator: header.separator, hasQuotes: layout.hasQuotes,
+            bytesMax: ImportEntry.textBytesMax)
         splitter.append(text)
+        if let bareLine {
+            warn(
+                .bareQuotes, "a quote in line \(bareLine) encloses no cell, so all quotes are text")
+        }
+        if header.resemblesData {
+            warn(.doubtfulHeader, "line \(header.line) is taken as the header, but resembles a row")
+        }
+        let renamed = columns.renamed
+        if !renamed.isEmpty {
+            warn(.names, "columns with the name of an earlier one become \(Self.shown(renamed))")
+        }
         if header.titleRows > 0 {
             warn(.title, "the header is in line \(header.line); the text above it is not imported")
         }
@@ -76,6 +94,14 @@ package struct CSVReader {
                     + "whole rows")
         }
     }
+
+    /// The shape of a table, for advice.
+    package static func sample(_ start: Bytes, layout: CSVLayout) -> CSVSample? {
+        CSVSample.likeliest(
+            in: Bytes(start.trimmingPrefix(byteOrderMark).prefix(startBytes)), layout)
+    }
+
+    package var keys: RowKeys { columns.keys }
 
     /// The members of a row as a JSON object.
     package var members: [(name: String, isNamed: Bool)] { columns.members }
@@ -102,9 +128,9 @@ package struct CSVReader {
 
     private mutating func entry(in row: CSVRow) throws(CSVMistake) -> ImportEntry? {
         guard row.line >= header.line else { return nil }
-        if let fault = row.fault { throw CSVMistake(line: row.line, fact: fault.fact) }
+        try checkQuotes(of: row)
         guard !row.isBlank else { return nil }
-        let cells = try utf8(
+        var cells = try utf8(
             row.cells.map { header.isPadded && !$0.isQuoted ? $0.trimmed : $0.bytes },
             line: row.line)
         guard row.line > header.line else { return nil }
@@ -112,17 +138,42 @@ package struct CSVReader {
             warn(.header, "line \(row.line) repeats the header and is not imported")
             return nil
         }
-        let entry = try columns.entry(cells, line: row.line, withObject: shouldMakeObjects)
+        while layout.hasShortRows, cells.count < columns.members.count { cells.append([]) }
+        guard let entry = try columns.entry(cells, line: row.line, withObject: shouldMakeObjects)
+        else {
+            guard layout.shouldSkipKeyless else {
+                throw CSVMistake(
+                    line: row.line, fact: "its \(Self.shown(keys.columns)) is empty",
+                    remedy: layout.keys == nil ? .edit : .numberRows)
+            }
+            warn(.keyless, Warning(skipping: row.line).fact)
+            return nil
+        }
         if !header.isPadded, row.cells.contains(where: \.hasStraySpace) {
             warn(.spaces, "line \(row.line): the spaces at the start or end of a cell are stored")
         }
-        if Self.totals.contains(entry.key) {
+        if Self.totals.contains(keys.columns.count == 1 ? entry.key : cells[0]) {
             let key = Self.shown(entry.key)
             warn(.total, "line \(row.line) may be a row of sums, and is stored with the key \(key)")
         }
-        if !keys.insert(entry.key) { warn(.key, Warning(repeating: entry).fact) }
         self.cells = cells
         return entry
+    }
+
+    /// A quoted cell that contains rows is valid, so it is only a warning if its row is complete.
+    private mutating func checkQuotes(of row: CSVRow) throws(CSVMistake) {
+        let hasRows = row.containsRows(of: header.names.count, separator: header.separator)
+        if let fault = row.fault {
+            let mayBeBare = fault != .tooLong && (hasRows || header.separator == 0x09)
+            throw CSVMistake(
+                line: row.line, fact: fault.fact, remedy: mayBeBare ? .ignoreQuotes : .edit)
+        }
+        guard hasRows else { return }
+        let fact = "a quoted cell contains lines that resemble rows"
+        guard row.cells.count >= columns.widthMin else {
+            throw CSVMistake(line: row.line, fact: fact, remedy: .ignoreQuotes)
+        }
+        warn(.quotedRows, "line \(row.line): \(fact)")
     }
 
     /// Files that were joined have several headers, and may have several byte-order marks.
@@ -164,20 +215,18 @@ package struct CSVReader {
         }
     }
 
-    private static func missingHeader(in sample: Bytes, keyColumn: String?) -> CSVMistake {
-        let header = CSVHeader.likeliest(in: sample)
+    private static func missingHeader(in sample: Bytes, _ layout: CSVLayout) -> CSVMistake {
+        let header = CSVHeader.likeliest(in: sample, layout)
         let names = header?.names.filter { !$0.isEmpty } ?? []
+        let wanted = layout.keys?.columns ?? []
+        guard header != nil else { return CSVMistake(line: 1, fact: "every cell is empty") }
         let fact =
-            keyColumn.map { "no header has the column \(shown([$0]))" }
-            ?? "the input is neither JSON nor a table with the columns \"key\" and \"value\""
-        let nearest = keyColumn.flatMap { NearestName.find($0, among: names) } ?? names.first
-        let isUsable = nearest.map {
-            $0.count <= shownMax.characters && TextTable.printable($0) == $0
-        }
+            wanted.isEmpty
+            ? "the input is neither JSON nor a table with the columns \"key\" and \"value\""
+            : "no header has the column \(shown(wanted.filter { header?.column($0) == nil }))"
         return CSVMistake(
-            line: header?.line ?? 1,
-            fact: fact + (names.isEmpty ? "" : "; this line has \(shown(names))"),
-            remedy: .nameKeyColumn(isUsable == true ? nearest ?? "" : "NAME"))
+            line: max(1, header?.line ?? 1), fact: fact + "; this line has \(shown(names))",
+            remedy: .nameKeyColumns(RowKeys.likelyColumns(for: wanted, among: names)))
     }
 
     package static func shown(_ key: Bytes) -> String {
@@ -195,10 +244,8 @@ package struct CSVReader {
 }
 
 extension CSVReader.Warning {
-    package init(repeating entry: ImportEntry) {
-        let key = CSVReader.shown(entry.key)
-        self.init(
-            kind: .key, fact: "line \(entry.line) replaces an earlier row with the key \(key)")
+    package init(skipping line: Int) {
+        self.init(kind: .keyless, fact: "line \(line) has no key and is not imported")
     }
 }
 

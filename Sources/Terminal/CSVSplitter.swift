@@ -22,6 +22,21 @@ struct CSVRow: Hashable {
     var fault: Fault?
 
     var isBlank: Bool { cells.allSatisfy(\.isBlank) }
+
+    /// Whether several of its lines would be complete rows if quotes had no meaning.
+    func containsRows(of width: Int, separator: UInt8) -> Bool {
+        func isLineEnd(_ byte: UInt8) -> Bool { byte == 0x0A || byte == 0x0D }
+        guard cells.contains(where: { $0.isQuoted && $0.bytes.contains(where: isLineEnd) }) else {
+            return false
+        }
+        let text = Bytes(cells.map(\.bytes).joined(separator: [separator]))
+        let widths = text.split(whereSeparator: isLineEnd).map { line in
+            line.count { $0 == separator } + 1
+        }
+        // Prose has commas, but hardly tabs.
+        let complete = widths.count { $0 == width }
+        return complete > 1 && (separator == 0x09 || complete == widths.count)
+    }
 }
 
 extension CSVRow.Cell {
@@ -48,6 +63,7 @@ struct CSVSplitter {
     }
 
     private let separator: UInt8
+    private let hasQuotes: Bool
     private let bytesMax: Int
     private var chunk = Bytes()
     private var index = 0
@@ -64,7 +80,8 @@ struct CSVSplitter {
     private static let quote = UInt8(ascii: "\"")
 
     /// - Parameter bytesMax: a longer row is returned incomplete, with a fault.
-    init(separator: UInt8, bytesMax: Int) {
+    init(separator: UInt8, hasQuotes: Bool, bytesMax: Int) {
+        self.hasQuotes = hasQuotes
         self.separator = separator
         self.bytesMax = bytesMax
     }
@@ -113,7 +130,7 @@ struct CSVSplitter {
     private mutating func readOutsideQuotes(_ byte: UInt8) {
         switch (state, byte) {
         case (_, separator): finishCell()
-        case (.start, Self.quote):
+        case (.start, Self.quote) where hasQuotes:
             cell = CSVRow.Cell(isQuoted: true)
             state = .quoted
         case (.quote, Self.quote):

@@ -1,19 +1,37 @@
-/// Finds the rows of an import that replace one of its first rows, in bounded memory.
+/// Counts the different keys of an import, in bounded memory.
+///
+/// It remembers the first keys by their hashes. Later keys are known to be new as long as the input
+/// ascends, as exports and numbered rows do.
 package import Base
 
 package struct SeenKeys {
+    /// The number of different keys, or an upper bound unless `isExact`.
+    package private(set) var count = 0
+    package private(set) var isExact = true
     private var hashes = Set<UInt64>()
+    private let hashesMax: Int
+    /// The greatest key by its bytes, and the greatest of the longest keys, as numbers are ordered.
+    private var greatest = Bytes()
+    private var longest = Bytes()
 
-    /// The rows of a full spreadsheet. Their hashes take 16 MiB.
-    private static let countMax = 1 << 20
+    /// - Parameter hashesMax: the default fills a table of 32 MiB.
+    package init(hashesMax: Int = 3_000_000) { self.hashesMax = hashesMax }
 
-    package init() {}
-
-    package var isEmpty: Bool { hashes.isEmpty }
-
-    /// Returns false for a key that was inserted before.
+    /// Returns false for a key that is known to have been inserted before.
     package mutating func insert(_ key: Bytes) -> Bool {
         let hash = Fingerprint(of: key).low
-        return hashes.count < Self.countMax ? hashes.insert(hash).inserted : !hashes.contains(hash)
+        let isGreatest = greatest.lexicographicallyPrecedes(key)
+        let isLongest =
+            key.count == longest.count
+            ? longest.lexicographicallyPrecedes(key) : key.count > longest.count
+        if isGreatest { greatest = key }
+        if isLongest { longest = key }
+        if !isGreatest, !isLongest {
+            guard !hashes.contains(hash) else { return false }
+            if count > hashesMax { isExact = false }
+        }
+        if count < hashesMax { hashes.insert(hash) }
+        count += 1
+        return true
     }
 }

@@ -16,7 +16,8 @@ import Testing
     private func read(
         _ start: some Sequence<UInt8>, then pieces: [Bytes] = [], keyColumn: String? = nil
     ) throws(CSVMistake) -> Outcome {
-        var reader = try CSVReader(start: Bytes(start), keyColumn: keyColumn)
+        let layout = CSVLayout(keys: keyColumn.map { RowKeys(columns: [$0]) })
+        var reader = try CSVReader(start: Bytes(start), layout: layout)
         var outcome = Outcome()
         while let entry = try reader.next() { outcome.entries.append(entry) }
         for piece in pieces {
@@ -95,7 +96,9 @@ import Testing
         ("Prices, \"net\"\nby:,ada\n\nkey,value\na,1\n", "a=1", CSVReader.Warning.Kind.title),
         ("key,ttl,value\na,60,1\n", "a=1", .columns), ("key,value\na, 1\n", "a= 1", .spaces),
         ("key,value\na,1\n\u{FEFF}key,value\n", "a=1", .header),
-        ("key,value\na,1\na,2\n", "a=2", .key),
+        ("key\tvalue\na\t\"x\nb\ty\"\n", "a=x\nb\ty", .quotedRows),
+        ("key\tvalue\na\t\"x\nb\ty\n", "b=y", .bareQuotes),
+        ("key\tvalue\na\t\"x\" y\n", "a=\"x\" y", .bareQuotes),
         ("key,value\na,1\nTotal,1\n", "Total=1", .total),
     ]) func surprisesAreWarnings(_ text: String, _ last: String, _ kind: CSVReader.Warning.Kind)
         throws
@@ -124,6 +127,7 @@ import Testing
         ("key,value\na,Lovelace, Ada\n", 2, "more cells"), ("key,value,\na,1,5\n", 2, "more cells"),
         ("key,value\na,1\n2 rows\n", 3, "only 1 of"), ("key,value\n,1\n", 2, "\"key\" is empty"),
         ("key,value\na,\"1\nb,2\n", 2, "not closed"), ("key,value\na,\"\\\"x\"\n", 2, "follows"),
+        ("key\tvalue\na\t1\nb\t\"cut o", 3, "not closed"),
         ("key,value,Value\n", 1, "2 columns"), ("key,value_base64\na,!\n", 2, "not base64"),
         ("key,value,ttl_seconds\na,1,0\n", 2, "from 1 to"),
         ("key,value,expires_at\na,1,2026-12-24 18:00\n", 2, "no time zone"),
@@ -138,9 +142,13 @@ import Testing
         let typo = #expect(throws: CSVMistake.self) {
             try read("a,email\n".utf8, keyColumn: "emial")
         }
-        #expect(typo?.remedy == .nameKeyColumn("email"))
-        let twice = #expect(throws: CSVMistake.self) { try read("a,b,b\n".utf8, keyColumn: "a") }
-        #expect(twice?.fact.hasPrefix("two columns") == true)
+        #expect(typo?.remedy == .nameKeyColumns(["email"]))
+    }
+
+    @Test func columnsWithTheSameNameAreAllKept() throws {
+        let outcome = try read("a,b,b,b_3\n1,2,3,4".utf8, keyColumn: "a")
+        #expect(outcome.pairs == [#"1={"a":"1","b":"2","b_3_3":"3","b_3":"4"}"#])
+        #expect(outcome.warnings == [.names])
     }
 
     @Test func aRowHasABoundedNumberOfCells() {

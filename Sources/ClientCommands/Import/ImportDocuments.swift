@@ -27,9 +27,11 @@ struct ImportDocuments {
     }
 
     /// Returns nil at the end of complete input.
-    mutating func next(from input: inout ImportInput) throws(CommandFailure) -> ImportEntry? {
-        while let document = try splitter.next(from: &input) {
-            if let entry = try entry(in: document) {
+    mutating func next(from input: inout ImportInput, _ advice: ImportAdvice) throws(CommandFailure)
+        -> ImportEntry?
+    {
+        while let document = try splitter.next(from: &input, advice) {
+            if let entry = try entry(in: document, advice) {
                 pages.read(Key(entry.key))
                 return entry
             }
@@ -40,9 +42,9 @@ struct ImportDocuments {
 
     /// Returns nil for the end of a page, whose entries were returned before.
     private mutating func entry(
-        in document: DocumentSplitter.Document
+        in document: DocumentSplitter.Document, _ advice: ImportAdvice
     ) throws(CommandFailure) -> ImportEntry? {
-        let mistake = ImportMistake(document: document, source: source)
+        let mistake = ImportMistake(document: document, advice: advice)
         let object: AnswerObject
         do throws(Problem) {
             object = try Self.object(document.text)
@@ -131,7 +133,9 @@ extension AnswerObject {
 
 extension DocumentSplitter {
     /// Returns nil at the end of complete input.
-    mutating func next(from input: inout ImportInput) throws(CommandFailure) -> Document? {
+    mutating func next(from input: inout ImportInput, _ advice: ImportAdvice) throws(CommandFailure)
+        -> Document?
+    {
         var found = next()
         while found == nil, let text = try input.next() {
             append(text)
@@ -146,7 +150,7 @@ extension DocumentSplitter {
                     advice: "copy or export the file again, and import that"), .dataWrong)
         }
         guard document.text.count > ImportEntry.textBytesMax else { return document }
-        throw ImportMistake(document: document, source: input.source).refused(
+        throw ImportMistake(document: document, advice: advice).refused(
             "it is longer than \(ByteSize(bytes: ImportEntry.textBytesMax))",
             "divide it; or, if a member has an array of records, name that with --records")
     }

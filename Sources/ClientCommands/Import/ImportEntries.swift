@@ -7,6 +7,7 @@ internal import Terminal
 
 struct ImportEntries {
     private(set) var input: ImportInput
+    private(set) var advice: ImportAdvice
     private let options: ImportOptions
     private let keyPrefix: Bytes
     /// One of the three readers exists once the start of the input has been read.
@@ -16,7 +17,6 @@ struct ImportEntries {
     /// The types of the rows so far, and with `--types` those of all rows from the first reading.
     private var survey: TableTypes?
     private var types: TableTypes?
-    private var looksLikeAssignments = false
 
     /// White space and the bytes of a byte-order mark.
     private static let blanks: Set<UInt8> = [0x20, 0x09, 0x0A, 0x0D, 0xEF, 0xBB, 0xBF]
@@ -25,13 +25,11 @@ struct ImportEntries {
     private static let sampleLines = 1_000
 
     /// With `--types`, this reads and checks the whole input.
-    init(_ source: ImportInput.Source, options: ImportOptions, keyPrefix: Bytes)
-        throws(CommandFailure)
-    {
+    init(_ source: ImportInput.Source, options: ImportOptions) throws(CommandFailure) {
         var types: TableTypes?
         if options.types {
             types = try source.rewinding { () throws(CommandFailure) in
-                var entries = Self(try ImportInput(source), options, keyPrefix)
+                var entries = Self(try ImportInput(source), options)
                 var progress = ProgressLine()
                 defer { progress.clear() }
                 while let entry = try entries.next() {
@@ -40,42 +38,83 @@ struct ImportEntries {
                 return entries.survey
             }
         }
-        self.init(try ImportInput(source), options, keyPrefix)
+        self.init(try ImportInput(source), options)
         self.types = types
     }
 
-    private init(_ input: ImportInput, _ options: ImportOptions, _ keyPrefix: Bytes) {
+    private init(_ input: ImportInput, _ options: ImportOptions) {
         self.input = input
         self.options = options
-        self.keyPrefix = keyPrefix
+        keyPrefix = Bytes((options.keyPrefix ?? "").utf8)
+        advice = ImportAdvice(source: input.source, options: options)
+    }
+
+    /// Reads a whole input without storing it. Returns nil unless each row has a key of its own.
+    static func trial(
+        of text: Bytes, from source: ImportInput.Source, _ options: ImportOptions
+    ) -> RowKeys? {
+        var entries = Self(ImportInput(exhausted: source), options)
+        var seen = SeenKeys()
+        do throws(CommandFailure) {
+            try entries.chooseReader(text)
+            while let entry = try entries.next() {
+                guard seen.insert(entry.key) else { return nil }
+            }
+        } catch {
+            // If the mistake has another cause than the keys, the next import reports it.
+            return nil
+        }
+        return entries.keys
     }
 
     /// Whether the values are rows whose members have types.
-    var hasTypes: Bool { types != nil || (records != nil && options.keyColumn != nil) }
+    var hasTypes: Bool { types != nil || records?.keys != nil }
+
+    /// The number of rows without a key.
+    var skipped: Int { readerWarnings.first { $0.kind == .keyless }?.count ?? 0 }
+
+    private var keys: RowKeys? { table?.keys ?? records?.keys }
+
+    private var readerWarnings: [CSVReader.Warning] {
+        table?.warnings ?? [records?.warning].compactMap(\.self)
+    }
 
     /// Names the columns other than the key that `--types` would have converted.
     var typesAdvice: Diagnosis? {
-        let names = survey?.convertedNames.filter {
-            $0.lowercased() != options.keyColumn?.lowercased()
-        }
+        let keyNames = options.keyNames.map { $0.lowercased() }
+        let names = survey?.convertedNames.filter { !keyNames.contains($0.lowercased()) }
         guard let names, !names.isEmpty else { return nil }
         return Diagnosis(
             .warning, "types_unused",
             "the cells of \(CSVReader.shown(names)) are stored as text, which no query can sum",
-            advice: options.command(for: input.source) { $0.types = true })
+            advice: advice.command { $0.types = true })
     }
 
-    var warnings: [Diagnosis] {
-        let found = table?.warnings ?? [records?.warning].compactMap(\.self)
-        return (types?.warnings(for: input.source) ?? [])
-            + found.map { warning in
-                let more = warning.count > 1 ? " (\(warning.count) such lines)" : ""
-                return Diagnosis(
-                    .warning, warning.kind.rawValue, warning.fact + more,
-                    advice: warning.kind == .encoding
-                        ? conversion(because: "if that is wrong") : nil)
-            }
+    /// Whether a warning says that rows may be missing.
+    var mayLackRows: Bool {
+        readerWarnings.contains { [.quotedRows, .doubtfulHeader].contains($0.kind) }
     }
+
+    var warnings: [Diagnosis] { readerWarnings.map(advice.diagnosis) }
+
+    /// The warnings about how a complete table was stored.
+    var refinements: [Diagnosis] {
+        let found = types?.warnings(advice) ?? []
+        guard options.keys != nil, keys?.hasUnevenNumbers == true else { return found }
+        let option =
+            options.padKeys == nil ? "--pad-keys \(RowKeys.digitsDefault)" : "a larger --pad-keys"
+        return found + [
+            Diagnosis(
+                .warning, "keys_unsorted", "the numbers in the keys sort as text: 1, 10, 2",
+                advice: "\(option)   # with a new --prefix, because it changes the keys")
+        ]
+    }
+
+    /// Notes that the returned entries are written before any advice can be followed.
+    mutating func noteStored() { advice.hasStored = true }
+
+    /// Notes that every numbered row is this input's own, so that advice may replace it.
+    mutating func noteComplete() { advice.options.replace = options.rowNumbers }
 
     /// Returns nil at the end of complete input.
     mutating func next() throws(CommandFailure) -> ImportEntry? {
@@ -94,8 +133,8 @@ struct ImportEntries {
     }
 
     private mutating func read() throws(CommandFailure) -> ImportEntry? {
-        if documents != nil { return try documents?.next(from: &input) }
-        if records != nil { return try records?.next(from: &input) }
+        if documents != nil { return try documents?.next(from: &input, advice) }
+        if records != nil { return try records?.next(from: &input, advice) }
         guard var entry = try nextRow(), let cells = table?.cells else { return nil }
         if let types {
             guard let object = types.object(cells) else {
@@ -109,41 +148,61 @@ struct ImportEntries {
     }
 
     private mutating func begin() throws(CommandFailure) {
-        let keyColumn = options.keyColumn
         var start = Bytes()
         var first: UInt8?
-        var hasBracket: Bool { first.map("{[".utf8.contains) ?? false }
-        var isJSON: Bool { keyColumn == nil && hasBracket }
-        while !isJSON, start.count < CSVReader.startBytes, let more = try input.next() {
+        while start.count < CSVReader.startBytes, let more = try input.next() {
             start += more
             first = first ?? more.first { !Self.blanks.contains($0) }
+            // Entries need no sample, and a pipe may deliver them slowly.
+            if Self.isBracket(first), options.keys == nil, !options.isForTable, !input.source.isFile
+            {
+                break
+            }
         }
         if let (fact, advice) = input.source.wrapping(of: start) { throw refused(1, fact, advice) }
-        guard first != nil, !isJSON, !options.namesAsKeys, options.records == nil,
-            !hasBracket || !ImportRecords.areFirst(in: start, keyColumn: keyColumn)
+        (advice.sample, advice.canTry) = (
+            start, input.isAtEnd && start.count < CSVReader.startBytes
+        )
+        try chooseReader(start)
+    }
+
+    private mutating func chooseReader(_ start: Bytes) throws(CommandFailure) {
+        let first = start.first { !Self.blanks.contains($0) }
+        let mayBeJSON = Self.isBracket(first) && !options.isForTable
+        guard first != nil, !options.namesAsKeys, options.records == nil,
+            !mayBeJSON || (options.keys != nil && !ImportRecords.areFirst(in: start, options))
         else { return beginJSON(start) }
-        looksLikeAssignments = keyColumn == nil && Self.isAssignments(start)
+        // Any text is a table if no column is required.
+        if options.rowNumbers { try refuseLaterJSON(start) }
         do throws(CSVMistake) {
-            table = try CSVReader(start: start, keyColumn: keyColumn)
+            table = try CSVReader(start: start, layout: options.layout)
         } catch {
-            guard !hasBracket else { return beginJSON(start) }
-            guard !looksLikeAssignments, Self.hasLaterJSON(start) else { throw refused(error) }
-            throw refused(
-                1, "text precedes the JSON, such as a comment or a Markdown fence",
-                "remove the lines that are not JSON, and repeat the command")
+            guard !mayBeJSON else { return beginJSON(start) }
+            if options.keys == nil, Self.isAssignments(start) { throw assignmentsRefusal }
+            try refuseLaterJSON(start)
+            throw refused(error)
         }
         table?.shouldMakeObjects = !options.types
-        if let table, keyColumn != nil, types == nil {
+        if let table, options.keys != nil, types == nil {
             survey = try TableTypes(of: table, options: options)
         }
     }
 
     private mutating func beginJSON(_ start: Bytes) {
-        if options.keyColumn == nil, !options.namesAsKeys {
+        if options.keys == nil, !options.namesAsKeys {
             documents = ImportDocuments(start: start, source: input.source)
         } else {
             records = ImportRecords(start: start, options: options)
         }
+    }
+
+    private static func isBracket(_ byte: UInt8?) -> Bool { byte.map("{[".utf8.contains) ?? false }
+
+    private func refuseLaterJSON(_ start: Bytes) throws(CommandFailure) {
+        guard !options.isForTable, Self.hasLaterJSON(start) else { return }
+        throw refused(
+            1, "text precedes the JSON, such as a comment or a Markdown fence",
+            "remove that text, and repeat the command; if the input is a table, add --separator")
     }
 
     private static func hasLaterJSON(_ start: Bytes) -> Bool {
@@ -154,7 +213,8 @@ struct ImportEntries {
     private static func isAssignments(_ start: Bytes) -> Bool {
         let lines = String(decoding: start, as: UTF8.self).split(whereSeparator: \.isNewline)
         let first = lines.first { !$0.contains(/^\u{FEFF}?\s*(#|$)/) }
-        return first?.contains(/^\u{FEFF}?(export +)?[A-Za-z_][A-Za-z0-9_.]*=/) ?? false
+        return first?.contains(/^\u{FEFF}?(?!(?i:sep)=)(export +)?[A-Za-z_][A-Za-z0-9_.]*=/)
+            ?? false
     }
 
     private mutating func nextRow() throws(CommandFailure) -> ImportEntry? {
@@ -169,27 +229,20 @@ struct ImportEntries {
     }
 
     private func refused(_ mistake: CSVMistake) -> CommandFailure {
-        let source = input.source
-        if looksLikeAssignments {
-            // The rules for quotes and variables differ between the programs that read such files.
-            let filter = #"capture("^(export +)?(?<key>[\\w.]+)=(?<value>[^\r]*)") | {key, value}"#
-            return refused(
-                1, "the input has lines of NAME=value, as a .env file does",
-                source.command(after: "jq -Rc \(shellQuoted(filter))", because: "keeps the quotes"))
-        }
-        let advice =
-            switch mistake.remedy {
-            case .edit: "correct the line and repeat the command"
-            case .convertEncoding: conversion(because: "with the encoding of the file")
-            case .nameKeyColumn(let name):
-                options.command(for: source) { $0.keyColumn = name }
-                    + "   # stores rows as JSON; or add the first line key,value"
-            }
-        return refused(mistake.line, mistake.fact, advice)
+        refused(mistake.line, mistake.fact, advice.remedy(mistake.remedy))
     }
 
-    private func conversion(because reason: String) -> String {
-        input.source.command(after: "iconv -t UTF-8 -f WINDOWS-1251", because: reason)
+    /// The rules for quotes and variables differ between the programs that read such files. The
+    /// filter passes a line that is no assignment on, so that the import refuses it.
+    private var assignmentsRefusal: CommandFailure {
+        let filter =
+            ##"ltrimstr("\ufeff") | select(test("^\\s*(#|$)") | not) | "##
+            + #"(capture("^\\s*(export +)?(?<key>[^\\s=]+)=(?<value>[^\r]*)") "#
+            + "| {key, value}) // {key: .}"
+        return refused(
+            1, "the input has lines of NAME=value, as a .env file does",
+            input.source.command(
+                after: "jq -Rc \(shellQuoted(filter))", because: "keeps the quotes"))
     }
 
     private func refused(_ line: Int, _ fact: String, _ advice: String) -> CommandFailure {

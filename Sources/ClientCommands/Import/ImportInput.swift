@@ -64,10 +64,18 @@ struct ImportInput {
             try require(lseek(copy, 0, SEEK_SET) == 0 && dup2(copy, descriptor) >= 0)
         }
 
+        /// Whether reading never waits for another program.
+        var isFile: Bool {
+            var status = stat()
+            return fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+        }
+
         /// The command with all its options.
         var command: String { plainCommand + inputOptions }
 
-        var operand: String { file.map(shellQuoted) ?? "FILE" }
+        var operand: String {
+            file.map { shellQuoted($0.hasPrefix("-") ? "./" + $0 : $0) } ?? "FILE"
+        }
 
         /// Returns a pipeline that imports the output of `program`.
         func command(after program: String, because reason: String? = nil) -> String {
@@ -89,7 +97,7 @@ struct ImportInput {
     private var utf16: UTF16Reader?
     private var isAtStart = true
     /// A terminal returns more input after its end.
-    private var isAtEnd = false
+    private(set) var isAtEnd = false
     private var isChecked = false
 
     private static let chunkBytes = 1 << 20
@@ -117,11 +125,9 @@ struct ImportInput {
 
     init(_ source: Source) throws(CommandFailure) {
         self.source = source
-        var status = stat()
         let offset = lseek(source.descriptor, 0, SEEK_CUR)
         var start = Bytes(repeating: 0, count: Self.gzipFormat.start.count)
-        guard fstat(source.descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
-            pread(source.descriptor, &start, start.count, offset) > 0,
+        guard source.isFile, pread(source.descriptor, &start, start.count, offset) > 0,
             start == Self.gzipFormat.start
         else { return }
         var check = self
@@ -130,6 +136,12 @@ struct ImportInput {
             while try check.unpacked() != nil {}
         }
         isChecked = true
+    }
+
+    /// An input that has been read to its end.
+    init(exhausted source: Source) {
+        self.source = source
+        (isAtStart, isAtEnd) = (false, true)
     }
 
     /// Whether text was returned that no checksum has confirmed yet, although the input has one.
@@ -167,7 +179,10 @@ struct ImportInput {
                     .error, "format_unsupported",
                     "the input is \(format.name)\(gzip == nil ? "" : " inside gzip"), "
                         + "which import cannot read",
-                    advice: source.command(after: format.unpacking)), .dataWrong)
+                    advice: gzip == nil
+                        ? source.command(after: format.unpacking)
+                        : "gunzip -c \(source.operand) > unpacked; \(source.command) unpacked"),
+                .dataWrong)
         }
         utf16 = UTF16Reader(start: piece)
         return piece.isEmpty ? nil : piece

@@ -11,18 +11,26 @@ internal import Terminal
 struct ImportLoad {
     private(set) var imported = 0
     private(set) var expired = 0
+    private(set) var keys = SeenKeys()
+    /// The first entry that has replaced an earlier one of this import.
+    private(set) var repeated: ImportEntry?
     var importedText: String { counted(imported, "entry", "entries") + " imported" }
     private let server: NodeClient
+    private let numbered: NumberedRows?
     private var entries: [ImportEntry] = []
     private var entryBytes = 0
     /// The cluster's clock, once an entry has needed it.
     private var clock: ClusterClock?
 
-    /// A log entry of this size does not delay other writes noticeably.
-    private static let batchBytes = 768 << 10
+    /// A log entry of this size does not delay other writes noticeably. In base64 it stays below
+    /// the 1 MiB that nginx accepts by default.
+    private static let batchBytes = 512 << 10
     private static let batchOperations = 1_000
 
-    init(_ server: NodeClient) { self.server = server }
+    init(_ server: NodeClient, protecting numbered: NumberedRows?) {
+        self.server = server
+        self.numbered = numbered
+    }
 
     /// Returns true if the batch is full and has to be flushed.
     mutating func add(_ entry: ImportEntry) -> Bool {
@@ -43,31 +51,35 @@ struct ImportLoad {
     /// Returns nil if every entry was written or has expired.
     private mutating func send() async -> CommandFailure? {
         do throws(CommandFailure) {
+            try await numbered?.check(entries, at: server)
             let hasTime = entries.contains { if case .at = $0.expiry { true } else { false } }
             if hasTime, clock == nil { clock = try await ClusterClock(of: server) }
-            let (body, lines) = batch(at: clock?.now ?? .current)
-            if !lines.isEmpty {
+            let (body, sent) = batch(at: clock?.now ?? .current)
+            if !sent.isEmpty {
                 let response = try await server.call(
                     "POST", server.target("batch"),
                     headers: [ClientHeader("content-type", "application/json")], body: body,
                     changes: .unnamed)
                 let answer = try AnswerObject(response.body, of: server.origin)
-                for (line, result) in zip(lines, answer.objects("results")) {
-                    if let problem = result.object("error") { return failure(problem, line) }
+                for (entry, result) in zip(sent, answer.objects("results")) {
+                    if let problem = result.object("error") {
+                        return Self.failure(problem, entry.line)
+                    }
                 }
             }
-            imported += lines.count
-            expired += entries.count - lines.count
+            for entry in sent where !keys.insert(entry.key) { repeated = repeated ?? entry }
+            imported += sent.count
+            expired += entries.count - sent.count
             return nil
         } catch {
             return error
         }
     }
 
-    /// The request for the entries that have not expired, and their lines in the input.
-    private func batch(at now: WallTime) -> (body: Bytes, lines: [Int]) {
+    /// The request for the entries that have not expired, and these entries.
+    private func batch(at now: WallTime) -> (body: Bytes, sent: [ImportEntry]) {
         var json = JSONWriter(reservingCapacity: 2 * entryBytes)
-        var lines: [Int] = []
+        var sent: [ImportEntry] = []
         json.beginObject()
         json.name("ops")
         json.beginArray()
@@ -80,14 +92,14 @@ struct ImportLoad {
             json.twin("value", "value_base64", entry.value, alwaysBase64: true)
             if let timeToLive { json.member("ttl_seconds", timeToLive) }
             json.endObject()
-            lines.append(entry.line)
+            sent.append(entry)
         }
         json.endArray()
         json.endObject()
-        return (json.bytes, lines)
+        return (json.bytes, sent)
     }
 
-    private func failure(_ problem: AnswerObject, _ line: Int) -> CommandFailure {
+    static func failure(_ problem: AnswerObject, _ line: Int) -> CommandFailure {
         let code = problem.text("code") ?? ""
         let status = ServerProblem.exitStatus(
             of: code, status: Int(problem.number("status") ?? 500))

@@ -7,7 +7,7 @@ internal import Terminal
 
 struct ImportMistake {
     let document: DocumentSplitter.Document
-    let source: ImportInput.Source
+    let advice: ImportAdvice
 
     private static let example = "{\"key\":\"a\",\"value\":\"1\"}   # is an entry"
 
@@ -53,20 +53,43 @@ struct ImportMistake {
                 converted(".[] | {key: .Key, value_base64: (.Value // \"\")}"))
         }
         let fact = "it has a member \"\(TextTable.printable(name))\""
-        let column = shellQuoted(JSONText.members(of: document.text)?.keyName ?? "NAME")
-        let records =
-            "\(source.command) --key-column \(column) \(source.operand)   # stores records"
+        let hasKey = has("key") || has("key_base64")
         if known.contains(where: { has($0) }), let nearest = NearestName.find(name, among: known) {
-            return refused("\(fact). Did you mean \"\(nearest)\"?")
+            return refused("\(fact). Did you mean \"\(nearest)\"?", hasKey ? nil : recordsAdvice())
         }
-        guard !has("key"), !has("key_base64") else {
-            return refused(fact, has("value") || has("value_base64") ? nil : records)
+        guard !hasKey else { return refused(fact, advice.hasStored ? nil : recordsAdvice()) }
+        return refused("\(fact), and no \"key\"", recordsAdvice(or: "--names-as-keys"))
+    }
+
+    /// The command that stores documents like this one, or the records that it wraps.
+    func recordsAdvice(or other: String? = nil) -> String {
+        var advice = advice
+        var members = JSONText.members(of: document.text) ?? []
+        func likelyColumns() -> [String] {
+            RowKeys.likelyColumns(for: advice.options.keyNames, among: members.names)
         }
-        return refused("\(fact), and no \"key\"", "\(records); or --names-as-keys")
+        if advice.options.records == nil, likelyColumns().isEmpty, let list = members.recordList {
+            let inner = JSONText.members(of: Self.documents(in: list.text).first?.text ?? []) ?? []
+            let wanted = advice.options.keyNames
+            let hasKey = !wanted.isEmpty && wanted.allSatisfy { inner.keyValue($0) != nil }
+            // Several documents with a list may also be records, whose other members would be lost.
+            if hasKey || Self.documents(in: advice.sample).count < 2 {
+                (advice.options.records, members) = (list.name, inner)
+                return advice.keys(trying: hasKey ? wanted : likelyColumns())
+            }
+        }
+        return advice.keys(trying: likelyColumns(), or: other)
+    }
+
+    /// The first two documents of a text.
+    private static func documents(in text: Bytes) -> [DocumentSplitter.Document] {
+        var splitter = DocumentSplitter(bytesMax: text.count, recordsIn: nil)
+        splitter.append(text)
+        return [splitter.next(), splitter.next()].compactMap(\.self)
     }
 
     /// The filter must pass no numbers on, because jq rounds them.
     private func converted(_ filter: String) -> String {
-        source.command(after: "jq -c \(shellQuoted(filter))")
+        advice.source.command(after: "jq -c \(shellQuoted(filter))")
     }
 }

@@ -109,7 +109,7 @@ struct TableTypes {
         return JSONText(members: members).bytes
     }
 
-    func warnings(for source: ImportInput.Source) -> [Diagnosis] {
+    func warnings(_ commands: ImportAdvice) -> [Diagnosis] {
         columns.compactMap { column in
             let name = CSVReader.shown(column.name)
             if column.isTyped, let word = column.nullWord {
@@ -121,19 +121,19 @@ struct TableTypes {
                 )
             }
             guard let example = column.obstacle, column.resemblance >= 0 else { return nil }
-            let (reason, advice) = explain(example.cell, source)
+            let (reason, advice) = explain(example.cell, commands)
             return Diagnosis(
                 .warning, "column_stays_text", "\(name) stays text: \(example.text) \(reason)",
                 advice: advice)
         }
     }
 
-    private func explain(_ cell: Bytes, _ source: ImportInput.Source) -> (String, String?) {
+    private func explain(_ cell: Bytes, _ commands: ImportAdvice) -> (String, String?) {
         let text = String(decoding: cell, as: UTF8.self)
         let marks = ImportOptions.DecimalMark.allCases.filter { CellText(cell).number($0) != nil }
         let dependsOnMark = text.contains(",") || (text.contains(".") && marks.contains(.comma))
         if options.decimalMark == nil, dependsOnMark, let mark = marks.first {
-            let command = options.command(for: source) { $0.decimalMark = mark }
+            let command = commands.command { $0.decimalMark = mark }
             return (
                 "depends on the decimal mark", command + (marks.count > 1 ? "   # or comma" : "")
             )

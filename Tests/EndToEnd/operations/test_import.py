@@ -131,7 +131,7 @@ def test_json_keeps_every_digit(text, options, node, shell, tmp_path):
         ('{"name":"Ada","ID":1}', "--key-column id"),
         ('{"data":[{"id":1}]}', "--key-column id"),
         ('{"data":[{"id":1}]}', "--key-column id --records rows"),
-        ('{"_id":{"$oid":"1"}}', "--key-column _id"),
+        ('{"_id":{"n":"1"}}', "--key-column _id"),
     ],
 )
 def test_the_advice_imports_the_file(text, options, node, shell, tmp_path):

@@ -26,7 +26,7 @@ import Testing
                     ü
                     1 entry imported
                     {"ID":"007","Name":"Jörg"}
-                    1501 entries imported
+                    1501 entries imported; 1 key stored
                     last
                     """)
             let codes = outcome.messages.matches(of: /warning\[(\w+)\]/).map { String($0.1) }

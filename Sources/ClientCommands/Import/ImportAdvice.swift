@@ -1,0 +1,101 @@
+/// Writes the commands that the messages of an import suggest. None of them may lose a row.
+///
+/// So a column is suggested as the key only after a trial with the whole input, and row numbers
+/// otherwise. History: (1) the advice named the first column, (2) it had three different values,
+/// (3) the user pasted the command, and three of 344 rows remained.
+internal import Base
+internal import Settings
+internal import Terminal
+
+struct ImportAdvice {
+    let source: ImportInput.Source
+    var options: ImportOptions
+    /// The start of the input.
+    var sample = Bytes()
+    /// Whether the sample is the whole input. It is false within a trial, which begins no other.
+    var canTry = false
+    /// Whether rows have been stored. Other keys beside theirs would double them.
+    var hasStored = false
+
+    /// Returns the command that reads the same input with changed options.
+    func command(because reason: String? = nil, _ change: (inout ImportOptions) -> Void) -> String {
+        var options = options
+        change(&options)
+        return "\(source.plainCommand)\(options.words) \(source.operand)"
+            + (reason.map { "   # \($0)" } ?? "")
+    }
+
+    /// Returns the command that gives each row a key of its own.
+    /// - Parameters:
+    ///   - columns: the likeliest columns of a key, if there are any.
+    ///   - other: a further option that the user may prefer.
+    func keys(trying columns: [String] = [], or other: String? = nil) -> String {
+        var changed = options
+        changed.useKey(columns)
+        var notes = ["stores every row"]
+        if !columns.isEmpty {
+            if canTry, let keys = ImportEntries.trial(of: sample, from: source, changed) {
+                if keys.hasUnevenNumbers, options.keys == nil {
+                    changed.padKeys = RowKeys.digitsDefault
+                }
+            } else {
+                let option = columns.count > 1 ? "--key-columns" : "--key-column"
+                let names = shellQuoted(columns.joined(separator: ","))
+                if !canTry { notes.append("or \(option) \(names), if that is unique") }
+                changed.useKey([])
+            }
+        }
+        if hasStored || (changed.rowNumbers && changed.keyPrefix == nil) {
+            changed.keyPrefix = ownPrefix
+        }
+        if hasStored { notes[0] += " below a new prefix, and leaves the keys of this run" }
+        if let other { notes.append("or \(other)") }
+        return command(because: notes.joined(separator: "; ")) { $0 = changed }
+    }
+
+    /// A folder below the prefix, named after the file.
+    var ownPrefix: String {
+        let file = source.file?.split(separator: "/").last
+        return "\(options.keyPrefix ?? "")\(file?.split(separator: ".").first ?? "rows")/"
+    }
+
+    func remedy(_ remedy: CSVMistake.Remedy) -> String {
+        switch remedy {
+        case .edit: return "correct the line and repeat the command"
+        case .convertEncoding: return conversion(because: "with the encoding of the file")
+        case .numberRows: return keys(or: "--skip-keyless")
+        case .ignoreQuotes:
+            return command(because: "if the quotes in this file are text") { $0.noQuotes = true }
+        case .allowShortRows:
+            return command(because: "unless the file is cut off") { $0.shortRows = true }
+        case .nameKeyColumns(let columns):
+            let table = CSVReader.sample(sample, layout: options.layout)
+            var advice = self
+            if table?.hasQuotedRows == true { advice.options.noQuotes = true }
+            if options.layout.names != nil || table?.hasHeader ?? !columns.isEmpty {
+                return advice.keys(trying: columns, or: columns.isEmpty ? "--key-columns A,B" : nil)
+            }
+            // A header that is stored as a row does less harm than a row that becomes the header.
+            advice.options.noHeader = true
+            return advice.keys(or: "without --no-header, if that line names the columns")
+        }
+    }
+
+    func diagnosis(_ warning: CSVReader.Warning) -> Diagnosis {
+        let advice: String? =
+            switch warning.kind {
+            case .encoding: conversion(because: "if that is wrong")
+            case .quotedRows: remedy(.ignoreQuotes)
+            case .doubtfulHeader: command(because: "stores it too") { $0.noHeader = true }
+            default: nil
+            }
+        let more = warning.count > 1 ? " (\(warning.count) such lines)" : ""
+        return Diagnosis(.warning, warning.kind.rawValue, warning.fact + more, advice: advice)
+    }
+
+    private func conversion(because reason: String) -> String {
+        var source = source
+        source.inputOptions = options.words
+        return source.command(after: "iconv -t UTF-8 -f WINDOWS-1251", because: reason)
+    }
+}

@@ -1,0 +1,17 @@
+/// What the user has said about a table. The rest is found in its first lines.
+
+package struct CSVLayout: Hashable, Sendable {
+    /// How each row gets a key, under which it is stored as a JSON object. Nil for a table with the
+    /// columns `key` and `value`.
+    package var keys: RowKeys?
+    /// The names of the columns if the table has no header. Columns beyond them are numbered.
+    package var names: [String]?
+    package var separator: UInt8?
+    /// If false, a quotation mark is an ordinary character.
+    package var hasQuotes = true
+    /// Whether the cells that a row lacks at its end count as empty.
+    package var hasShortRows = false
+    package var shouldSkipKeyless = false
+
+    package init(keys: RowKeys? = nil) { self.keys = keys }
+}

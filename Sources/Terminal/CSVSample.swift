@@ -1,0 +1,132 @@
+/// The first rows of a table as one separator divides them, and what their shape suggests.
+///
+/// The shape is used only if no name of a column identifies the header. A wrong guess must lose no
+/// row silently, so the reader warns about each line that it skips.
+internal import Base
+
+package struct CSVSample {
+    let separator: UInt8
+    /// The rows that contain text, without a `sep=` line.
+    let rows: [CSVRow]
+
+    private static let separators = Bytes(",;\t|".utf8)
+    /// If several separators fit equally, the one that is rarer within cells wins.
+    private static let separatorsByRarity = Bytes("\t;|,".utf8)
+    /// The number of rows that are examined.
+    private static let rowsMax = 100
+    /// Words that are frequent in the names of columns, and rare as whole cells.
+    private static let columnWords: Set<Substring> = [
+        "id", "key", "value", "name", "title", "type", "kind", "category", "code", "date", "email",
+        "city", "country", "status", "text", "label", "description", "url",
+    ]
+
+    /// Returns a sample for each possible separator.
+    static func all(in start: Bytes, _ layout: CSVLayout) -> [CSVSample] {
+        let declared = declaredSeparator(in: start)
+        return ((layout.separator ?? declared).map { [$0] } ?? separators).map { separator in
+            var splitter = CSVSplitter(
+                separator: separator, hasQuotes: layout.hasQuotes, bytesMax: start.count)
+            splitter.append(start)
+            var rows: [CSVRow] = []
+            while rows.count < rowsMax, let row = splitter.next() ?? splitter.last() {
+                if !row.isBlank, declared == nil || row.line > 1 { rows.append(row) }
+            }
+            return CSVSample(separator: separator, rows: rows)
+        }
+    }
+
+    /// Returns the sample whose separator divides most rows alike.
+    static func likeliest(in start: Bytes, _ layout: CSVLayout) -> CSVSample? {
+        func rank(_ sample: CSVSample) -> (Int, Int) {
+            let divided = sample.rows.filter { $0.cells.count > 1 }
+            let alike = commonest(divided.filter { $0.fault == nil }.map(\.cells.count))
+            let hasColumns =
+                2 * divided.count > sample.rows.count || sample.body.first?.isWide == true
+            let rarity = separatorsByRarity.firstIndex(of: sample.separator) ?? 0
+            return (hasColumns ? divided.count + alike.count : -divided.count, -rarity)
+        }
+        return all(in: start, layout).max { rank($0) < rank($1) }
+    }
+
+    /// The rows below the titles. A title is a comment, a row of at most half the usual width, or a
+    /// narrow row above an empty line.
+    var body: ArraySlice<CSVRow> {
+        let width = Self.commonest(rows.filter { !$0.isComment }.map(\.width)).value
+        let first = rows.indices.first { index in
+            let row = rows[index]
+            let isApart = index + 1 < rows.count && rows[index + 1].line > row.line + 1
+            return row.width >= width || !(row.isComment || isApart || 2 * row.width <= width)
+        }
+        return rows[(first ?? 0)...]
+    }
+
+    /// Whether the first row of the body names the columns; nil if nothing tells.
+    package var hasHeader: Bool? {
+        guard let first = body.first else { return nil }
+        let later = body.dropFirst().filter { $0.cells != first.cells }
+        var verdict: Bool?
+        for (index, cell) in first.cells.enumerated() where !cell.isBlank {
+            let below = later.compactMap { $0.cells.dropFirst(index).first }.filter { !$0.isBlank }
+            if cell.isNumeric {
+                // Statistics have a column for each year.
+                let years = first.cells.count(where: \.isYear)
+                guard cell.isYear, years > 1, !below.contains(where: \.isYear) else { return false }
+                verdict = true
+            } else if Self.columnWords.contains(cell.lastWord) {
+                verdict = true
+            } else if below.contains(cell) {
+                return false
+            } else if 2 * below.count(where: \.isNumeric) > below.count, !cell.isNullWord {
+                verdict = true
+            }
+        }
+        return verdict
+    }
+
+    /// Whether it is TSV in which quotes may swallow rows.
+    package var hasQuotedRows: Bool {
+        guard separator == 0x09, let width = body.first?.cells.count, width > 1 else {
+            return false
+        }
+        return body.contains { $0.containsRows(of: width, separator: separator) }
+    }
+
+    /// The most frequent value, and of several the greatest.
+    private static func commonest(_ values: [Int]) -> (value: Int, count: Int) {
+        let counts = Dictionary(values.map { ($0, 1) }, uniquingKeysWith: +)
+        let best = counts.max { ($0.value, $0.key) < ($1.value, $1.key) }
+        return (best?.key ?? 0, best?.value ?? 0)
+    }
+
+    /// Reads Excel's first line `sep=;`, which may be in quotes.
+    private static func declaredSeparator(in start: Bytes) -> UInt8? {
+        let line = start.prefix { $0 != 0x0A && $0 != 0x0D }.filter { $0 != UInt8(ascii: "\"") }
+        let word = String(decoding: line.prefix(4), as: UTF8.self).lowercased()
+        return word == "sep=" && line.count > 4 && line[4] < 0x80 ? line[4] : nil
+    }
+}
+
+extension CSVRow {
+    /// The number of cells up to the last one with text.
+    var width: Int { cells.lastIndex { !$0.isBlank }.map { $0 + 1 } ?? 0 }
+
+    fileprivate var isWide: Bool { cells.count > 1 && fault == nil }
+    fileprivate var isComment: Bool { cells[0].bytes.starts(with: "# ".utf8) }
+}
+
+extension CSVRow.Cell {
+    private var text: String { String(decoding: trimmed, as: UTF8.self).lowercased() }
+
+    /// Whether it resembles a number, an amount or a time.
+    fileprivate var isNumeric: Bool {
+        let digits = bytes.count { (0x30...0x39).contains($0) }
+        let letters = bytes.count { (0x61...0x7A).contains($0 | 0x20) || $0 >= 0xC0 }
+        return digits > 4 * letters
+    }
+
+    fileprivate var isYear: Bool { Int(text).map { (1800...2200).contains($0) } ?? false }
+    fileprivate var isNullWord: Bool {
+        ["null", "\\n", "na", "n/a", "nan", "?", "-"].contains(text)
+    }
+    fileprivate var lastWord: Substring { text.split(separator: "_").last ?? "" }
+}
