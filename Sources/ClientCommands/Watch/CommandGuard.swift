@@ -3,14 +3,15 @@
 ///
 /// The guard leads the command's process group, with all signals blocked, and adopts its orphans.
 /// It receives deadlines on a socket, and answers with the states of the command. It kills when the
-/// command ends, the latest deadline passes, or the socket closes.
+/// command ends, the latest deadline passes, or the socket closes. If daemons are kept, the end of
+/// the command kills nothing: `martlet` knows whether the lock still holds, and decides.
 internal import Base
 private import CReaper
 internal import Glibc
 private import Settings
 
 package struct CommandGuard {
-    /// The first argument of a guard. Its socket and the command follow.
+    /// The first argument of a guard. Its socket, `keepsDaemons` and the command follow.
     private static let argument = "--guard-of-a-command"
     /// How often the clock is read, in milliseconds. Timers stand still in a suspended machine.
     private static let tickMilliseconds: UInt64 = 100
@@ -22,7 +23,9 @@ package struct CommandGuard {
     /// Becomes readable when the state of the command has changed.
     let link: Int32
 
-    init(_ words: [String], variables: [String: String], until end: Instant) throws(SystemError) {
+    init(_ words: [String], variables: [String: String], until end: Instant, keepsDaemons: Bool)
+        throws(SystemError)
+    {
         var ends: [Int32] = [0, 0]
         guard socketpair(AF_UNIX, Int32(SOCK_SEQPACKET.rawValue), 0, &ends) == 0 else {
             throw .last
@@ -33,7 +36,7 @@ package struct CommandGuard {
         do {
             defer { close(ends[0]) }
             group = try ChildProcess(
-                words: ["martlet-guard", Self.argument, "\(ends[0])"] + words,
+                words: ["martlet-guard", Self.argument, "\(ends[0])", "\(keepsDaemons)"] + words,
                 path: "/proc/self/exe", variables: variables, group: 0, blocksSignals: true
             ).start()
         }
@@ -45,7 +48,7 @@ package struct CommandGuard {
     /// If the message is lost, the guard keeps an earlier deadline, which is safe.
     func extend(until deadline: Instant) { Self.send(deadline.nanoseconds, on: link) }
 
-    /// Waits for the next state. When the command has ended, its descendants have too.
+    /// Waits for the next state. Unless daemons are kept, the descendants end with the command.
     func nextState() -> ChildProcess.State {
         if let status = Self.receive(Int32.self, on: link) { return ChildProcess.State(status) }
         // The guard itself has been killed, so orphans are found only by their groups.
@@ -60,36 +63,41 @@ package struct CommandGuard {
         Glibc.kill(group, SIGCONT)
     }
 
+    /// Ends the guard alone, so that the processes below it survive.
+    func dismiss() { Glibc.kill(group, SIGKILL) }
+
     // MARK: The guard's own process
 
     /// Runs the guard and ends, if this process has been started as one.
     package static func runIfAsked(_ arguments: [String]) {
-        guard arguments.count > 2, arguments[0] == argument, getpgrp() == getpid(),
+        guard arguments.count > 3, arguments[0] == argument, getpgrp() == getpid(),
             let link = Int32(arguments[1]), fcntl(link, F_SETFD, FD_CLOEXEC) == 0,
-            let first = receive(UInt64.self, on: link)
+            let keepsDaemons = Bool(arguments[2]), let first = receive(UInt64.self, on: link)
         else { return }
         do throws(SystemError) {
             guard martlet_adopt_orphans() == 0 else { throw .last }
             try CaughtSignals.begin([SIGCHLD])
-            let command = try ChildProcess(words: Array(arguments[2...])).start()
+            let command = try ChildProcess(words: Array(arguments[3...])).start()
             send(command, on: link)
-            watch(command, link, until: Instant(nanoseconds: first))
+            watch(command, link, until: Instant(nanoseconds: first), keepsDaemons: keepsDaemons)
         } catch {
             send(-error.number, on: link)
         }
         leave(.success)
     }
 
-    private static func watch(_ command: pid_t, _ link: Int32, until first: Instant) {
+    private static func watch(
+        _ command: pid_t, _ link: Int32, until first: Instant, keepsDaemons: Bool
+    ) {
         var deadline = first
         while true {
             var status: Int32 = 0
             while case let child = waitpid(-1, &status, WNOHANG | WUNTRACED), child > 0 {
                 guard child == command else { continue }
-                let hasEnded = ChildProcess.State(status).hasEnded
-                if hasEnded { Descendants.kill(below: getpid()) }
+                let isDone = ChildProcess.State(status).hasEnded && !keepsDaemons
+                if isDone { Descendants.kill(below: getpid()) }
                 send(status, on: link)
-                if hasEnded { return }
+                if isDone { return }
             }
             let rest = deadline.since(min(deadline, .sinceBoot)).wholeNanoseconds / 1_000_000
             let wait = Int32(min(rest + 1, tickMilliseconds))

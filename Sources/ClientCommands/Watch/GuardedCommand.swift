@@ -22,6 +22,7 @@ struct GuardedCommand {
     }
 
     private let term: LockTerm?
+    private let keepsDaemons: Bool
     private let commandGuard: CommandGuard
     /// The last deadline that the guard has been sent.
     private var guardedUntil: Instant
@@ -34,14 +35,16 @@ struct GuardedCommand {
     private static let tickMilliseconds: Int32 = 50
 
     /// Returns when the command has ended and all its descendants have been killed.
+    /// - Parameter keepsDaemons: spares them if the command exits while the lock holds.
     static func run(
-        _ words: [String], variables: [String: String] = [:], during term: LockTerm? = nil
+        _ words: [String], variables: [String: String] = [:], during term: LockTerm? = nil,
+        keepsDaemons: Bool = false
     ) async -> Result<End, SystemError> {
         await withCheckedContinuation { continuation in
             DispatchQueue(label: "martlet.lock").async {
                 continuation.resume(
                     returning: Result { () throws(SystemError) in
-                        var command = try GuardedCommand(words, variables, term)
+                        var command = try GuardedCommand(words, variables, term, keepsDaemons)
                         return command.supervise()
                     })
             }
@@ -49,12 +52,14 @@ struct GuardedCommand {
     }
 
     private init(
-        _ words: [String], _ variables: [String: String], _ term: LockTerm?
+        _ words: [String], _ variables: [String: String], _ term: LockTerm?, _ keepsDaemons: Bool
     ) throws(SystemError) {
         self.term = term
+        self.keepsDaemons = keepsDaemons
         guardedUntil = term?.deadlines.kill ?? .distantFuture
         try CaughtSignals.begin(Self.forwarded)
-        commandGuard = try CommandGuard(words, variables: variables, until: guardedUntil)
+        commandGuard = try CommandGuard(
+            words, variables: variables, until: guardedUntil, keepsDaemons: keepsDaemons)
     }
 
     private mutating func supervise() -> End {
@@ -92,6 +97,13 @@ struct GuardedCommand {
     private func finish(_ state: ChildProcess.State) -> End {
         _ = takeTerminalBack()
         let wasKilledByGuard = state == .killed(signal: SIGKILL) && guardedUntil <= .sinceBoot
+        if keepsDaemons {
+            if case .exited = state, !wasCutOff {
+                commandGuard.dismiss()
+            } else {
+                commandGuard.kill()
+            }
+        }
         return End(state: state, wasCutOff: wasCutOff || wasKilledByGuard)
     }
 

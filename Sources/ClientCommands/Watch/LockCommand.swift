@@ -38,6 +38,9 @@ struct LockCommand: AsyncParsableCommand {
             "How long to wait for the lock, in whole seconds. [no limit]", valueName: "time"))
     var wait: String?
 
+    @Flag(help: "When the command exits, let what it has started run on, without the lock.")
+    var keepDaemons = false
+
     @OptionGroup var form: TextForm
     @OptionGroup var connection: ConnectionOptions
 
@@ -65,7 +68,8 @@ struct LockCommand: AsyncParsableCommand {
         }
         let renewals = Task { await lock.keep(term, at: renewer) }
         let variables = ["MARTLET_FENCING_TOKEN": token, "MARTLET_LOCK_OWNER": lock.owner]
-        let result = await GuardedCommand.run(command, variables: variables, during: term)
+        let result = await GuardedCommand.run(
+            command, variables: variables, during: term, keepsDaemons: keepDaemons)
         renewals.cancel()
         let wasOwn = await lock.release(term, at: server)
         switch result {

@@ -47,6 +47,9 @@ struct WatchCommand: AsyncParsableCommand {
                 + "watch ends with exit status 1.", valueName: "command"))
     var exec: String?
 
+    @Flag(help: "Let the processes that --exec has started outlive the watch.")
+    var keepDaemons = false
+
     @Flag(help: .private) var guarded = false
 
     @OptionGroup var form: TextForm
@@ -60,11 +63,12 @@ struct WatchCommand: AsyncParsableCommand {
             throw ValidationError("Give --key or a range, and not both.")
         }
         if let limit, limit < 1 { throw ValidationError("--limit is 1 or more.") }
+        if keepDaemons, exec == nil { throw ValidationError("--keep-daemons needs --exec.") }
         if exec == "" { throw ValidationError("--exec needs a command.") }
     }
 
     func run() async throws {
-        if exec != nil, !guarded { try await runUnderGuard() }
+        if exec != nil, !guarded, !keepDaemons { try await runUnderGuard() }
         signal(SIGPIPE, SIG_IGN)
         var server = try connection.connect(to: .versioned)
         server.momentOption = "--since"
@@ -118,10 +122,11 @@ struct WatchCommand: AsyncParsableCommand {
         guard let exec else { return emit(line + [0x0A]) }
         let fact: String
         do throws(SystemError) {
-            // The command gets the same signal, and may clean up before the guard would kill it.
-            let end = try CaughtSignals.postponingTheEnd { () throws(SystemError) in
+            func run() throws(SystemError) -> ChildProcess.State {
                 try ChildProcess.run(["/bin/sh", "-c", exec], input: line + [0x0A])
             }
+            // The command gets the same signal, and may clean up before the guard would kill it.
+            let end = try guarded ? CaughtSignals.postponingTheEnd(run) : run()
             guard end.shellStatus != 0 else { return }
             fact = "the command of --exec has ended with status \(end.shellStatus)"
         } catch {

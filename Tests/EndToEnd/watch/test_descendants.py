@@ -1,4 +1,4 @@
-"""No process that `kv lock` or `kv watch --exec` has started outlives the command."""
+"""No process that `kv lock` or `kv watch --exec` has started outlives it, unless it is kept."""
 
 import signal
 
@@ -66,3 +66,23 @@ def test_what_a_watch_starts_in_the_background_lives_as_long_as_the_watch(db, pr
     watch = begin(programs, "watch", "--since", since, "--limit", 2, "--exec", script)
     db.put("k", "2")
     assert watch.wait() == 0 and not is_running(programs)
+
+
+@pytest.mark.parametrize("words", ["lock lock -- sh -c", "watch --initial --exec"])
+def test_a_daemon_can_be_kept(db, programs, words):
+    db.put("k", "1")
+    daemon = "until [ -e go ]; do sleep 0.02; done; touch survived"
+    name, *rest = words.split()
+    script = f"setsid timeout {patience(60)} sh -c '{daemon}' & exit 1"
+    programs.run("martlet", "kv", name, "--keep-daemons", *rest, script, status=1)
+    assert db.get("lock") is None
+    (programs.folder / "go").touch()
+    until((programs.folder / "survived").exists, "the daemon works")
+
+
+def test_no_daemon_is_kept_if_the_lock_is_lost(db, programs):
+    script = f"trap 'exit 0' TERM; setsid {JOB} & wait"
+    options = ["--keep-daemons", "--ttl", f"{patience(3)}s"]
+    holder = begin(programs, "lock", "lock", *options, "--", "sh", "-c", script)
+    db.delete("lock")
+    assert holder.wait() == 76 and not is_running(programs)
