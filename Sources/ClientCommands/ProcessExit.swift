@@ -37,6 +37,6 @@ private func leaveAfterWriteError(_ error: SystemError, _ status: ExitStatus) ->
     report(
         Diagnosis(
             .error, "output_unwritable", "standard output: \(error.reason)",
-            advice: "df -h; df -i"), format: .text)
+            advice: "df -h; df -i   # only the output is lost; it undoes no write"), format: .text)
     leave(status == .success ? .disk : status)
 }

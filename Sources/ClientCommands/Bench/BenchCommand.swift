@@ -143,10 +143,7 @@ struct BenchCommand: AsyncParsableCommand {
         var plan: LoadPlan
         do throws(ClientError) {
             let (origin, path) = try Origin.parse(place)
-            guard target == .file || path == Bytes("/".utf8) else {
-                throw .invalidURL(url: place, reason: "it has a path; give the server alone")
-            }
-            plan = LoadPlan(origin: origin)
+            plan = LoadPlan(origin: target == .file ? origin : try Origin.parse(base: place))
             plan.path = path
         } catch {
             throw CommandFailure(

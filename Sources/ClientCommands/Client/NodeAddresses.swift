@@ -34,7 +34,10 @@ final class NodeAddresses {
     ) async throws(CommandFailure) -> ClientResponse {
         let response = try await ask(isWrite: isWrite, failed: failed) {
             (node) throws(ClientError) in
-            try await node.send(request)
+            try await ReverseProxy.checkPath(of: request, at: node)
+            let response = try await node.send(request)
+            if isWrite { try ReverseProxy.checkOutcome(ofWrite: response) }
+            return response
         }
         if isWrite { isBound = ServerProblem(response).code == ProblemCode.outcomeUnknown.rawValue }
         return response
@@ -45,7 +48,8 @@ final class NodeAddresses {
         _ request: ClientRequest, failed: (ClientError) async -> CommandFailure
     ) async throws(CommandFailure) -> StreamedResponse {
         try await ask(isWrite: false, failed: failed) { (node) throws(ClientError) in
-            try await node.stream(request)
+            try await ReverseProxy.checkPath(of: request, at: node)
+            return try await node.stream(request)
         }
     }
 

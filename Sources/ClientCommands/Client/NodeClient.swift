@@ -157,6 +157,8 @@ struct NodeClient {
     var momentOption = "--at"
     /// A store that could take over the leadership, if one is known.
     var successor: StoreID?
+    /// The user's `Idempotency-Key`, if the command takes one.
+    var repetition: RepetitionOptions?
     private let rules: ClientRules
 
     /// Limits the time to connect, so that a command does not appear to hang.
@@ -203,13 +205,7 @@ struct NodeClient {
         }.filter { !$0.isEmpty }
         if texts.isEmpty { texts = [""] }
         var origins: [Origin] = []
-        for text in texts {
-            let (origin, target) = try Origin.parse(text)
-            guard target == Bytes("/".utf8) else {
-                throw .invalidURL(url: text, reason: "it has a path; give the node alone")
-            }
-            origins.append(origin)
-        }
+        for text in texts { origins.append(try Origin.parse(base: text)) }
         return origins
     }
 
@@ -340,9 +336,12 @@ struct NodeClient {
             return CommandFailure(Diagnosis(.error, code, fact, advice: advice), status)
         }
         switch error {
-        case .peerSpeaksTLS: return ended("unreachable", .unreachable, "--url https://\(authority)")
+        case .invalidURL: return ended("invalid_url", .configuration, ReverseProxy.pathAdvice)
+        case .peerSpeaksTLS:
+            return ended(
+                "unreachable", .unreachable, "--url https://\(authority)\(origin.basePath)")
         case .peerSpeaksCleartext:
-            return ended("unreachable", .unreachable, "--url http://\(authority)")
+            return ended("unreachable", .unreachable, "--url http://\(authority)\(origin.basePath)")
         case .certificateRejected:
             return ended(
                 "certificate_rejected", .notAllowed,
@@ -350,13 +349,13 @@ struct NodeClient {
         case _ where error.isConnectFailure:
             return ended(
                 "unreachable", .unreachable,
-                isLocal
+                isLocal && origin.basePath.isEmpty
                     ? startAdvice
                     : "curl -v \(client.origin)/livez")
         case .notProcessed:
             return ended("try_again", .tryAgain, "repeat the command: it had no effect")
         case _ where changes == .key:
-            return ended("outcome_unknown", .outcomeUnknown, "read the key before writing again")
+            return ended("outcome_unknown", .outcomeUnknown, "read the key \(Self.lateWriteAdvice)")
         case _ where changes == .stores:
             return ended("outcome_unknown", .outcomeUnknown, storesAdvice)
         case _ where changes == .regions:
@@ -377,6 +376,10 @@ struct NodeClient {
             : "martlet doctor   # says what martlet serve would serve here; or --url, if a node "
                 + "listens elsewhere"
     }
+
+    /// A read that shows the old value does not prove that the write has failed.
+    static let lateWriteAdvice =
+        "before writing again, and use a condition: this write may still take effect"
 
     var storesAdvice: String { command("stores", because: "before asking again") }
 

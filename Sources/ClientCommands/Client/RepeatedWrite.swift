@@ -5,20 +5,39 @@
 /// (2) the repetition got 503 during the election, (3) the command reported "try again", and the
 /// user's second increment counted twice.
 internal import API
+internal import ArgumentParser
 internal import Base
 internal import HTTP
 internal import Settings
 
+/// The option of the commands whose second run would change the data again.
+struct RepetitionOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "For versioned keys: runs of the same command with this name take effect once "
+                + "within 24 hours.", valueName: "name"))
+    var idempotencyKey: String?
+
+    func validate() throws {
+        guard let name = idempotencyKey?.utf8 else { return }
+        if name.isEmpty || !name.allSatisfy({ (0x21...0x7E).contains($0) }) {
+            throw ValidationError("--idempotency-key is ASCII without spaces, such as a UUID.")
+        }
+    }
+}
+
 struct RepeatedWrite {
+    private let name: String
     private let server: NodeClient
     private var request: ClientRequest
 
     init(_ request: ClientRequest, at server: NodeClient) {
         self.server = server
         self.request = request
-        let name = (0..<16).map { _ in UInt8.random(in: .min ... .max) }
-        let text = String(decoding: Base64.encodeForURL(name), as: UTF8.self)
-        self.request.headers.append(ClientHeader("idempotency-key", "martlet-\(text)"))
+        let random = (0..<16).map { _ in UInt8.random(in: .min ... .max) }
+        let text = String(decoding: Base64.encodeForURL(random), as: UTF8.self)
+        name = server.repetition?.idempotencyKey ?? "martlet-\(text)"
+        self.request.headers.append(ClientHeader("idempotency-key", name))
     }
 
     /// Returns the response, whatever its status. The repetitions get one more timeout in total.
@@ -35,6 +54,12 @@ struct RepeatedWrite {
             if Self.isOutcome(response) { return response }
             // This response contains the id under which the outcome can be asked for later.
             if Self.isUnknown(.success(response)) { unknown = .success(response) }
+        }
+        if server.repetition != nil, case .failure(var failure) = unknown {
+            failure.diagnosis?.advice =
+                "--idempotency-key \(shellQuoted(name))   "
+                + "# with this, a second run cannot write twice"
+            throw failure
         }
         return try unknown.get()
     }

@@ -33,7 +33,9 @@ package struct ServerProblem {
                     .error, "not_martlet",
                     "\(origin) answered, but it is not Martlet "
                         + "(\(server)status \(response.status))",
-                    advice: "curl -v \(origin)/"), status ?? .unreachable)
+                    advice: response.status == 413
+                        ? "let the proxy take larger requests, in nginx with client_max_body_size 0"
+                        : "curl -v \(origin)/"), status ?? .unreachable)
         }
         let status = status ?? exitStatus
         let detail = historyLimit ?? detail
@@ -86,6 +88,8 @@ package struct ServerProblem {
             server.readVersion.map {
                 server.keyCommand("scan --keys --at \($0)", because: "lists the keys of that time")
             } ?? server.keyCommand("scan --keys", because: "lists the keys there are")
+        case .routeNotFound where !origin.basePath.isEmpty:
+            "--url without \(origin.basePath)   # unless a proxy removes that path"
         // Commands only use routes that exist, so the node is older than this program.
         case .routeNotFound: server.command("status", because: "shows the node's version")
         case .preconditionFailed:
@@ -113,7 +117,7 @@ package struct ServerProblem {
         case .outcomeUnknown:
             member("txn_id").map {
                 "curl \(shellQuoted("\(origin)/v1/txns/\($0)"))   # says whether it has committed"
-            } ?? server.keyCommand("get", key, because: "before writing again")
+            } ?? server.keyCommand("get", key, because: NodeClient.lateWriteAdvice)
         // The detail contains the next step; waiting may not help.
         case .notReady: nil
         case .overloaded, .rateLimited, .noLeader, .requestTimeout, .deadlineExceeded,

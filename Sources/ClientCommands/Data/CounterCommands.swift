@@ -76,7 +76,15 @@ struct IncrementCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 
     @OptionGroup var form: TextForm
     @Flag(help: "Print the server's answer unchanged.") var json = false
+    @OptionGroup(visibility: Space.space == .raw ? .private : .default)
+    var repetition: RepetitionOptions
     @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws {
+        if Space.space == .raw, repetition.idempotencyKey != nil {
+            throw ValidationError("Raw keys have no --idempotency-key; use martlet kv increment.")
+        }
+    }
 
     func run() async throws {
         var request = JSONObject()
@@ -84,7 +92,8 @@ struct IncrementCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         request.add("key_base64", encoded(key.bytes))
         request.add("delta", Int(by))
         if let ttl { request.add("ttl_seconds", Int(try secondsToLive(ttl))) }
-        let server = try connection.connect(to: Space.space)
+        var server = try connection.connect(to: Space.space)
+        server.repetition = repetition
         let response = try await server.change("increment", request, key: key, json: json)
         let sum = try AnswerObject(response.body, of: server.origin).text("value") ?? ""
         if json { emit(response.body) } else { printLine(sum) }

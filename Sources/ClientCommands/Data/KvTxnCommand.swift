@@ -27,17 +27,21 @@ struct KvTxnCommand: AsyncParsableCommand {
 
     @Flag(help: "Print keys and values in base64.") var base64 = false
     @Flag(help: "Print an error as JSON too.") var json = false
+    @OptionGroup var repetition: RepetitionOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-        let server = try connection.connect(to: .versioned)
+        var server = try connection.connect(to: .versioned)
+        server.repetition = repetition
         let request = ClientRequest(
             "POST", server.target("txn", [base64 ? "encoding=base64" : ""]),
             headers: [ClientHeader("content-type", "application/json")],
             body: try body(at: server), timeout: server.timeout)
         var response = try await RepeatedWrite(request, at: server).send()
         // Results that are too large to be recorded need a request without an Idempotency-Key.
-        if ServerProblem(response).code == ProblemCode.answerTooLarge.rawValue {
+        if ServerProblem(response).code == ProblemCode.answerTooLarge.rawValue,
+            repetition.idempotencyKey == nil
+        {
             response = try await server.send(request, changes: .key)
         }
         let body = try server.success(response, changes: .key, json: json).body

@@ -167,6 +167,8 @@ struct RecoverTokenCommand: AsyncParsableCommand {
 
 extension NodeClient {
     fileprivate var mayReceivePeerSecret: Bool {
-        ["localhost", "::1"].contains(origin.host) || origin.host.contains(/^127(\.\d+){3}$/)
+        // A path means a proxy, which may pass the secret on to another machine.
+        guard origin.basePath.isEmpty else { return false }
+        return ["localhost", "::1"].contains(origin.host) || origin.host.contains(/^127(\.\d+){3}$/)
     }
 }

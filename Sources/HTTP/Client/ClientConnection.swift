@@ -114,12 +114,17 @@ package final class ClientConnection: ChannelInboundHandler {
         guard isOpen else {
             return receiver.failed(exchange, .notProcessed(address: origin.authority))
         }
-        guard let authorization = options.authorization,
-            !request.headers.contains(where: { $0.name == "authorization" })
-        else { return collect(request, exchange) }
-        var authorized = copy request
-        authorized.headers.append(ClientHeader("authorization", authorization))
-        collect(authorized, exchange)
+        guard options.authorization != nil || !origin.basePath.isEmpty else {
+            return collect(request, exchange)
+        }
+        var complete = copy request
+        if !origin.basePath.isEmpty { complete.target = origin.basePath.utf8 + complete.target }
+        if let authorization = options.authorization,
+            !complete.headers.contains(where: { $0.name == "authorization" })
+        {
+            complete.headers.append(ClientHeader("authorization", authorization))
+        }
+        collect(complete, exchange)
     }
 
     private func collect(_ request: borrowing ClientRequest, _ exchange: Int) {

@@ -13,6 +13,8 @@ package struct Origin: Hashable, Sendable, CustomStringConvertible {
     /// The host without the brackets of an IPv6 literal.
     package var host: String
     package var port: Int
+    /// The path below which a reverse proxy offers the server, without a slash at its end.
+    package private(set) var basePath = ""
 
     /// Martlet's port, used if a URL contains none.
     package static let portDefault = 7171
@@ -25,7 +27,8 @@ package struct Origin: Hashable, Sendable, CustomStringConvertible {
 
     /// Reads `http://host:port/path?query`. The target is everything after the authority, or `/`.
     /// The default scheme is `http`.
-    package static func parse(_ url: String) throws(ClientError) -> (origin: Origin, target: Bytes)
+    package static func parse(_ url: String, portDefault: Int = Origin.portDefault)
+        throws(ClientError) -> (origin: Origin, target: Bytes)
     {
         func refused(_ reason: String) -> ClientError { .invalidURL(url: url, reason: reason) }
         var scheme = Scheme.http
@@ -63,6 +66,23 @@ package struct Origin: Hashable, Sendable, CustomStringConvertible {
         return (Origin(scheme: scheme, host: String(host), port: port), target)
     }
 
+    /// Reads a URL whose path precedes the target of every request. A path means a proxy, so the
+    /// default port is then that of the scheme.
+    package static func parse(base url: String) throws(ClientError) -> Origin {
+        var (origin, path) = try parse(url)
+        guard !path.contains(UInt8(ascii: "?")) else {
+            throw .invalidURL(url: url, reason: "it has a query")
+        }
+        while path.last == UInt8(ascii: "/") { path.removeLast() }
+        guard !path.isEmpty else { return origin }
+        origin = try parse(url, portDefault: origin.scheme == .https ? 443 : 80).origin
+        origin.basePath = String(decoding: path, as: UTF8.self)
+        // Below the URL of a key, every put would succeed and write another key than it names.
+        guard !["/v1/kv/", "/v1/raw/"].contains(where: { (origin.basePath + "/").contains($0) })
+        else { throw .invalidURL(url: url, reason: "it names keys; leave out /v1 and the rest") }
+        return origin
+    }
+
     /// Whether a host and its port end within this text, so that the rest belongs to a path.
     private static func beginsWithAddress(_ text: Substring) -> Bool {
         guard let end = text.firstIndex(where: "/?".contains), !text[..<end].contains("@") else {
@@ -98,5 +118,5 @@ package struct Origin: Hashable, Sendable, CustomStringConvertible {
         host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 
-    package var description: String { "\(scheme.rawValue)://\(authority)" }
+    package var description: String { "\(scheme.rawValue)://\(authority)\(basePath)" }
 }
