@@ -4,6 +4,7 @@
 /// Region 1 has the original. Each store keeps a copy in a file, so that it finds region 1 without
 /// a replica of it. A copy yields only to a higher revision.
 
+package import Base
 package import Raft
 package import Replication
 
@@ -35,12 +36,24 @@ package struct StoreRecord: Hashable, Sendable {
         case leave
     }
 
+    package struct Absence: Hashable, Sendable {
+        /// How long the store had been silent at that time of region 1.
+        package var milliseconds: UInt64
+        package var time: WallTime
+
+        package init(milliseconds: UInt64, at time: WallTime) {
+            (self.milliseconds, self.time) = (milliseconds, time)
+        }
+    }
+
     package var intent = Intent.serve
     /// As of the store's last report.
     package var labels: [String: String] = [:]
     package var hasReported = false
     /// Whether a new store has joined at its address. Its address then belongs to that store.
     package var isLost = false
+    /// Set while the store does not report, for the next planner.
+    package var absence: Absence?
 
     package init() {}
 }

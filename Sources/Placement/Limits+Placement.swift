@@ -40,6 +40,11 @@ extension Limits {
 
     /// The silence after which a store is down: several lost reports.
     package static let pausesUntilDown = 5
+    /// The silence that a planner records for its successors: more than one lost report.
+    package static let pausesUntilRecorded = 3
+    /// How often an absence is recorded again until the store is dead. Each record is sent to all
+    /// stores.
+    package static let recordsPerAbsence = 10
     /// How long a store that was down is no target, because it may fail again.
     package static let pausesAfterReturn = 60
     /// How long a join waits for the former store at its address, whose disk may be mounted late.

@@ -27,6 +27,11 @@ package struct PlacementOptions: Hashable, Sendable {
 
     func pauses(_ count: Int) -> Duration { reportPause * count }
 
+    /// The absence after which a store is dead.
+    func patience(of settings: PlacementSettings) -> Duration {
+        pauses(Int(min(settings.replaceAfterSeconds, 1 << 32)))
+    }
+
     /// The pause after which the director repeats its orders.
     var tick: Duration { reportPause / 4 }
     /// The pause between two portions of the map, in which the core does other work.

@@ -24,6 +24,7 @@ import Transactions
         var record = StoreRecord()
         (record.intent, record.hasReported, record.isLost) = (.leave, true, true)
         record.labels = ["zone": "b", "rack": "1"]
+        record.absence = .init(milliseconds: 3_000, at: WallTime(milliseconds: 9))
         state.stores = [store: record, other: StoreRecord()]
         return state
     }

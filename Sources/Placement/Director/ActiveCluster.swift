@@ -35,9 +35,10 @@ struct ActiveCluster: Sendable {
     /// The stores that leave according to the applied state.
     private var leaving: [StoreID] = []
 
-    init(own: StoreID, term: Term, options: PlacementOptions, at now: Now) {
+    init(_ first: ClusterState, own: StoreID, term: Term, options: PlacementOptions, at now: Now) {
         (self.own, self.term, self.options) = (own, term, options)
         liveness = StoreLiveness(options: options, start: now.instant)
+        liveness.inherit(from: first, at: now.wall)
         map = ClusterMap(mutations: options.mutations)
         chart = StoreChart(options: options)
         planner = Planner(term: term, options: options)

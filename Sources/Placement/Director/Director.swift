@@ -65,6 +65,7 @@ package struct Director: Sendable {
     private var isWriting = false
     /// When the director writes again after a failure.
     private var retryAt: Instant?
+    private var nextAbsenceCheck = Instant.origin
 
     package init(term: Term, options: PlacementOptions) {
         self.term = term
@@ -116,6 +117,7 @@ package struct Director: Sendable {
             try finishWrite(isApplied, surroundings, at: now, into: &effects)
         case .deadlineReached:
             if let retryAt, now.instant >= retryAt { self.retryAt = nil }
+            recordAbsences(at: now)
             try cluster?.reachDeadline(reading: surroundings.data, at: now, into: &effects)
         }
         try updateState(surroundings)
@@ -149,7 +151,7 @@ package struct Director: Sendable {
     private mutating func record(_ report: PlacementReport, of store: StoreID) {
         guard let old = ledger.draft.stores[store] else { return }
         var new = old
-        new.hasReported = true
+        (new.hasReported, new.absence) = (true, nil)
         if report.labels != old.labels, StoreLabels.problem(of: report.labels) == nil {
             new.labels = report.labels
         }
@@ -157,6 +159,13 @@ package struct Director: Sendable {
         if let address = report.address, address != ledger.draft.table[store] {
             ledger.change { $0.table[store] = address }
         }
+    }
+
+    private mutating func recordAbsences(at now: Now) {
+        guard now.instant >= nextAbsenceCheck else { return }
+        nextAbsenceCheck = now.instant + options.tick
+        let absences = cluster?.liveness.absencesToRecord(in: ledger.draft, at: now) ?? [:]
+        for (store, absence) in absences { ledger.change { $0.stores[store]?.absence = absence } }
     }
 
     private mutating func write(into effects: inout [Effect]) {
@@ -194,7 +203,8 @@ package struct Director: Sendable {
         guard ledger.applied.isActive else { return }
         let isFirst = cluster == nil
         if isFirst {
-            cluster = ActiveCluster(own: surroundings.own, term: term, options: options, at: now)
+            cluster = ActiveCluster(
+                ledger.applied, own: surroundings.own, term: term, options: options, at: now)
         }
         cluster?.follow(ledger.applied, at: now.instant, into: &effects)
         if isFirst {

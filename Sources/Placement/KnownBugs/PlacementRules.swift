@@ -47,13 +47,14 @@ extension ClusterMap {
 // MARK: Stores
 
 extension StoreLiveness {
-    /// How long a store has been silent. A new planner knows nothing of the time before it.
+    /// How long a store has been silent. Before this planner, only a recorded absence counts.
     ///
     /// History: (1) a rolling restart elects a planner that has heard no store yet, (2) it takes
     /// them for dead and copies their data.
     func absence(of store: StoreID, at now: Instant) -> Duration {
         if let contact = self[store] { return now.since(contact.heardAt) }
-        return options.mutations.has(.countsAbsenceEarly) ? .seconds(Int32.max) : now.since(start)
+        if options.mutations.has(.countsAbsenceEarly) { return .seconds(Int32.max) }
+        return now.since(start) + (inherited[store] ?? .zero)
     }
 }
 

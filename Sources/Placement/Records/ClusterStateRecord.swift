@@ -41,6 +41,9 @@ extension ClusterState {
                 bytes.appendField(3, labels: store.labels)
                 bytes.appendField(4, bool: store.hasReported)
                 bytes.appendField(5, bool: store.isLost)
+                if let absence = store.absence {
+                    bytes.appendPair(6, absence.milliseconds, absence.time.milliseconds)
+                }
             }
         }
         system.append(8, to: &bytes)
@@ -77,6 +80,9 @@ extension ClusterState {
             case 3: try reader.label(field, into: &store.labels)
             case 4: store.hasReported = try reader.bool(field)
             case 5: store.isLost = try reader.bool(field)
+            case 6:
+                let (length, time) = try reader.pair(field)
+                store.absence = .init(milliseconds: length, at: WallTime(milliseconds: time))
             default: try reader.skip(field)
             }
         }

@@ -132,7 +132,7 @@ package struct RecoveryPlan: Hashable, Sendable {
             guard let address else { throw .notMember(store) }
             state.table[store] = address
             var record = newest.stores[store] ?? StoreRecord()
-            (record.intent, record.isLost) = (.serve, false)
+            (record.intent, record.isLost, record.absence) = (.serve, false, nil)
             state.stores[store] = record
         }
         return state

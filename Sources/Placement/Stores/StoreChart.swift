@@ -145,7 +145,7 @@ struct StoreChart: Sendable {
         store.absence = liveness.absence(of: id, at: now)
         let isExpected = contact != nil || store.hasJoined && !record.isLost
         store.isPresent = isExpected && liveness.isPresent(id, at: now)
-        let patience = options.pauses(Int(min(settings.replaceAfterSeconds, 1 << 32)))
+        let patience = options.patience(of: settings)
         store.isDead =
             !store.isPresent && (record.isLost || store.hasJoined && store.absence >= patience)
         guard let contact else {
