@@ -16,6 +16,10 @@ extension Limits {
     package static let peerLookupTimeout = Duration.seconds(15)
     /// The starts in a `Lineage`: a quarter of a greeting. An older mark proves nothing.
     package static let startsRemembered = 32
+    /// The stores about whose removal one greeting asks: a tenth of its size.
+    package static let storesAwaited = 64
+    /// How often a moved directory that waits asks again whether those stores were removed.
+    package static let removalAskPause = Duration.seconds(1)
     /// How long another process of a store must stay connected until the new one gives up. The
     /// streams of one that has ended close soon after `peerSilence`.
     package static let duplicateWait = peerSilence * 5

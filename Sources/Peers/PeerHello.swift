@@ -40,6 +40,8 @@ package struct PeerHello: Hashable, Sendable {
     package var lineage = Lineage()
     /// Whether the sender only asks for a verdict on its lineage, and then ends the stream.
     package var isOnProbation = false
+    /// The stores for which the probation waits.
+    package var awaited: [StoreID] = []
 
     package init(
         cluster: String, store: StoreID, addressee: StoreID, incarnation: UInt64,
@@ -69,6 +71,7 @@ package struct PeerHello: Hashable, Sendable {
         bytes.appendField(10, varint: snapshotBytes)
         lineage.append(11, to: &bytes)
         bytes.appendField(12, bool: isOnProbation)
+        for store in awaited { bytes.appendField(13, varint: UInt64(store.number)) }
         bytes.appendField(50, bytes: Bytes(secret.utf8))
         return bytes
     }
@@ -101,6 +104,7 @@ package struct PeerHello: Hashable, Sendable {
             case 10: snapshotBytes = try reader.varint(field)
             case 11: try lineage.read(start: reader.message(field))
             case 12: isOnProbation = try reader.bool(field)
+            case 13: awaited.append(try reader.store(field))
             case 50: secret = try reader.text(field)
             default: try reader.skip(field)
             }
@@ -116,6 +120,8 @@ package struct PeerWelcome: Hashable, Sendable {
     package var wall: WallTime
     /// The program level of the receiver.
     package var level: ProgramLevel
+    /// Those of `PeerHello.awaited` that the cluster has removed.
+    package var removed: [StoreID] = []
 
     package init(incarnation: UInt64, wall: WallTime, level: ProgramLevel) {
         self.incarnation = incarnation
@@ -129,6 +135,7 @@ package struct PeerWelcome: Hashable, Sendable {
         bytes.appendField(2, fixed64: incarnation)
         bytes.appendField(3, varint: wall.milliseconds)
         bytes.appendField(4, varint: level.number)
+        for store in removed { bytes.appendField(5, varint: UInt64(store.number)) }
         return bytes
     }
 
@@ -142,6 +149,7 @@ package struct PeerWelcome: Hashable, Sendable {
             case 2: incarnation = try reader.fixed64(field)
             case 3: wall = WallTime(milliseconds: try reader.varint(field))
             case 4: level = ProgramLevel(try reader.varint(field))
+            case 5: removed.append(try reader.store(field))
             default: try reader.skip(field)
             }
         }

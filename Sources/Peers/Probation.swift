@@ -10,6 +10,9 @@ package struct Probation: Sendable {
     package enum Answer: Hashable, Sendable {
         case accepted
         case unreachable
+        /// Another store knows that the cluster has removed that one. A majority of the remaining
+        /// stores has committed the removal, and so has all that the removed store could tell.
+        case removed
         /// That store is connected to another process of this one, which may just have ended.
         case occupied
     }
@@ -38,9 +41,16 @@ package struct Probation: Sendable {
     /// Other stores than the asked ones count only if they object.
     package mutating func take(_ answer: Answer, from store: StoreID, at now: Instant) {
         let isAsked = unanswered.remove(store) != nil || unreachable.contains(store)
-        if answer != .accepted, isAsked { unreachable.insert(store) }
-        if answer == .accepted { unreachable.remove(store) }
+        switch answer {
+        case .accepted, .removed: unreachable.remove(store)
+        case .unreachable, .occupied: if isAsked { unreachable.insert(store) }
+        }
         occupied[store] = answer == .occupied ? (occupied[store]?.first ?? now, now) : nil
+    }
+
+    /// The stores about whose removal a greeting asks.
+    package var awaited: [StoreID] {
+        isMoved ? Array(unreachable.sorted().prefix(Limits.storesAwaited)) : []
     }
 
     package var state: State {

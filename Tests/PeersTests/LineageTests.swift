@@ -53,6 +53,19 @@ import Testing
         #expect(probation.state == .passed)
     }
 
+    @Test func aRemovedStoreIsNotAwaited() throws {
+        var probation = Probation(asking: [store], isMoved: true)
+        probation.take(.unreachable, from: store, at: .origin)
+        var hello = Samples.hello
+        hello.awaited = probation.awaited
+        var welcome = PeerWelcome(incarnation: 1, wall: hello.wall, level: .current)
+        welcome.removed = try PeerHello(decoding: hello.encoded).awaited
+        #expect(try PeerWelcome(decoding: welcome.encoded).removed == [store])
+        probation.take(.removed, from: store, at: .origin)
+        probation.take(.unreachable, from: store, at: .origin)
+        #expect(probation.state == .passed)
+    }
+
     @Test func anotherProcessHasTimeToEnd() {
         var probation = Probation(asking: [store], isMoved: false)
         probation.take(.occupied, from: store, at: .origin)

@@ -255,13 +255,14 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
     {
         let isSnapshot = lane == Int(PeerLane.snapshot.rawValue)
         guard answers[lane].isWelcome else {
-            level = try PeerWelcome(decoding: record.rest).level
+            let welcome = try PeerWelcome(decoding: record.rest)
+            level = welcome.level
             answers[lane].isWelcome = true
             answers[lane].reader.limit = Limits.peerRecordBytes
             if isSnapshot {
                 tell { $0.snapshot(on: stream, .welcomed) }
             } else if let lane = PeerLane(rawValue: UInt64(lane)) {
-                tell { [level] in $0.welcomed(lane, by: level) }
+                tell { $0.welcomed(lane, by: welcome) }
             }
             return
         }

@@ -64,6 +64,9 @@ final class PeerClient {
         want()
     }
 
+    /// Greets a store on probation although it has accepted this one.
+    func askAgain() { step(.wanted) }
+
     /// Replaces an attempt whose greeting was sent on probation.
     func connectAnew() {
         attempt.take()?.close()
@@ -256,14 +259,17 @@ final class PeerClient {
 
     func heard() { step(.heard) }
 
-    func welcomed(_ lane: PeerLane, by level: ProgramLevel) {
+    func welcomed(_ lane: PeerLane, by welcome: PeerWelcome) {
         guard !hub.isOnProbation else {
             (hasAccepted, complaint) = (true, nil)
             attempt.take()?.close()
             link.stop()
-            return hub.later { [store] in $0.take(.accepted, from: store) }
+            return hub.later { [store] hub in
+                hub.take(.accepted, from: store)
+                for removed in welcome.removed { hub.take(.removed, from: removed) }
+            }
         }
-        greetedLevel = level
+        greetedLevel = welcome.level
         step(.welcomed(lane))
     }
 

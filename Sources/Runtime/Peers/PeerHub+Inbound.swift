@@ -180,9 +180,10 @@ extension PeerHub {
             addresses.learn(hello.store, hello.address)
             if isNew || !hello.isOnProbation { call(hello.store) }
         }
-        let welcome = PeerWelcome(
+        var welcome = PeerWelcome(
             incarnation: settings.identity.incarnation, wall: Clocks.wall(), level: .current)
-        with(place) { core in
+        welcome.removed = hello.awaited.filter(hasRemoved)
+        with(place) { [welcome] core in
             if hello.isOnProbation {
                 core.front.answer(place.exchange, .record(welcome.encoded))
                 core.front.finish(place.exchange)

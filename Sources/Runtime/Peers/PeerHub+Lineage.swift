@@ -17,6 +17,16 @@ extension PeerHub {
     func beginProbation() {
         probation = Probation(asking: Set(clients.keys), isMoved: settings.lineages.isSuspect)
         followProbation(after: nil)
+        if settings.lineages.isSuspect { askAboutRemovals() }
+    }
+
+    /// An operator may remove an awaited store at any time.
+    private func askAboutRemovals() {
+        guard let probation, isStarted else { return }
+        if !probation.awaited.isEmpty { for client in clients.values { client.askAgain() } }
+        _ = loop.schedule(at: Clocks.monotonic() + Limits.removalAskPause) {
+            self.askAboutRemovals()
+        }
     }
 
     func take(_ answer: Probation.Answer, from store: StoreID) {
@@ -37,7 +47,8 @@ extension PeerHub {
         case .waiting(let stores):
             let reason =
                 "This data directory was copied or moved, and store \(stores[0]) cannot be asked "
-                + "whether it is the newest one. Start that store. Or, if no other directory of "
+                + "whether it is the newest one. Start that store, or remove it if it is lost "
+                + "(martlet stores --remove \(stores[0])). Or, if no other directory of "
                 + "store \(own) has run since or ever will, restart this node after: touch "
                 + "\(settings.lineages.directory.path)/\(DataDirectory.movedName)"
             if state != before { logger.warning("\(reason)", metadata: ["event": "data_moved"]) }

@@ -337,6 +337,7 @@ final class PeerHub: @unchecked Sendable {
             address: ownAddress ?? "", wall: Clocks.wall(), lane: lane, level: .current)
         hello.secret = peerSecret ?? ""
         (hello.lineage, hello.isOnProbation) = (table.lineages.own, isOnProbation)
+        hello.awaited = probation?.awaited ?? []
         if lane == .snapshot { hello.snapshotBytes = senders[store]?.byteCount ?? 0 }
         return hello
     }
