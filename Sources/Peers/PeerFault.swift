@@ -90,7 +90,7 @@ package enum PeerFault: Error, Hashable, Sendable {
                 + "Move its directory away and join again (--join)."
         case .damaged(let store, let reason):
             "Store \(store) is damaged and stops: \(reason). Move its directory away and join "
-                + "again (--join), then: martlet stores --remove \(store)."
+                + "again (--join). If it gets another address: martlet stores --remove \(store)."
         case .otherHistory(let store, let index):
             "Store \(store) has committed entry \(index), which most other stores lack: they were "
                 + "restored from older copies and continue without it. The entries stay in the "
@@ -106,7 +106,7 @@ package enum PeerFault: Error, Hashable, Sendable {
         case .copied(let store):
             "A directory of store \(store) is a copy, or was put back to an earlier state: that "
                 + "store has got further before. Its node stops. Use the newest directory, or "
-                + "join with an empty one (--join)."
+                + "join with an empty one (--join). If no majority is left: martlet recover --help."
         case .version(let own, let theirs):
             "The peer uses protocol version \(theirs), and this store supports version \(own)."
         case .outdated(let store):

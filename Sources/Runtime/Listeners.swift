@@ -76,6 +76,7 @@ final class Listeners: Sendable {
                     "the system closed a port, and it cannot be reopened; the node stops",
                     metadata: [
                         "event": "listener_closed", "address": "\(address)", "error": "\(error)",
+                        "try": "start the node again; it says what holds the address",
                     ])
                 failed(address)
             }

@@ -20,6 +20,7 @@ internal import Telemetry
 
 struct NodeParts {
     let engine: RocksEngine
+    let presence: DirectoryPresence
     let storeMemoryBound: Int
     let group: MultiThreadedEventLoopGroup
     let threads: NodeThreads
@@ -42,7 +43,7 @@ struct NodeParts {
         let engine = store.engine
         (self.engine, self.logger, storeMemoryBound) = (engine, logger, store.memoryBound)
         let threads = NodeThreads(cores: settings.cores)
-        self.threads = threads
+        (self.threads, presence) = (threads, store.presence)
         group = MultiThreadedEventLoopGroup(numberOfThreads: settings.cores)
         let receiver = SnapshotReceiver(
             directory, engine, threads: threads.snapshots, failpoints: failpoints, logger: logger)
@@ -55,7 +56,7 @@ struct NodeParts {
             threads: threads, failpoints: failpoints,
             report: { switchboard.post($0, $1.map { Delivery(to: .shard, $0) }) },
             failed: { error in
-                Self.tell(error, store.log, to: switchboard.all, logger)
+                Self.tell(error, store, to: switchboard.all, logger)
                 failed(.store(error))
             })
         self.workers = workers
@@ -214,27 +215,13 @@ struct NodeParts {
     }
 
     private static func tell(
-        _ error: StorageError, _ log: RocksLog, to cores: [Core], _ logger: Logger
+        _ error: StorageError, _ store: Store, to cores: [Core], _ logger: Logger
     ) {
-        if case .truncated = error { noteLoss(log, logger) }
-        let fact =
-            if case .truncated = error {
-                "this store has lost acknowledged entries, so the node stops"
-            } else {
-                "a write failed and the contents of the disk are unknown, so the node stops"
-            }
-        let advice =
-            switch error {
-            case .full: "df -h; df -i   # free space, then start the node again"
-            case .truncated: "martlet serve --join URL   # with an empty directory: as a new store"
-            default: "dmesg | tail   # repair the disk, then start the node again"
-            }
+        if case .truncated = error { noteLoss(store.log, logger) }
+        let cause = store.presence.loss == nil ? FailureCause(error) : .damage
         logger.error(
-            "\(fact)",
-            metadata: [
-                "event": "store_failed", "error": "\(error)",
-                "try": "\(advice)",
-            ])
+            "\(cause.fact), so the node stops",
+            metadata: ["event": "store_failed", "error": "\(error)", "try": "\(cause.advice)"])
         for core in cores {
             core.post([
                 Delivery(to: .gateway, .storeFailed(error)),

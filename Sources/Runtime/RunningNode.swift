@@ -11,6 +11,7 @@ package import Logging
 package import NIOCore
 internal import NIOPosix
 internal import Node
+internal import Peers
 private import Raft
 package import Replication
 package import RocksStorage
@@ -193,6 +194,19 @@ package final class RunningNode: Sendable {
             try await answered.futureResult.get()
             cutOff.cancel()
         }
+    }
+
+    /// Says which of its files the node has lost; nil if they are in place. A node with such a loss
+    /// must end without a drain, which would write into whatever has taken their place. Blocks.
+    package func findLoss() -> String? {
+        // A directory that cannot be read is not known to be lost, and `DiskWatch` logs the error.
+        try? parts.presence.findLoss()
+    }
+
+    /// The addresses of the other stores, from memory.
+    package var otherAddresses: [String] {
+        let (known, own) = (parts.peers.addresses, parts.peers.settings.identity.store)
+        return known.stores.filter { $0 != own }.compactMap(known.address(of:))
     }
 
     /// Returns after each event loop has completed a turn, and thus not while one of them hangs.

@@ -30,7 +30,7 @@ package enum StartError: Error, Hashable, Sendable {
     /// The file system has no inodes left, so no file can be created.
     case noInodes(path: String, at: String, free: Int, needed: Int)
     /// The device or the file system fails.
-    case diskFailed(path: String, reason: String)
+    case diskFailed(path: String, reason: String, advice: String? = nil)
     /// No node of the cluster accepted this one.
     case joinFailed(url: String, reason: String, command: String, isDenied: Bool = false)
     /// The directory belongs to another cluster than the one to join.
@@ -118,7 +118,7 @@ package enum StartError: Error, Hashable, Sendable {
             "the limit of open files is \(limit), a node needs \(needed)"
         case .noInodes(let path, _, let free, let needed):
             "the file system of \(path) has \(free) inodes left, a start needs \(needed)"
-        case .diskFailed(let path, let reason): "\(path): \(reason)"
+        case .diskFailed(let path, let reason, _): "\(path): \(reason)"
         case .joinFailed(let url, let reason, _, _): "\(url): \(reason)"
         case .wrongCluster(let path, let own, let url, let theirs, _):
             "\(url) is cluster \(theirs); \(path) belongs to \(own)"
@@ -140,6 +140,7 @@ package enum StartError: Error, Hashable, Sendable {
             command
         case .wrongCluster(_, _, _, _, let command):
             "\(command)   # joins it as a new store; or correct --join"
+        case .diskFailed(_, _, let advice?): advice
         case .diskFailed: geteuid() == 0 ? "dmesg | tail" : "sudo dmesg | tail"
         case .peersUnprovable(let command):
             command.map { "\($0)   # ca.crt: the authority that signs the stores' certificates" }

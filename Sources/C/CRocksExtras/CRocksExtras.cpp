@@ -21,6 +21,10 @@
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
 #include <cstdlib>
 #include <cstring>
 #include <memory>
@@ -243,4 +247,27 @@ crocks_sample_source crocks_sample(rocksdb_t *database, rocksdb_column_family_ha
         visit(context, {sampled, record.value_count, record.is_deletion, record.weight});
     }
     return source;
+}
+
+char *crocks_missing_file(rocksdb_t *database, char **error) {
+    rocksdb::DB *object = object_of(database);
+    auto list = [&] {
+        std::vector<std::string> names;
+        uint64_t manifest_bytes = 0;
+        rocksdb::Status status = object->GetLiveFiles(names, &manifest_bytes, false);
+        if (!status.ok() && !*error) *error = copy(status.ToString());
+        return names;
+    };
+    std::vector<std::string> missing;
+    for (const std::string &name : list()) {
+        // A start does not read the file of options.
+        if (name.find("OPTIONS") != std::string::npos) continue;
+        std::string path = object->GetName() + name;
+        if (access(path.c_str(), F_OK) != 0 && errno == ENOENT) missing.push_back(name);
+    }
+    if (missing.empty()) return nullptr;
+    // A compaction may have deleted them since the first list.
+    std::vector<std::string> live = list();
+    auto found = std::find_first_of(live.begin(), live.end(), missing.begin(), missing.end());
+    return found == live.end() || *error ? nullptr : copy(object->GetName() + *found);
 }

@@ -31,6 +31,11 @@ extension DataDirectory {
         }
     }
 
+    /// A file that only the directory of a store has, also after the loss of its identity.
+    package static func ownerMark(in path: String) -> String {
+        "\(path)/\(databaseName)/\(OwnerMark.name)"
+    }
+
     /// The file without which the log is accepted without a check of its end.
     package static func syncedMark(in path: String) -> String {
         "\(path)/\(logName)/\(SyncedMark.name)"

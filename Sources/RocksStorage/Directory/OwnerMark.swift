@@ -9,7 +9,7 @@ internal import Base
 internal import Storage
 
 enum OwnerMark {
-    private static let name = "OWNER"
+    static let name = "OWNER"
 
     /// Marks a new database.
     static func write(_ identity: StoreIdentity, in folder: String) throws(StorageError) {

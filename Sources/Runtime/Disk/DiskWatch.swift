@@ -30,6 +30,7 @@ final class DiskWatch: Sendable {
 
     private enum Topic: Hashable, Sendable {
         case look
+        case presence
         case flushed
         case reclaim
         case reserve
@@ -113,6 +114,7 @@ final class DiskWatch: Sendable {
 
     /// - Returns: the interval until the next check.
     private func look() -> DispatchTimeInterval {
+        guard isDirectoryPresent() else { return Self.interval }
         var mayFlush = true
         var interval = Self.interval
         do {
@@ -144,6 +146,23 @@ final class DiskWatch: Sendable {
         tidyUp(mayFlush)
         if !workers.hasFailed { garbage.startTurn() }
         return interval
+    }
+
+    /// Ends all writes if the next start would not find them.
+    private func isDirectoryPresent() -> Bool {
+        do throws(StorageError) {
+            if let loss = try store.presence.findLoss() {
+                workers.fail(.failed(loss))
+                return false
+            }
+            if change(.presence, to: nil) { logger.notice("the data directory can be read again") }
+        } catch {
+            guard change(.presence, to: "\(error)") else { return true }
+            logger.warning(
+                "the data directory cannot be read; the node tries again",
+                metadata: ["event": "data_unreadable", "error": "\(error)"])
+        }
+        return true
     }
 
     /// Runs first, because RocksDB may be writing: see `DiskReserve`.

@@ -11,6 +11,7 @@ internal import Transactions
 struct Store: Sendable {
     let engine: RocksEngine
     let log: RocksLog
+    let presence: DirectoryPresence
     let reserve: DiskReserve
     let reserveBytes: UInt64
     /// Maximum resident memory of log and data.
@@ -52,6 +53,7 @@ struct Store: Sendable {
     ) {
         self.engine = engine
         self.log = log
+        presence = DirectoryPresence(of: directory)
         reserve = directory.reserve
         reserveBytes = options.reserveBytes
         memoryBound = options.storeMemoryBound + Limits.openBytesPerNode

@@ -62,7 +62,10 @@ extension PeerHub {
                 guard let error else { return later { $0.endProbation() } }
                 logger.error(
                     "this start cannot be recorded, so the node stops",
-                    metadata: ["event": "store_failed", "error": "\(error)", "try": "df -h"])
+                    metadata: [
+                        "event": "store_failed", "error": "\(error)",
+                        "try": "\(FailureCause(error).advice)",
+                    ])
                 settings.failed(.store(error))
             }
         }

@@ -83,6 +83,9 @@ struct ServeCommand: AsyncParsableCommand {
         started.search?.cancel()
         await notices.stopping()
         defer { notices.stop() }
+        if case .failed(.store) = last, let loss = started.node.findLoss() {
+            throw CommandFailure(checks.displaced(loss, from: started.node), format: format)
+        }
         started.logger.notice(
             "answering what is in flight; the same signal again stops at once",
             metadata: ["event": "draining"])
@@ -98,13 +101,11 @@ struct ServeCommand: AsyncParsableCommand {
             if case .store(.truncated(let reason)) = failure {
                 throw CommandFailure(checks.startError(.truncated(reason)), format: format)
             }
+            if case .store(let error) = failure, FailureCause(error) == .damage {
+                throw CommandFailure(checks.startError(error).diagnosis, .disk, format: format)
+            }
             if case .copied(let reason) = failure {
-                let advice =
-                    "use the newest directory of this store; only if that is lost: "
-                    + checks.emptyRestart(leaving: "copy").command
-                throw CommandFailure(
-                    .dataCorrupt(path: started.directory, reason: reason, advice: advice),
-                    format: format)
+                throw CommandFailure(checks.copied(started.directory, reason), format: format)
             }
             // The failure has already been logged.
             throw CommandFailure(failure.exitStatus)

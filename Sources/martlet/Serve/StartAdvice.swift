@@ -73,25 +73,38 @@ extension StartChecks {
 
     // MARK: Starting with an empty directory
 
+    private static let joinsAdvised = 3
+
     /// Moves the data away and, where others are known, joins them.
-    /// - Parameter state: the suffix for the name of the moved directory.
-    func emptyRestart(leaving state: String) -> (command: String, isAlone: Bool) {
+    /// - Parameters:
+    ///   - state: the suffix for the name of the moved directory.
+    ///   - known: the addresses of other stores, if the directory may have lost them.
+    func emptyRestart(leaving state: String, among known: [String]? = nil) -> (
+        command: String, isAlone: Bool
+    ) {
         let directory = settings.dataDirectory
         let own = Set(
             settings.listen.flatMap { ["http://\($0)", "https://\($0)"] }
                 + [settings.advertise].compactMap(\.self))
-        let others = DataDirectory.others(in: directory).addresses.filter { !own.contains($0) }
-        let join = settings.join.first { !own.contains($0) } ?? others.first
-        let changes = join.map { [SettingName.join: [$0]] } ?? [:]
+        // A single address could be that of a store which is down too.
+        var join: [String] = []
+        for url in settings.join + (known ?? DataDirectory.others(in: directory).addresses)
+        where !own.contains(url) && !join.contains(url) && join.count < Self.joinsAdvised {
+            join.append(url)
+        }
+        let changes = join.isEmpty ? [:] : [SettingName.join: join]
+        guard access(directory, F_OK) == 0 else {
+            return (layers.command(changing: changes), join.isEmpty)
+        }
         guard canBeMoved(directory) else {
             // A container's volume cannot be moved, so the node gets a new folder inside it.
             let folder = unusedName("\(directory)/anew")
             let command = layers.command(changing: changes.merging([.dataDir: [folder]]) { $1 })
-            return (command, join == nil)
+            return (command, join.isEmpty)
         }
         let target = unusedName("\(directory).\(state)")
         let moving = "mv \(shellQuoted(directory)) \(shellQuoted(target))"
-        return join == nil
+        return join.isEmpty
             ? (moving, true) : ("\(moving) && \(layers.command(changing: changes))", false)
     }
 

@@ -38,6 +38,10 @@ bool crocks_set_family_options(rocksdb_options_t *options);
 /// checks the place of the C++ object.
 void crocks_filter_groups(rocksdb_options_t *options);
 
+/// Returns the path of a table, blob file or manifest that the open database needs and that is
+/// gone, or null. The result is freed with rocksdb_free. Blocks.
+char *crocks_missing_file(rocksdb_t *database, char **error);
+
 /// Lets a database with these options survive failures of files (GuardedFiles.cpp). Returns false
 /// and changes nothing if the C++ object is not at the expected place.
 bool crocks_guard_files(rocksdb_options_t *options);
