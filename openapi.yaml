@@ -1520,8 +1520,12 @@ paths:
         200 if the node accepts requests, has applied everything that was committed before it
         started, is a member of the cluster, is not drained, and can write to its disk. With
         `verbose` the response lists the result of each check.
+
+        A load balancer should set `serving`. A full disk then does not count. Instead the request fails
+        when the node has been cut off from a leader for some seconds, or its certificate has expired.
       parameters:
         - { $ref: '#/components/parameters/Verbose' }
+        - { $ref: '#/components/parameters/Serving' }
       responses:
         '200': { $ref: '#/components/responses/Text' }
         '503': { $ref: '#/components/responses/Problem' }
@@ -2455,8 +2459,13 @@ components:
     SafeToStop:
       name: safe_to_stop
       in: query
-      description: The number of a store. The request fails with 503 `store_needed` unless every region stays writable without it.
+      description: The number of a store. The request fails with 503 `store_needed` unless every region stays writable without it, and no `restart_problem` would keep it from returning.
       schema: { type: integer, format: int64, minimum: 1, maximum: 4294967295 }
+    Serving:
+      name: serving
+      in: query
+      description: Check whether the node serves clients; false by default.
+      schema: { type: boolean }
     Verbose:
       name: verbose
       in: query
@@ -4030,10 +4039,12 @@ components:
           description: |
             What happened and what to do, if this store was removed from its cluster, or if another
             cluster uses its address. `stores` is then the last known list.
+        not_serving: { type: string, description: 'Why clients should use another node: this one is cut off from a leader, or its certificate has expired.' }
         health:
           type: string
           description: |
-            `ok`; `degraded` if a region lacks a copy; `unavailable` if one has no majority; `unknown` if one has no
+            `ok`; `degraded` if a region lacks a copy, or a store has `cut_off_from` or `restart_problem`;
+            `unavailable` if a region has no majority; `unknown` if one has no
             leader that has answered. A copy counts only if it answers its leader and has caught up. Before the
             activation, this field and the next two need `Accept` or `Accept-Encoding` in the request, because they would
             mislead the commands of release 0.2.0.
@@ -4095,6 +4106,8 @@ components:
             True if its disk has no space for further data, otherwise absent. The leader knows it for
             the members of region 1, other stores only for themselves.
         regions_behind: { type: integer, format: int64, description: 'The regions in which its copy does not count; absent if there is none.' }
+        cut_off_from: { type: array, items: { type: string }, description: 'The running stores with which it shares a region but no working link; absent if there is none.' }
+        restart_problem: { type: string, description: 'Why it would not return from a restart, with the next step; otherwise absent.' }
         system_voter: { type: boolean, description: 'True if it votes in region 1, otherwise absent.' }
         state:
           type: string

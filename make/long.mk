@@ -2,7 +2,8 @@
 
 .PHONY: build-sim sim sim-fixed mutants fuzz endurance test-scaling test-watch-long \
     test-access-long test-backup-long test-engines test-python-engines test-postgres-engines \
-    test-dist test-postgres-versions test-postgres-version test-transactions-long
+    test-dist test-postgres-versions test-postgres-version test-transactions-long \
+    test-operations-long
 
 SIM := .build/release/martlet-sim
 # Runs a script of the Python suites.
@@ -34,6 +35,9 @@ test-scaling: setup-test $(BUILT_PROGRAM) ## grow, shrink and break real cluster
 
 test-backup-long: setup-test $(BUILT_PROGRAM) ## back up and restore while nodes die
 	$(call pytest,.venv,backup,long)
+
+test-operations-long: setup-test $(BUILT_PROGRAM) ## broken links, and the ways out of lost data
+	$(call pytest,.venv,operations,long)
 
 test-transactions-long: setup-test $(BUILT_PROGRAM) ## the largest commit, and a bank under faults
 	$(call pytest,.venv,transactions,long)

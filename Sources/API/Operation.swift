@@ -15,7 +15,7 @@ package enum Operation: Hashable, Sendable {
     case openAPI(OpenAPIForm)
     indirect case page(PageRequest)
     case liveness
-    case readiness(verbose: Bool)
+    case readiness(verbose: Bool, serving: Bool)
     case metrics(ExpositionFormat)
     case problem(ProblemCode)
     indirect case backup(BackupOperation)

@@ -109,8 +109,10 @@ package struct Router: Sendable {
             _ = try Fields(query: query, allowed: [])
             return .problem(try Self.problemCode(tail))
         case .readiness:
-            let fields = try Fields(query: query, allowed: FieldNames(.verbose))
-            return .readiness(verbose: try fields.flag(.verbose) ?? false)
+            let fields = try Fields(query: query, allowed: FieldNames(.verbose, .serving))
+            return .readiness(
+                verbose: try fields.flag(.verbose) ?? false,
+                serving: try fields.flag(.serving) ?? false)
         case .stores, .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move,
             .moves,
             .load, .sizes:

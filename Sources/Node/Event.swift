@@ -63,6 +63,8 @@ package enum Event: Sendable {
     case removed(String)
     /// Another cluster claims this store or its address; nil: it no longer does.
     case outside(OutsideClaim?)
+    /// Why clients should use another node; nil if they no longer have to.
+    case outOfService(String?)
     /// The node takes no new work from now on.
     case stopping
     /// Everything that arrived in this turn of the loop has been handed over.

@@ -6,7 +6,8 @@ import { capitalised, counted, named, size } from "./format.js";
  * @typedef {{store_id: string, address: string, role: string, reachable: boolean,
  *   draining?: boolean, disk_full?: boolean, system_voter?: boolean, state?: string,
  *   regions?: number, leaders?: number, bytes?: number, free_bytes?: number,
- *   labels?: string[], regions_behind?: number}} Store
+ *   labels?: string[], regions_behind?: number, cut_off_from?: string[],
+ *   restart_problem?: string}} Store
  * @typedef {{placement_active?: boolean, partial?: boolean, regions?: number, moves?: number,
  *   regions_lacking_replicas?: number, tolerated_failures?: number, health?: string}} Placement
  * @typedef {{region_id: string, start_space?: string, end_space?: string, leader_store_id?: string,
@@ -140,6 +141,16 @@ function warning(cluster) {
   if (free < capacity * DISK_SHARE_LOW) {
     const next = "Free some space, or enlarge the disk, before writes are refused.";
     return { text: `The disk of this store has only ${size(free)} free.`, next };
+  }
+  const fragile = stores.find((store) => store.restart_problem);
+  if (fragile) {
+    const text = `Store ${fragile.store_id} would not return from a restart.`;
+    return { text, next: `Keep it running: ${fragile.restart_problem}.` };
+  }
+  const cut = stores.find((store) => store.cut_off_from);
+  if (cut?.cut_off_from) {
+    const text = `Store ${cut.store_id} is cut off from ${named("store", cut.cut_off_from)}.`;
+    return { text, next: "Stop no node, and repair the network between them." };
   }
   const learners = stores.filter((store) => store.role === "learner");
   if (learners.length) {

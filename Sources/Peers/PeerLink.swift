@@ -63,6 +63,9 @@ package struct PeerLink: Sendable {
 
     package var isOpen: Bool { state == .open }
 
+    /// Whether the connection was lost or an attempt has failed, and none has succeeded since.
+    package var hasFailed: Bool { failures > 0 }
+
     package var isAttempting: Bool {
         switch state {
         case .connecting, .greeting: true

@@ -47,8 +47,7 @@ struct NodeParts {
         group = MultiThreadedEventLoopGroup(numberOfThreads: settings.cores)
         let receiver = SnapshotReceiver(
             directory, engine, threads: threads.snapshots, failpoints: failpoints, logger: logger)
-        let switchboard = switchboard
-        let applied = AppliedStores(engine)
+        let (switchboard, applied) = (switchboard, AppliedStores(engine))
         cluster = KeptCluster(beginning.past.cluster, in: directory, logger: logger)
         let workers = StoreWorkers(
             log: store.log, engine: engine, stores: applied, cluster: cluster, directory: directory,
@@ -72,7 +71,8 @@ struct NodeParts {
         tokens = KeptTokens(in: directory, logger: logger)
         stores = StoreDirectory(
             identity: directory.identity, applied: applied, peers: peers, switchboard: switchboard,
-            meter: SizeMeter(engine: engine, thread: threads.sizes, peers: peers))
+            meter: SizeMeter(engine: engine, thread: threads.sizes, peers: peers),
+            restart: RestartCheck(store, tls: tls, thread: threads.files, peers: peers))
         splits = SplitChecker(
             regionBytes: settings.regionBytes, isFounder: beginning.placement.founding != nil,
             engine: engine, thread: threads.upkeep, peers: peers)

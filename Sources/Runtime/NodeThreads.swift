@@ -25,6 +25,8 @@ struct NodeThreads: Sendable {
     let snapshots: SnapshotThreads
     /// Measures key ranges for operators.
     let sizes = NIOThreadPool(numberOfThreads: 1)
+    /// Examines the files that the next start needs.
+    let files = NIOThreadPool(numberOfThreads: 1)
     /// Parses large transactions. It has one thread, because parsing needs two copies of a body.
     let parser = NIOThreadPool(numberOfThreads: 1)
 
@@ -35,7 +37,7 @@ struct NodeThreads: Sendable {
         for pool in [readers, catchUp, log, data, regions, upkeep, garbage, parser] {
             pool.start()
         }
-        for pool in [sizes, queries] { pool.start() }
+        for pool in [sizes, files, queries] { pool.start() }
         for pool in [log, data] {
             pool.submit { _ in EngineStatistics.countNothingOnThisThread() }
         }
@@ -44,7 +46,7 @@ struct NodeThreads: Sendable {
     /// Shuts down the pools in the order in which they pass work on. Work that a stopped pool drops
     /// is repeated at the next start.
     func shutDown() async throws {
-        for pool in [sizes, queries] + snapshots.all { try await pool.shutdownGracefully() }
+        for pool in [sizes, files, queries] + snapshots.all { try await pool.shutdownGracefully() }
         for pool in [parser, upkeep, garbage, catchUp, regions, log, data, readers] {
             try await pool.shutdownGracefully()
         }

@@ -32,6 +32,12 @@ extension Metric {
     package static let toleratedFailures = Metric(
         "martlet_placement_tolerated_failures", .gauge,
         help: "Further stores that may fail before some region has no majority.")
+    package static let brokenLinks = Metric(
+        "martlet_placement_broken_links", .gauge,
+        help: "Pairs of running stores that share a region and cannot reach each other.")
+    package static let restartProblems = Metric(
+        "martlet_placement_restart_problems", .gauge,
+        help: "Running stores that would not return from a restart.")
 
     package static let replicasDestroyed = Metric(
         "martlet_placement_replicas_destroyed_total", .counter,
@@ -43,6 +49,6 @@ extension Metric {
     static let placement = [
         placedRegions, regionsLackingReplicas, regionsBlocked, movesInProgress, movesFinished,
         movesCancelled, regionMerges, imbalance, placedStores, repairPaused, toleratedFailures,
-        replicasDestroyed, regionLookups,
+        brokenLinks, restartProblems, replicasDestroyed, regionLookups,
     ]
 }

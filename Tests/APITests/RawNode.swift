@@ -48,7 +48,7 @@ struct RawNode {
         case .success(.page(let request)): return .page(request, requestID: id)
         case .success(.backup): return Response(.tooManyBackups, requestID: id)
         case .success(.liveness): return .liveness(requestID: id)
-        case .success(.readiness(let verbose)):
+        case .success(.readiness(let verbose, _)):
             return .readiness(report.checks, verbose: verbose, requestID: id)
         case .success(.metrics(let format)):
             return .metrics(Bytes("# EOF\n".utf8), format, requestID: id)

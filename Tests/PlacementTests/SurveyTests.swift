@@ -64,8 +64,13 @@ struct SurveyTests {
     @Test func messagesSurviveTheWire() throws {
         var zeros = Self.measured(Self.range("c", "m"))
         zeros.sizes = [0, 7, 0]
+        var (question, health) = (CopyQuestion(absent: [StoreID(2)]), Survey.Answer())
+        (question.brokenLinks, question.examinesFiles) = ([StoreLink(StoreID(3), StoreID(1))], true)
+        health.copies.brokenLinks = question.brokenLinks
+        health.copies.restartProblems[StoreID(1)] = RestartProblem("x", blocksConnections: true)
+        health.followers = [StoreID(3): StoreID(1)]
         let bodies: [SurveyMessage.Body] = [
-            .question(.copies(absent: [StoreID(2)])),
+            .question(.copies(question)), .question(.leaders(among: Self.stores)), .answer(health),
             .question(.load), .question(.sizes(Self.asked + [.all, KeyRange(end: .least)])),
             .answer(nil), .answer(Survey.Answer()), .answer(Self.load(0..<7)), .answer(zeros),
         ]

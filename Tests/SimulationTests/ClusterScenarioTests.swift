@@ -51,6 +51,8 @@ import Testing
             ("cluster.failedConditionIsNotAsked", "reads"),
             ("cluster.decidesBeforeServing", "reads"),
             ("cluster.decidedOutlivesTerm", "reads"),
+            ("cluster.runningStoresCount", "partitions"),
+            ("cluster.onlyLinksOfLeadersCount", "partitions"),
             ("cluster.leaderGoesByItsClock", "clocks"), ("cluster.timeIsNotHeard", "clocks"),
             ("expiryIsNotRecorded", "clocks"), ("timeStartsAnew", "clocks"),
             ("readKeysAreNotReserved", "transactions"), ("rangesAreNotReserved", "transactions"),

@@ -130,7 +130,8 @@ spec:
               if [ ! -e "$MARTLET_DATA_DIR/IDENTITY" ]; then
                 echo "Waiting for $SERVICE. If there is no cluster yet, create one:" \
                   "kubectl exec $POD -- touch $CREATE_FILE" >&2
-                until martlet healthcheck --url "$SERVICE" --timeout 2s >/dev/null 2>&1; do
+                until martlet healthcheck --serving --url "$SERVICE" --timeout 2s >/dev/null 2>&1
+                do
                   if [ -e "$CREATE_FILE" ]; then
                     rm "$CREATE_FILE"
                     exec martlet "$@"
@@ -171,11 +172,11 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: "/readyz?serving=true", port: http}
             periodSeconds: 2
             timeoutSeconds: 2
           # The pod stays while a region needs it. The service then gets a moment to stop sending
-          # new connections.
+          # new connections. If the check fails, the event FailedPreStopHook records that.
           lifecycle:
             preStop:
               exec:
@@ -185,7 +186,11 @@ spec:
                   - |
                     [ ! -e "$JOIN_TOKEN" ] || export MARTLET_TOKEN_FILE="$JOIN_TOKEN"
                     martlet stores --safe-to-stop self --wait --timeout 10m
+                    status=$?
+                    [ "$status" != 77 ] || echo "This pod stops unchecked. For the next one:" \
+                      "kubectl create secret generic martlet-join --from-file=token=admin.token" >&2
                     sleep 5
+                    exit "$status"
           resources:
             requests: {cpu: "2", memory: 4Gi}
             limits: {memory: 4Gi}

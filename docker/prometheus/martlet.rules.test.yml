@@ -71,6 +71,30 @@ tests:
               summary: "1 regions of martlet have no leader: their keys are unavailable"
               runbook: "martlet region list shows these regions and their voters. Start the voters that are down."
       - {eval_time: 65m, alertname: MartletRegionsMissing, exp_alerts: []}
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_placement_broken_links{job="martlet",instance="a"}', values: "0x9 2x10"}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: MartletLinkBroken, exp_alerts: []}
+      - eval_time: 17m
+        alertname: MartletLinkBroken
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "2 pairs of stores of martlet cannot reach each other"
+              runbook: "Stop no node. martlet stores names the stores; repair the network between them."
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_placement_restart_problems{job="martlet",instance="a"}', values: "0x9 2x10"}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: MartletRestartProblem, exp_alerts: []}
+      - eval_time: 17m
+        alertname: MartletRestartProblem
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "2 stores of martlet would not return from a restart"
+              runbook: "Keep them running. martlet stores names the file and the next step."
   # Moves finish for 70 minutes. Then a zone fails, and nothing proceeds.
   - interval: 1m
     input_series:

@@ -80,6 +80,22 @@ groups:
           summary: "{{ $value }} regions of {{ $labels.job }} have too few copies"
           runbook: "Stop no other node. martlet stores shows the absent stores, and martlet moves the repairs and what blocks them."
 
+      - alert: MartletLinkBroken
+        expr: max by (job) (martlet_placement_broken_links) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} pairs of stores of {{ $labels.job }} cannot reach each other"
+          runbook: "Stop no node. martlet stores names the stores; repair the network between them."
+
+      - alert: MartletRestartProblem
+        expr: max by (job) (martlet_placement_restart_problems) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} stores of {{ $labels.job }} would not return from a restart"
+          runbook: "Keep them running. martlet stores names the file and the next step."
+
       - alert: MartletRepairPaused
         expr: max by (job) (martlet_placement_repair_paused) == 1
         for: 5m

@@ -82,7 +82,7 @@ extension Operation {
             for range in watch.namedRanges { visit(.range(.read, .versioned, range)) }
         case .stores(.sizes(let query), _):
             for range in query.ranges { visit(.range(.read, query.space, range)) }
-        case .readiness(let verbose): if verbose { visit(.role(.monitor)) }
+        case .readiness(let verbose, _): if verbose { visit(.role(.monitor)) }
         case .backup(let operation): if operation.savesTokens { visit(.role(.admin)) }
         case .limits, .status, .root, .openAPI, .page, .liveness, .metrics, .problem, .stores,
             .failpoints, .tokens:

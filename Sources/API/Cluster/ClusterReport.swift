@@ -104,6 +104,8 @@ package struct StoresReport: Hashable, Sendable {
     package var stores: [StoreReport]
     /// Why the responding store is not a member of a serving cluster, with the next step.
     package var outsider: String?
+    /// Why clients should use another node, with the next step.
+    package var serviceProblem: String?
     /// Whether regions are placed on a subset of the stores.
     package var isActive = false
     /// nil in an active cluster if the leader of region 1 has not answered. The numbers in
@@ -164,6 +166,7 @@ extension StoresReport {
         json.member("store_id", "\(store)")
         if let peerSecret { json.member("peer_secret", peerSecret) }
         if let outsider { json.member("not_member", outsider) }
+        if let serviceProblem { json.member("not_serving", serviceProblem) }
         if isActive { json.write(summaryOf: overview) }
         if let health { json.member("health", health.state.rawValue) }
         if let tolerated = health?.toleratedFailures ?? overview?.toleratedFailures,
@@ -182,15 +185,26 @@ extension StoresReport {
             json.member("reachable", store.isReachable)
             if let isDraining = store.isDraining { json.member("draining", isDraining) }
             if store.isDiskFull { json.member("disk_full", true) }
-            if let count = health?.copies.behind[store.store] {
-                json.member("regions_behind", count)
-            }
+            health?.copies.write(about: store.store, to: &json)
             if store.isSystemVoter { json.member("system_voter", true) }
             if let placed = store.placement { json.write(placed, hasNumbers: overview != nil) }
             json.endObject()
         }
         json.endArray()
         json.endObject()
+    }
+}
+
+extension CopyCount {
+    fileprivate func write(about store: StoreID, to json: inout JSONWriter) {
+        if let count = behind[store] { json.member("regions_behind", count) }
+        if let problem = restartProblems[store] { json.member("restart_problem", problem.text) }
+        let others = brokenLinks.compactMap { $0.end(opposite: store) }
+        guard !others.isEmpty else { return }
+        json.name("cut_off_from")
+        json.beginArray()
+        for other in others.sorted() { json.string("\(other)") }
+        json.endArray()
     }
 }
 

@@ -26,7 +26,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case returnPrevious
     case encoding
     case pretty
-    case verbose
+    case verbose, serving
     case operation
     case operations
     case actions
@@ -110,6 +110,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .encoding: "encoding"
         case .pretty: "pretty"
         case .verbose: "verbose"
+        case .serving: "serving"
         case .operation: "op"
         case .operations: "ops"
         case .actions: "actions"

@@ -190,8 +190,8 @@ extension ProblemCode {
             "The data directory of the calling store is a copy, or was put back to an earlier "
                 + "state. Start its node with the newest directory, or join with an empty one."
         case .storeNeeded:
-            "Writes might fail without this store. Keep it running, and ask again when the store "
-                + "that the detail names has caught up."
+            "Writes might fail without this store, or it would not return from a restart. Keep it "
+                + "running, and ask again when the cause that the detail names has ended."
         case .storeOutdated:
             "A store that takes part in this request runs an earlier version of Martlet without "
                 + "support for it, or cannot be reached. Nothing was done. Upgrade or start the "

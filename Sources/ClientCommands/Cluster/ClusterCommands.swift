@@ -39,8 +39,10 @@ struct StoresCommand: AsyncParsableCommand {
                 + "the node of --url.", valueName: "id"))
     var safeToStop: String?
 
-    @Flag(help: "With --safe-to-stop: wait until it is so, for an hour or for --timeout.")
+    @Flag(help: "With --safe-to-stop: if waiting can help, wait an hour or for --timeout.")
     var wait = false
+
+    @Flag(help: "Exit 1 if there is an error or a warning about the cluster.") var check = false
 
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
@@ -53,19 +55,24 @@ struct StoresCommand: AsyncParsableCommand {
                 throw ValidationError("--safe-to-stop needs the number of a store, or self.")
             }
         }
+        if check, remove != nil || safeToStop != nil {
+            throw ValidationError("--check goes with neither --safe-to-stop nor --remove.")
+        }
         if yes, remove == nil { throw ValidationError("--yes goes with --remove.") }
     }
 
     func run() async throws {
         if let safeToStop { return try await checkStop(of: safeToStop) }
         if let remove { return try show(try await perform(remove)) }
-        if output.isDocument {
+        if output.isDocument, !check {
             let answer = try await ClusterView.list(try connection.connect(), output)
             return try output.emitDocument(answer.bytes)
         }
         let (view, answer) = try await ClusterView.current(connection, output)
-        ClusterVerdict(view, connection).show()
+        let verdict = ClusterVerdict(view, connection)
+        verdict.show()
         try show(answer)
+        if check, verdict.diagnosis != nil { throw CommandFailure(.no) }
     }
 
     /// Long enough to copy a store of 400 GiB at the default rate.
@@ -79,12 +86,15 @@ struct StoresCommand: AsyncParsableCommand {
             store = "\(try ClusterView(try await ClusterView.list(first, output)).own)"
         }
         var line = ProgressLine()
+        var canWaitingHelp = wait
         while true {
             let server = try connection.connect()
             let target = Bytes("/v1/stores?safe_to_stop=\(store)".utf8)
             let response = try await server.exchange("GET", target)
             let problem = ServerProblem(response)
-            guard response.status != 503 || !wait || .now >= end else {
+            guard response.status != 503 || !canWaitingHelp || .now >= end else {
+                // The next answer decides, because the store may have been emptied meanwhile.
+                canWaitingHelp = await server.clusterView()?.hasTooFewCopies(toSpare: store) != true
                 line.show(TextTable.printable(problem.detail ?? ""))
                 try await Task.sleep(for: .milliseconds(250))
                 continue

@@ -44,14 +44,44 @@ struct ClusterVerdict {
         if !view.reachesMajority, view.leader == nil || view.leader?.id == view.own {
             return majorityLost(missing)
         }
+        if let problem = view.serviceProblem {
+            return Diagnosis(
+                .error, view.leader == nil ? "no_leader" : "not_serving",
+                "requests fail at store \(view.own): \(TextTable.printable(problem))",
+                advice: "read its log; martlet stores at another node shows the rest of the cluster"
+            )
+        }
         guard view.leader != nil else {
             return Diagnosis(
-                .warning, "no_leader", "no store leads at the moment, though enough are reachable",
+                .warning, "no_leader",
+                missing.isEmpty
+                    ? "no store leads at the moment, though enough are reachable"
+                    : "store \(view.own) knows no leader, and cannot reach \(Self.list(missing))",
                 advice: command("stores", "again in a second"))
         }
         let full = view.stores.filter { $0.isDiskFull && $0.isReachable }
         guard full.isEmpty else { return disksFull(full, missing, tolerated) }
-        return problemOfRegions(missing, tolerated)
+        let ofRegions = problemOfRegions(missing, tolerated)
+        if ofRegions?.severity == .error || !missing.isEmpty { return ofRegions }
+        return risk(tolerated) ?? ofRegions
+    }
+
+    /// A problem that the next failure or restart would bring out.
+    private func risk(_ tolerated: Int) -> Diagnosis? {
+        for store in view.stores {
+            guard let problem = store.restartProblem else { continue }
+            return Diagnosis(
+                .warning, "restart_problem",
+                "\(Self.list([store])) would not return from a restart: "
+                    + TextTable.printable(problem), advice: "keep that node running until then")
+        }
+        guard let store = view.stores.first(where: { !$0.cutOffFrom.isEmpty }) else { return nil }
+        let others = view.stores.filter { store.cutOffFrom.contains("\($0.id)") }
+        return Diagnosis(
+            .warning, "link_broken",
+            "\(Self.list([store])) is cut off from \(Self.list(others)); "
+                + Self.tolerated(tolerated),
+            advice: "repair the network between them; peer_unreachable in their logs has the cause")
     }
 
     private func problemOfRegions(_ missing: [ClusterView.Store], _ tolerated: Int) -> Diagnosis? {

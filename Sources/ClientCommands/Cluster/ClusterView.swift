@@ -23,6 +23,9 @@ package struct ClusterView {
         var isSystemVoter: Bool
         /// The regions in which its copy does not count.
         var regionsBehind: Int
+        /// The running stores to which it has no link.
+        var cutOffFrom: [String]
+        var restartProblem: String?
         /// nil while every store has every region.
         var placement: PlacedStore?
     }
@@ -41,6 +44,8 @@ package struct ClusterView {
     package let stores: [Store]
     /// Why the queried store is not a member; nil if it is one.
     private(set) var outsider: String?
+    /// Why clients should not use the queried store.
+    let serviceProblem: String?
     /// True if this view comes from a member instead of the queried store.
     private(set) var isFromMember = false
     let origin: Origin
@@ -68,6 +73,7 @@ package struct ClusterView {
         clusterName = list.text("cluster_name") ?? ""
         own = Self.store(list)
         outsider = list.text("not_member")
+        serviceProblem = list.text("not_serving")
         let isActive = list.flag("placement_active") ?? false
         self.isActive = isActive
         placement = PlacedCluster(list)
@@ -82,7 +88,9 @@ package struct ClusterView {
                 isDiskFull: $0.flag("disk_full") ?? false,
                 isSystemVoter: isActive
                     ? $0.flag("system_voter") ?? false : $0.text("role") != "learner",
-                regionsBehind: $0.count("regions_behind") ?? 0, placement: PlacedStore($0))
+                regionsBehind: $0.count("regions_behind") ?? 0,
+                cutOffFrom: $0.texts("cut_off_from"), restartProblem: $0.text("restart_problem"),
+                placement: PlacedStore($0))
         }
     }
 
@@ -207,6 +215,18 @@ extension ClusterView {
 
     /// The voters of region 1.
     var voters: [Store] { stores.filter(\.isSystemVoter) }
+
+    /// Whether that store stays needed until an operator adds stores or replicas.
+    func hasTooFewCopies(toSpare name: String) -> Bool {
+        guard let store = stores.first(where: { $0.id.number == UInt32(name) }) else {
+            return false
+        }
+        guard isActive else { return stores.count < 3 && store.isSystemVoter }
+        guard let placement, placement.moves == 0, store.placement?.state == "up",
+            store.placement?.regions != 0
+        else { return false }
+        return min(placement.replicas ?? .max, stores.count) < 3
+    }
 
     var reachesMajority: Bool { voters.count(where: \.isReachable) > voters.count / 2 }
 

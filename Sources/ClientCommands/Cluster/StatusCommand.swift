@@ -17,13 +17,14 @@ struct StatusCommand: AsyncParsableCommand {
             On a terminal it prints a summary; --output table lists every field.
             """)
 
+    @Flag(help: "Exit 1 if the node is not ready, or its cluster has a problem.") var check = false
     @OptionGroup var output: OutputOptions
     @OptionGroup var node: NodeArgument
 
     func run() async throws {
         let server = try node.connect("martlet status")
         let response = try await server.call("GET", Bytes("/v1/status".utf8), json: output.isJSON)
-        if output.isDocument { return try output.emitDocument(response.body) }
+        if output.isDocument, !check { return try output.emitDocument(response.body) }
         let answer = try AnswerObject(response.body, of: server.origin)
         let view = await server.clusterView()
         let verdict = view.map { ClusterVerdict($0, node.options) }
@@ -33,6 +34,16 @@ struct StatusCommand: AsyncParsableCommand {
             verdict?.show()
         }
         await server.reportUnfinishedRestores()
+        if output.isDocument {
+            try output.emitDocument(response.body)
+        } else {
+            await show(answer, view, of: server)
+        }
+        let isWell = answer.flag("ready") == true && verdict != nil && verdict?.diagnosis == nil
+        if check, !isWell { throw CommandFailure(.no) }
+    }
+
+    private func show(_ answer: AnswerObject, _ view: ClusterView?, of server: NodeClient) async {
         if output.isAligned, output.output == nil {
             let load = await ClusterLoad.ifAvailable(at: server)
             let screen = StatusScreen(status: answer, origin: server.origin, view: view, load: load)
@@ -86,6 +97,7 @@ struct HealthcheckCommand: AsyncParsableCommand {
             """)
 
     @Flag(help: "{\"ready\":true}, or the problem that the server answers.") var json = false
+    @Flag(help: "Ask whether it serves clients, as a load balancer should.") var serving = false
     @OptionGroup var node: NodeArgument
 
     func run() async throws {
@@ -97,7 +109,8 @@ struct HealthcheckCommand: AsyncParsableCommand {
         let server = try node.connect("martlet healthcheck", isAboutOneNode: true)
         let response: ClientResponse
         do throws(CommandFailure) {
-            response = try await server.exchange("GET", Bytes("/readyz".utf8))
+            let target = serving ? "/readyz?serving=true" : "/readyz"
+            response = try await server.exchange("GET", Bytes(target.utf8))
         } catch {
             // Docker's health check allows only the statuses 0 and 1.
             throw CommandFailure(error.diagnosis, .no)

@@ -33,10 +33,25 @@ package final class TLSAcceptor: Sendable {
         }
     }
 
+    private struct Files {
+        var certificate: TLSFile
+        var key: TLSFile
+        var authorities: TLSFile?
+
+        init(_ paths: Paths) throws(TLSFileError) {
+            certificate = try TLSFiles.file(paths.certificate)
+            key = try TLSFiles.file(paths.key)
+            if let path = paths.authorities { authorities = try TLSFiles.file(path) }
+        }
+
+        /// The contents show a change, because file times are unreliable when files are renamed.
+        var contents: [Bytes?] { [certificate.bytes, key.bytes, authorities?.bytes] }
+    }
+
     private struct Loaded {
         var server: TLSContext
         var peer: TLSContext?
-        var contents: [Fingerprint]
+        var files: Files
     }
 
     private struct State {
@@ -51,7 +66,7 @@ package final class TLSAcceptor: Sendable {
 
     package init(_ paths: Paths, now: WallTime) throws(TLSFileError) {
         self.paths = paths
-        state = Mutex(State(loaded: try Self.load(paths, now), madeAt: now))
+        state = Mutex(State(loaded: try Self.load(Files(paths), now), madeAt: now))
     }
 
     /// The contents of the certificate in use.
@@ -67,12 +82,12 @@ package final class TLSAcceptor: Sendable {
     package func reload(now: WallTime) -> Reload {
         let loaded: Loaded
         do throws(TLSFileError) {
-            loaded = try Self.load(paths, now)
+            loaded = try Self.load(Files(paths), now)
         } catch {
             return .kept(error)
         }
         return state.withLock { state in
-            let isChanged = state.loaded.contents != loaded.contents
+            let isChanged = state.loaded.files.contents != loaded.files.contents
             let age = now.milliseconds - min(state.madeAt.milliseconds, now.milliseconds)
             if isChanged || age >= Self.ticketKeysLast.wholeNanoseconds / 1_000_000 {
                 state = State(loaded: loaded, madeAt: now)
@@ -87,19 +102,36 @@ package final class TLSAcceptor: Sendable {
         TLSHandler(TLSSession(serverContext))
     }
 
-    /// Loads the files. Their contents show a change, because file times are unreliable when files
-    /// are renamed.
-    private static func load(_ paths: Paths, _ now: WallTime) throws(TLSFileError) -> Loaded {
-        let certificate = try TLSFiles.file(paths.certificate)
-        let key = try TLSFiles.file(paths.key)
-        var contents = [Fingerprint(of: certificate.bytes), Fingerprint(of: key.bytes)]
-        guard let path = paths.authorities else {
+    /// Says why a start would fail now, or why new connections do (`isInUse`). Open connections
+    /// show neither. Blocks.
+    /// - Parameter host: the name by which other stores call this one.
+    package func problem(as host: String?, at now: WallTime) -> (text: String, isInUse: Bool)? {
+        func problem(of files: Files) -> String? {
+            do throws(TLSFileError) {
+                let context = try Self.load(files, now).server
+                guard let host, !context.isFor(host) else { return nil }
+                return "\(paths.certificate) is not valid for \(host)"
+            } catch {
+                return error.description
+            }
+        }
+        let used = state.withLock { $0.loaded.files }
+        if let text = problem(of: used) { return (text, true) }
+        do throws(TLSFileError) {
+            let stored = try Files(paths)
+            return stored.contents == used.contents ? nil : problem(of: stored).map { ($0, false) }
+        } catch {
+            return (error.description, false)
+        }
+    }
+
+    private static func load(_ files: Files, _ now: WallTime) throws(TLSFileError) -> Loaded {
+        let (certificate, key) = (files.certificate, files.key)
+        guard let file = files.authorities else {
             return Loaded(
                 server: try TLSContext.server(certificate: certificate, key: key, now: now),
-                contents: contents)
+                files: files)
         }
-        let file = try TLSFiles.file(path)
-        contents.append(Fingerprint(of: file.bytes))
         let authorities = try TLSAuthorities(file)
         let own = try OwnCertificate(certificate, key, now: now)
         for use in TLSAuthorities.Use.allCases {
@@ -107,12 +139,12 @@ package final class TLSAcceptor: Sendable {
                 continue
             }
             throw .notOfPeers(
-                path: paths.certificate, authorities: path, use: "\(use)", reason: reason)
+                path: certificate.path, authorities: file.path, use: "\(use)", reason: reason)
         }
         return Loaded(
             server: try TLSContext.server(
                 certificate: certificate, key: key, authorities: authorities, now: now),
-            peer: try TLSContext.peer(own, paths.certificate, authorities: authorities),
-            contents: contents)
+            peer: try TLSContext.peer(own, certificate.path, authorities: authorities),
+            files: files)
     }
 }

@@ -171,6 +171,7 @@ package struct Gateway {
         case .storeFailed(let error): health.note(.storeFailed(error))
         case .removed(let reason): health.note(.removed(reason: reason))
         case .outside(let claim): health.note(.claimed(claim))
+        case .outOfService(let reason): health.note(.outOfService(reason))
         case .stopping:
             health.note(.stopping)
             stopWatches(at: now, into: &effects)

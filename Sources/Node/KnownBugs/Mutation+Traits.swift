@@ -9,7 +9,7 @@ extension Mutation {
             .leaderReadsBehind, .decidesBeforeServing, .decidedOutlivesTerm,
             .refusedChangeStays, .readersKeepTheirLease, .leaderGoesByItsClock, .timeIsNotHeard,
             .timestampsWithoutLead, .lostCommitIsRollback, .readsHaveUnknownOutcome,
-            .runningStoresCount:
+            .runningStoresCount, .onlyLinksOfLeadersCount:
             true
         default: isOfPlacement || isOfReplicaReads
         }

@@ -293,6 +293,8 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case otherwiseIsUnchecked
     /// A failure is called tolerated although a copy does not keep up with its leader.
     case runningStoresCount
+    /// A failure is called tolerated although the followers cannot reach each other.
+    case onlyLinksOfLeadersCount
     /// A delayed message creates a destroyed replica again.
     case destroyedReplicaReturns
     /// A membership from before a replica was added counts as proof of its removal.

@@ -6,6 +6,7 @@ internal import Transactions
 
 extension RegionRules {
     var countsOnlyCurrentCopies: Bool { !mutations.has(.runningStoresCount) }
+    var countsBrokenLinks: Bool { !mutations.has(.onlyLinksOfLeadersCount) }
     var keepsTombstones: Bool { !mutations.has(.destroyedReplicaReturns) }
     var snapshotsWaitForErasure: Bool { !mutations.has(.erasureMeetsSnapshot) }
     var splitsRespectTombstones: Bool { !mutations.has(.splitRevivesChild) }

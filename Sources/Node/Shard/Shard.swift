@@ -172,7 +172,7 @@ package struct Shard {
         case .access(let event): handle(event, at: now)
         case .storeFailed(let error): fail(error, at: now)
         case .stopping, .removed, .outside, .request, .refused, .cancelled, .disconnected,
-            .computed,
+            .computed, .outOfService,
             .scraped, .failpoints,
             .stores, .writable, .body:
             invariant(false, "a shard receives no gateway events")

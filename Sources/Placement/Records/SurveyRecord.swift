@@ -18,10 +18,15 @@ extension SurveyMessage {
                         }
                     }
                 }
-            case .question(.copies(let absent)):
+            case .question(.copies(let question)):
                 var copies = CopyCount()
-                copies.absent = absent
+                (copies.absent, copies.brokenLinks) = (question.absent, question.brokenLinks)
                 copies.append(6, to: &bytes)
+                bytes.appendField(8, bool: question.examinesFiles)
+            case .question(.leaders(let stores)):
+                var copies = CopyCount()
+                copies.absent = stores
+                copies.append(7, to: &bytes)
             case .answer(let answer?): bytes.appendMessage(4) { answer.appendFields(to: &$0) }
             case .answer(nil): bytes.appendField(5, bool: true)
             }
@@ -30,7 +35,7 @@ extension SurveyMessage {
 
     package init(reading reader: WireReader) throws(DecodeError) {
         var reader = reader
-        var (number, body) = (UInt64(0), Body?.none)
+        var (number, body, examinesFiles) = (UInt64(0), Body?.none, false)
         while let field = try reader.next() {
             switch field.number {
             case 1: number = try reader.varint(field)
@@ -39,10 +44,20 @@ extension SurveyMessage {
             case 4: body = .answer(try Survey.Answer(reading: reader.message(field)))
             case 5: if try reader.bool(field) { body = .answer(nil) }
             case 6:
-                let absent = try CopyCount(reading: reader.message(field)).absent
-                body = .question(.copies(absent: absent))
+                let copies = try CopyCount(reading: reader.message(field))
+                var question = CopyQuestion(absent: copies.absent)
+                question.brokenLinks = copies.brokenLinks
+                body = .question(.copies(question))
+            case 7:
+                let stores = try CopyCount(reading: reader.message(field)).absent
+                body = .question(.leaders(among: stores))
+            case 8: examinesFiles = try reader.bool(field)
             default: try reader.skip(field)
             }
+        }
+        if case .question(.copies(var question))? = body {
+            question.examinesFiles = examinesFiles
+            body = .question(.copies(question))
         }
         self.init(number: number, try reader.require(body, "a known message of a survey"))
     }
@@ -92,6 +107,9 @@ extension Survey.Answer {
         for size in sizes { bytes.appendField(3, optionalVarint: size) }
         bytes.appendField(4, varint: coverage.checksum)
         if copies != CopyCount() { copies.append(5, to: &bytes) }
+        for (leader, follower) in followers.sorted(by: { $0.key < $1.key }) {
+            bytes.appendPair(6, UInt64(leader.number), UInt64(follower.number))
+        }
     }
 
     fileprivate init(reading reader: WireReader) throws(DecodeError) {
@@ -108,6 +126,9 @@ extension Survey.Answer {
             case 3: sizes.append(try reader.varint(field))
             case 4: coverage.checksum = try reader.varint(field)
             case 5: copies = try CopyCount(reading: reader.message(field))
+            case 6:
+                let (leader, follower) = try reader.stores(field)
+                followers[leader] = follower
             default: try reader.skip(field)
             }
         }
@@ -147,6 +168,16 @@ extension CopyCount {
             }
             bytes.appendField(6, varint: coverage.checksum)
             for store in absent.sorted() { bytes.appendField(7, store: store) }
+            for link in brokenLinks.sorted() {
+                bytes.appendPair(8, UInt64(link.lower.number), UInt64(link.higher.number))
+            }
+            for (store, problem) in restartProblems.sorted(by: { $0.key < $1.key }) {
+                bytes.appendMessage(9) { bytes in
+                    bytes.appendField(1, store: store)
+                    bytes.appendField(2, text: problem.text)
+                    bytes.appendField(3, bool: problem.blocksConnections)
+                }
+            }
         }
     }
 
@@ -164,8 +195,33 @@ extension CopyCount {
                 behind[StoreID(UInt32(clamping: store))] = Int(UInt32(clamping: count))
             case 6: coverage.checksum = try reader.varint(field)
             case 7: absent.insert(try reader.store(field))
+            case 8:
+                let (one, other) = try reader.stores(field)
+                brokenLinks.insert(StoreLink(one, other))
+            case 9: try readProblem(reader.message(field))
             default: try reader.skip(field)
             }
         }
+    }
+
+    private mutating func readProblem(_ reader: WireReader) throws(DecodeError) {
+        var reader = reader
+        var (store, problem) = (StoreID?.none, RestartProblem(""))
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: store = try reader.store(field)
+            case 2: problem.text = try reader.text(field)
+            case 3: problem.blocksConnections = try reader.bool(field)
+            default: try reader.skip(field)
+            }
+        }
+        restartProblems[try reader.require(store, "the number of a store")] = problem
+    }
+}
+
+extension WireReader {
+    fileprivate mutating func stores(_ field: Field) throws(DecodeError) -> (StoreID, StoreID) {
+        let (one, other) = try pair(field)
+        return (StoreID(UInt32(clamping: one)), StoreID(UInt32(clamping: other)))
     }
 }

@@ -3,9 +3,24 @@
 /// A copy counts only if it answers its leader and has caught up. History of counting running
 /// stores: (1) a store returns, and needs a snapshot, (2) a failure is called tolerated, (3) the
 /// operator stops the next store, and writes fail.
+///
+/// The failure of a leader also needs the links between its followers, and a restart needs files
+/// that a running store does not read. Each store reports both about itself.
 package import Base
 package import Raft
 package import Replication
+
+/// Why a running store would not return from a restart.
+package struct RestartProblem: Hashable, Sendable {
+    /// The fact and the next step.
+    package var text: String
+    /// Whether new connections fail already, so that no other store would return to it either.
+    package var blocksConnections: Bool
+
+    package init(_ text: String, blocksConnections: Bool = false) {
+        (self.text, self.blocksConnections) = (text, blocksConnections)
+    }
+}
 
 /// The copies of the regions that one store leads, or the sum of all stores.
 package struct CopyCount: Hashable, Sendable {
@@ -20,6 +35,9 @@ package struct CopyCount: Hashable, Sendable {
     /// For each store, its voters that do not count.
     package var behind: [StoreID: Int] = [:]
     package var coverage = Coverage()
+    /// The links that have failed between stores with a common region.
+    package var brokenLinks: Set<StoreLink> = []
+    package var restartProblems: [StoreID: RestartProblem] = [:]
 
     // The store that has asked adds the rest.
 
@@ -27,26 +45,51 @@ package struct CopyCount: Hashable, Sendable {
     package var absent: Set<StoreID> = []
     /// The running stores whose programs cannot answer.
     package var outdated: Set<StoreID> = []
+    /// Whether the leaders knew all of `brokenLinks` when they counted.
+    private var areLinksCounted = true
 
     package init() {}
 
     /// Whether each key had one leader, and no leader relies on a silent store. A sleeping region
     /// does not notice that a store hangs.
     package var isComplete: Bool {
-        coverage == Coverage(of: .all) && counted.isDisjoint(with: absent)
+        coverage == Coverage(of: .all) && counted.isDisjoint(with: absent) && areLinksCounted
+    }
+
+    /// Completes the sum of all answers, and returns the question for another try.
+    package mutating func close(_ question: CopyQuestion, silent: Set<StoreID>) -> CopyQuestion {
+        var next = question
+        next.absent.formUnion(silent.subtracting(outdated))
+        absent = next.absent
+        brokenLinks = brokenLinks.union(question.brokenLinks).filter {
+            !next.absent.contains($0.lower) && !next.absent.contains($0.higher)
+        }
+        areLinksCounted = brokenLinks.isSubset(of: question.brokenLinks)
+        brokenLinks = Set(brokenLinks.sorted().prefix(Limits.brokenLinksMax))
+        next.brokenLinks = brokenLinks
+        return next
     }
 
     package mutating func add(
-        _ range: KeyRange, _ membership: Membership, isGood: (ReplicaID) -> Bool
+        _ range: KeyRange, _ membership: Membership, ledBy leader: StoreID,
+        without broken: Set<StoreLink>, keepsUp: (ReplicaID) -> Bool
     ) {
+        let reached = membership.everyone.filter {
+            keepsUp($0) && !broken.contains(StoreLink(leader, $0.store))
+        }
         coverage.checksum &+= Coverage(of: range).checksum
         for voters in [membership.voters, membership.outgoing] where !voters.isEmpty {
-            let good = voters.ids.filter(isGood).map(\.store)
+            let good = voters.ids.filter(reached.contains).map(\.store)
             spare = min(spare ?? .max, good.count - voters.majority)
             counted.formUnion(good)
             if good.count <= voters.majority { needed.formUnion(good) }
+            guard !broken.isEmpty else { continue }
+            let electors = broken.connectedCount(of: good.filter { $0 != leader })
+            let margin = electors + (good.contains(leader) ? 1 : 0) - voters.majority
+            spare = min(spare ?? .max, max(margin, 0))
+            if electors < voters.majority { needed.insert(leader) }
         }
-        let bad = membership.voters.ids.filter { !isGood($0) }
+        let bad = membership.voters.ids.filter { !reached.contains($0) }
         if !bad.isEmpty { weakRegions += 1 }
         for voter in bad { behind[voter.store, default: 0] += 1 }
     }
@@ -58,6 +101,8 @@ package struct CopyCount: Hashable, Sendable {
         counted.formUnion(other.counted)
         needed.formUnion(other.needed)
         behind.merge(other.behind, uniquingKeysWith: +)
+        brokenLinks.formUnion(other.brokenLinks)
+        restartProblems.merge(other.restartProblems) { $1 }
     }
 }
 
@@ -92,12 +137,21 @@ package struct ClusterHealth: Hashable, Sendable {
             if copies.outdated.isEmpty { spare = min(spare, 0) }
         }
         toleratedFailures = spare
-        let known: State = regionsLackingReplicas > 0 ? .degraded : .ok
+        let isAtRisk = !copies.brokenLinks.isEmpty || !copies.restartProblems.isEmpty
+        let known: State = regionsLackingReplicas > 0 || isAtRisk ? .degraded : .ok
         state = spare < 0 ? .unavailable : copies.isComplete ? known : .unknown
     }
 
     /// Why that store must keep running, with the next step; nil if it may stop.
     package func objection(toStopping store: StoreID) -> String? {
+        if let problem = copies.restartProblems[store] {
+            return "Store \(store) would not return from a restart: \(problem.text)."
+        }
+        let closed = copies.restartProblems.filter(\.value.blocksConnections)
+        if !copies.absent.contains(store), let other = closed.min(by: { $0.key < $1.key }) {
+            return "Store \(store) could not connect to store \(other.key) again: "
+                + "\(other.value.text)."
+        }
         if state == .unknown, let old = copies.outdated.min() {
             return "Store \(old) runs an earlier version, which cannot tell. Until it is "
                 + "upgraded, wait for /readyz of all other nodes instead."
@@ -111,10 +165,15 @@ package struct ClusterHealth: Hashable, Sendable {
             case .unavailable: "Some region has no majority even now."
             case .ok, .degraded: "Without store \(store), some region would have no majority."
             }
+        if let link = copies.brokenLinks.min() {
+            return "\(fact) Stores \(link.lower) and \(link.higher) cannot reach each other: "
+                + "their logs say why."
+        }
         let late = Set(copies.behind.keys).union(copies.isComplete ? [] : copies.absent)
         guard let other = late.subtracting([store]).min() else {
-            return fact
-                + (state == .unknown ? " Ask again." : " A region needs three voters to spare one.")
+            guard state != .unknown else { return "\(fact) Ask again." }
+            return "\(fact) A region needs three voters to spare one. Add nodes or replicas, or "
+                + "stop this node without the check and accept the outage."
         }
         guard !copies.absent.contains(other) else {
             return "\(fact) Store \(other) does not answer: start it, or wait for its replacement."

@@ -29,6 +29,17 @@ extension Limits {
     package static let healthSurveyRetry = Duration.milliseconds(30)
     /// How often the leader of region 1 asks, for its planner and its metrics.
     package static let healthSurveyPause = Duration.seconds(2)
+    /// The broken links in one question: 10 KB. With more of them the health is unknown.
+    package static let brokenLinksMax = 1_024
+    /// How often a store examines the files that its next start needs.
+    package static let restartCheckPause = Duration.seconds(5)
+    /// How often a store checks that it reaches the leaders.
+    package static let reachCheckPause = Duration.seconds(1)
+    /// How long it may fail to, before it turns clients away. An election takes less, and so does
+    /// another store to notice that a leader has died.
+    package static let reachPatience = peerSilence + .seconds(1)
+    /// The stores that one such check asks, so that a dead store costs a large cluster little.
+    package static let reachWitnesses = 8
     /// For sizes, which may need the disk. It is shorter than the default timeout of a command.
     package static let sizeSurveyWait = Duration.seconds(5)
 }

@@ -10,8 +10,10 @@ package struct Survey: Sendable {
         case load
         /// Ranges of stored keys. Each store measures their pieces in the regions that it leads.
         case sizes([KeyRange])
-        /// The copies of the regions that each store leads. Those on these stores do not count.
-        case copies(absent: Set<StoreID>)
+        /// The copies of the regions that each store leads.
+        case copies(CopyQuestion)
+        /// Which of these stores each store reaches and follows in some region.
+        case leaders(among: Set<StoreID>)
     }
 
     package struct Answer: Hashable, Sendable {
@@ -21,6 +23,8 @@ package struct Survey: Sendable {
         /// The keys that were measured.
         package var coverage = Coverage()
         package var copies = CopyCount()
+        /// For each leader that was asked about, a store that follows it.
+        package var followers: [StoreID: StoreID] = [:]
 
         package init() {}
     }
@@ -52,9 +56,21 @@ package struct Survey: Sendable {
         missing.remove(store)
         sum.load.add(answer.load)
         sum.copies.add(answer.copies)
+        sum.followers.merge(answer.followers) { first, _ in first }
         sum.sizes = zip(sum.sizes, answer.sizes).map { $0 &+ $1 }
         sum.coverage.checksum &+= answer.coverage.checksum
     }
+}
+
+package struct CopyQuestion: Hashable, Sendable {
+    /// The stores whose copies do not count.
+    package var absent: Set<StoreID>
+    /// The links that an earlier try has found broken.
+    package var brokenLinks: Set<StoreLink> = []
+    /// Whether the stores examine their files now, because an operator is about to stop one.
+    package var examinesFiles = false
+
+    package init(absent: Set<StoreID>) { self.absent = absent }
 }
 
 /// A checksum of key ranges. Each adds a hash of its end and subtracts one of its start, so pieces
@@ -100,6 +116,10 @@ package struct SurveyMessage: Hashable, Sendable {
     }
 
     package var level: ProgramLevel {
-        if case .question(.copies) = body { .health } else { .services }
+        switch body {
+        case .question(.leaders): .zones
+        case .question(.copies): .health
+        case .question(.load), .question(.sizes), .answer: .services
+        }
     }
 }

@@ -30,13 +30,13 @@ final class StoreDirectory: @unchecked Sendable {
 
     init(
         identity: StoreIdentity, applied: AppliedStores, peers: PeerHub,
-        switchboard: Switchboard, meter: SizeMeter
+        switchboard: Switchboard, meter: SizeMeter, restart: RestartCheck
     ) {
         self.meter = meter
         self.peers = peers
         self.switchboard = switchboard
         reader = ClusterReader(identity: identity, applied: applied, peers: peers)
-        surveyor = Surveyor(reader, meter: meter)
+        surveyor = Surveyor(reader, meter: meter, restart: restart)
         reader.directory = self
     }
 
@@ -110,7 +110,7 @@ final class StoreDirectory: @unchecked Sendable {
     private func listStores(_ asker: Asker, ifSafeToStop store: StoreID? = nil) {
         reader.stores(about: own) { [self] result in
             guard case .success(.stores(let report)) = result else { return answer(result, asker) }
-            surveyor.countCopies { [self] copies in
+            surveyor.countCopies(examiningFiles: store != nil) { [self] copies in
                 var report = report
                 let planned = report.overview.map {
                     ($0.toleratedFailures, $0.regionsLackingReplicas)

@@ -21,14 +21,20 @@ final class Surveyor: @unchecked Sendable {
     /// How often a connection that is opening is looked at.
     private static let connectPause = Duration.milliseconds(10)
 
-    private let reader: ClusterReader
+    let reader: ClusterReader
+    let restart: RestartCheck
+    var reach = LeaderReach()
+    /// What the gateways were told last.
+    var serviceProblem: String?
     private let meter: SizeMeter
     private var open: [UInt64: Open] = [:]
     /// Those that wait for the next count of copies; nil while none runs.
     private var nextCount: [@Sendable (CopyCount) -> Void]?
-    private var peers: PeerHub { reader.peers }
+    private var shouldExamineFiles = false
+    var peers: PeerHub { reader.peers }
 
-    init(_ reader: ClusterReader, meter: SizeMeter) {
+    init(_ reader: ClusterReader, meter: SizeMeter, restart: RestartCheck) {
+        self.restart = restart
         self.reader = reader
         self.meter = meter
         reader.peers.surveyor = self
@@ -53,14 +59,18 @@ final class Surveyor: @unchecked Sendable {
     }
 
     /// Counts the copies by what their leaders see after this call. Callers share a survey.
-    func countCopies(_ done: @escaping @Sendable (CopyCount) -> Void) {
+    func countCopies(examiningFiles: Bool = false, _ done: @escaping @Sendable (CopyCount) -> Void)
+    {
+        if examiningFiles { shouldExamineFiles = true }
         if nextCount?.append(done) == nil { beginCount(for: [done]) }
     }
 
     private func beginCount(for callers: [@Sendable (CopyCount) -> Void]) {
         nextCount = []
         let failed = stores.filter { !reader.reaches($0) && peers.clients[$0]?.hasFailed != false }
-        count(without: Set(failed), triesLeft: Limits.healthSurveysMax) { [self] copies in
+        var question = CopyQuestion(absent: Set(failed))
+        (question.examinesFiles, shouldExamineFiles) = (shouldExamineFiles, false)
+        count(question, triesLeft: Limits.healthSurveysMax) { [self] copies in
             peers.switchboard.post(0, [Delivery(to: .shard, .placement(.surveyed(copies)))])
             for done in callers { done(copies) }
             if let next = nextCount.take(), !next.isEmpty { beginCount(for: next) }
@@ -68,24 +78,23 @@ final class Surveyor: @unchecked Sendable {
     }
 
     private func count(
-        without absent: Set<StoreID>, triesLeft: Int, done: @escaping @Sendable (CopyCount) -> Void
+        _ question: CopyQuestion, triesLeft: Int, done: @escaping @Sendable (CopyCount) -> Void
     ) {
-        let asked = stores.filter { !absent.contains($0) }
-        begin(.copies(absent: absent), among: asked, wait: Limits.healthSurveyWait) { [self] in
+        let asked = stores.filter { !question.absent.contains($0) }
+        begin(.copies(question), among: asked, wait: Limits.healthSurveyWait) { [self] in
             var copies = $0.sum.copies
             copies.outdated = $0.missing.filter {
                 peers.clients[$0].map { $0.isOpen && $0.level < .health } == true
             }
-            copies.absent = absent.union($0.missing).subtracting(copies.outdated)
+            let next = copies.close(question, silent: $0.missing)
             guard !copies.isComplete, triesLeft > 1 else { return done(copies) }
-            let absent = copies.absent
             _ = peers.loop.schedule(at: Clocks.monotonic() + Limits.healthSurveyRetry) {
-                self.count(without: absent, triesLeft: triesLeft - 1, done: done)
+                self.count(next, triesLeft: triesLeft - 1, done: done)
             }
         }
     }
 
-    private var stores: [StoreID] {
+    var stores: [StoreID] {
         if let state = reader.state { return Array(state.stores.keys) }
         return peers.switchboard.all.first?.groupStatus?.membership.everyone.map(\.store) ?? []
     }
@@ -95,7 +104,7 @@ final class Surveyor: @unchecked Sendable {
         throw Problem(.overloaded, "Too many requests for load or sizes are waiting. Try again.")
     }
 
-    private func begin(
+    func begin(
         _ question: Survey.Question, among stores: [StoreID], wait: Duration,
         done: @escaping @Sendable (Survey) -> Void
     ) {
@@ -136,9 +145,32 @@ final class Surveyor: @unchecked Sendable {
         _ question: Survey.Question, done: @escaping @Sendable (Survey.Answer?) -> Void
     ) {
         guard let first = peers.switchboard.all.first else { return done(nil) }
-        guard case .sizes(let ranges) = question else {
-            return collect(question, from: peers.switchboard.all[...], into: .init(), done: done)
+        let cores = peers.switchboard.all[...]
+        switch question {
+        case .load: collect(question, from: cores, into: .init(), done: done)
+        case .leaders(let stores): done(leaders(among: stores, on: first))
+        case .sizes(let ranges): measure(ranges, on: first, done: done)
+        case .copies(let asked):
+            let count: RestartCheck.Caller = { [self] in
+                collect(question, from: cores, into: condition(on: first), done: done)
+            }
+            if asked.examinesFiles { restart.examine(then: count) } else { count() }
         }
+    }
+
+    /// What this store reports about itself. `checkReach` keeps trying the links.
+    private func condition(on first: Core) -> Survey.Answer {
+        var answer = Survey.Answer()
+        answer.copies.restartProblems[reader.own] = restart.problem
+        for store in first.inspect({ $0.neighbours }) where peers.clients[store]?.isBroken == true {
+            answer.copies.brokenLinks.insert(StoreLink(reader.own, store))
+        }
+        return answer
+    }
+
+    private func measure(
+        _ ranges: [KeyRange], on first: Core, done: @escaping @Sendable (Survey.Answer?) -> Void
+    ) {
         // While every store has every region, no other store is asked.
         let isAlone = reader.state == nil
         let regions = first.inspect { shard in
@@ -158,8 +190,8 @@ final class Surveyor: @unchecked Sendable {
         guard let core = cores.first else { return peers.later { _ in done(sum) } }
         core.inspectLater { shard in
             var sum = sum
-            if case .copies(let absent) = question {
-                guard let copies = shard.countCopies(absent: absent, at: Clocks.monotonic()) else {
+            if case .copies(let asked) = question {
+                guard let copies = shard.countCopies(asked, at: Clocks.monotonic()) else {
                     return self.peers.later { _ in done(nil) }
                 }
                 sum.copies.add(copies)

@@ -51,6 +51,9 @@ final class PeerClient {
     /// Whether the last attempt has failed.
     var hasFailed: Bool { !isOpen && complaint != nil }
 
+    /// Unlike `hasFailed`, it is also true between a loss and the end of the next attempt.
+    var isBroken: Bool { link.hasFailed }
+
     var level: ProgramLevel { attempt == nil ? .first : greetedLevel }
 
     /// The last time of an envelope, or the deadline of a request if that is later.
@@ -159,6 +162,9 @@ final class PeerClient {
         link.step(event, at: Clocks.monotonic(), into: &effects)
         if hub.isOnProbation, wasAttempting, !link.isAttempting {
             hub.later { [store] in $0.take(failure, from: store) }
+        }
+        if event == .deadlineReached, wasAttempting, !link.isAttempting {
+            complain("it does not answer the greeting; check that node and the network")
         }
         for effect in effects { execute(effect) }
         if held != nil, !link.isAttempting, !hub.isOnProbation { releaseHeld() }

@@ -125,7 +125,11 @@ final class PeerHub: @unchecked Sendable {
                 guard hub.switchboard.all.first?.groupStatus?.isServing == true else { return }
                 hub.surveyor?.countCopies { _ in }
             }
-            hub.timers = [survey, hub.every(Limits.marksSavePause) { $0.saveLineages() }]
+            hub.timers = [
+                survey, hub.every(Limits.marksSavePause) { $0.saveLineages() },
+                hub.every(Limits.reachCheckPause) { $0.surveyor?.checkReach() },
+                hub.every(Limits.restartCheckPause) { $0.surveyor?.restart.examine() },
+            ]
             defer { hub.beginProbation() }
             if let address {
                 hub.switchboard.post(0, [Delivery(to: .shard, .placement(.advertised(address)))])
@@ -251,6 +255,7 @@ final class PeerHub: @unchecked Sendable {
     func noteLeader(_ place: LeaderPlace) {
         leaderless?.cancel()
         leaderless = nil
+        later { $0.surveyor?.judgeService() }
         switch place {
         case .here:
             logger.notice("this store leads now", metadata: ["event": "leader_changed"])

@@ -144,6 +144,7 @@ struct TraceHash {
         case .levels: mix(17)
         case .removed: mix(71)
         case .outside: mix(73)
+        case .outOfService: mix(190)
         case .change(_, let id, _, _): mix(80, id.number)
         case .snapshotEnded(_, let id, let index): mix(15, id.number << 32 ^ (index ?? .max))
         case .readFinished(let token, let result):

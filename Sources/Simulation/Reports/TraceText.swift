@@ -22,6 +22,7 @@ extension Event {
         case .peerUnreachable(let store): "store \(store) is not reached"
         case .levels(let levels): "levels: \(levels)"
         case .removed(let reason): "removed: \(reason)"
+        case .outOfService(let reason): reason ?? "in service"
         case .outside(let claim): claim.map { "outside: \($0.reason)" } ?? "inside"
         case .change(_, let id, let change, _): "change \(id.number): \(change)"
         case .snapshotEnded(_, let id, let index):

@@ -81,6 +81,20 @@ def test_a_moved_directory_needs_all_stores_or_a_confirmation(cluster):
     assert not (moved.data / "MOVED").exists()
 
 
+def test_a_moved_directory_stops_waiting_for_a_store_that_is_removed(new_cluster):
+    cluster = new_cluster(5)
+    *_, lost, moved = cluster
+    cluster.command("transfer-leader", cluster[0].id)
+    lost.kill()
+    moved.kill()
+    replace_by_copy(moved)
+    moved.start()
+    advice = f"stores --remove {lost.id}"
+    cluster.until(lambda: advice in moved.send("GET", "/readyz").text, "the advice")
+    cluster.command(*advice.split())
+    cluster.admit([moved])
+
+
 @pytest.mark.parametrize("is_copied", [False, True])
 def test_stores_with_tokens_find_each_other_at_new_addresses(new_cluster, is_copied):
     cluster = new_cluster(4, replicas=3, tokens=True)

@@ -133,6 +133,7 @@ def test_followers_without_room_for_an_entry_count_as_full(new_cluster, tmp_path
 
     cluster.until(is_refused, "the refusal")
     cluster.until(lambda: is_refused() and "full" in cluster.run("stores").stderr, "the verdict")
+    assert [node.send("GET", "/readyz?serving=true").status for node in cluster] == [200] * 3
     restore = cluster.run("restore", tmp_path / "file", "--replace", through=cluster[0])
     assert restore.returncode == 0 or "stays closed" not in restore.stderr
 

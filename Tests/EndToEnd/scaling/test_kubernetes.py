@@ -86,8 +86,16 @@ def test_a_pod_creates_a_cluster_only_on_request(cluster, tmp_path):
 
     hook = CONTAINER["lifecycle"]["preStop"]["exec"]["command"]
     variables = third.variables | {"MARTLET_URL": third.url}
-    said = subprocess.check_output(hook, env=variables, text=True, timeout=WAIT_SECONDS)
+    with subprocess.Popen(
+        hook, env=variables | {"JOIN_TOKEN": ""}, stderr=subprocess.PIPE, text=True
+    ) as unchecked:
+        said = subprocess.check_output(hook, env=variables, text=True, timeout=WAIT_SECONDS)
+        assert "create secret" in unchecked.communicate(timeout=WAIT_SECONDS)[1]
+    assert unchecked.returncode == 77
     assert said == f"store {third.id} may be stopped\n"
+
+    probe = CONTAINER["readinessProbe"]["httpGet"]["path"]
+    assert "[+] serving ok" in third.send("GET", probe + "&verbose=true").text
 
     # Pod 0 loses its volume while no other pod runs.
     for pod in cluster.nodes:

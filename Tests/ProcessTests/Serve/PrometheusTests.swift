@@ -53,6 +53,7 @@ import Testing
             // These appear only on the leader of an active cluster.
             let ofPlanner = listed.drop { $0 != "martlet_placement_regions" }.prefix(11)
                 .filter { !$0.hasSuffix("_lacking_replicas") && !$0.hasSuffix("_failures") }
+                .filter { !$0.hasSuffix("_broken_links") && !$0.hasSuffix("_restart_problems") }
             #expect(shown.sorted() == listed.filter { !ofPlanner.contains($0) }.sorted())
         }
     }

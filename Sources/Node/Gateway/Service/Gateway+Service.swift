@@ -21,8 +21,10 @@ extension Gateway {
         case .openAPI(let form): return .openAPI(form, requestID: requestID)
         case .page(let request): return .page(request, requestID: requestID)
         case .liveness: return .liveness(requestID: requestID)
-        case .readiness(let verbose):
-            let checks = health.checks(leader: routing.leader(of: .first))
+        case .readiness(let verbose, let serving):
+            let leader = routing.leader(of: .first)
+            let checks =
+                serving ? health.servingChecks(leader: leader) : health.checks(leader: leader)
             return access.allows(.monitor, to: context)
                 ? .readiness(checks, verbose: verbose, requestID: requestID)
                 : .concealedReadiness(checks, requestID: requestID)
@@ -119,6 +121,7 @@ extension Gateway {
         switch result {
         case .success(.stores(var report)):
             report.outsider = health.outsiderReason
+            report.serviceProblem = health.serviceProblem
             if exchange.context.route == .stores, exchange.context.method == .post {
                 report.peerSecret = access.copy?.table.head.peerSecret.text
             }

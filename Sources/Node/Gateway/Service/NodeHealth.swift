@@ -16,6 +16,7 @@ package struct NodeHealth: Sendable {
         case storeFailed(StorageError)
         case removed(reason: String)
         case claimed(OutsideClaim?)
+        case outOfService(String?)
         case drained(Bool)
         case caughtUp
         case tokensConfirmed(Bool)
@@ -37,6 +38,8 @@ package struct NodeHealth: Sendable {
     private var hasCaughtUp = false
     /// False while the store has a copy of the tokens that region 1 has not confirmed.
     private var areTokensConfirmed = true
+    /// Why requests fail here although the store itself works.
+    private(set) var serviceProblem: String?
     package private(set) var isStopping = false
 
     package init() {}
@@ -50,10 +53,16 @@ package struct NodeHealth: Sendable {
         case .removed(let reason): removal = reason
         case .claimed(let claim): self.claim = claim
         case .drained(let isDrained): self.isDrained = isDrained
+        case .outOfService(let reason): serviceProblem = reason
         case .caughtUp: hasCaughtUp = true
         case .tokensConfirmed(let areConfirmed): areTokensConfirmed = areConfirmed
         case .stopping: isStopping = true
         }
+    }
+
+    private var failure: String? {
+        let hang = hasHungDisk ? "a sync of the log does not end; check the disk" : nil
+        return storeFailure.map { "a write failed, the node ends: \($0)" } ?? hang
     }
 
     var isDiskFull: Bool { disk?.isFull == true }
@@ -97,8 +106,6 @@ package struct NodeHealth: Sendable {
             case (false, .unknown): "no store is known to lead since this one started"
             case (false, _): "entries committed before this store started are still missing"
             }
-        let hang = hasHungDisk ? "a sync of the log does not end; check the disk" : nil
-        let failure = storeFailure.map { "a write failed, the node ends: \($0)" } ?? hang
         return [
             HealthCheck(
                 name: "accepting_requests", isPassing: !isStopping,
@@ -118,6 +125,16 @@ package struct NodeHealth: Sendable {
                 isPassing: failure == nil && disk?.isFull != true,
                 detail: failure ?? (space ?? "free space is not known yet") + (need ?? "") + pace),
         ]
+    }
+
+    /// The checks for a load balancer. A store with a full disk serves reads and deletes, and sends
+    /// writes to their leaders. It may have no room to catch up after a restart.
+    package func servingChecks(leader: LeaderPlace) -> [HealthCheck] {
+        let forwards = isDiskFull && areTokensConfirmed && leader != .unknown
+        let waived = ["store_writable"] + (forwards ? ["caught_up"] : [])
+        let problem = failure ?? serviceProblem
+        return checks(leader: leader).filter { !waived.contains($0.name) }
+            + [HealthCheck(name: "serving", isPassing: problem == nil, detail: problem ?? "yes")]
     }
 
     package func report(on info: NodeInfo, leader: LeaderPlace, at now: Now) -> NodeReport {

@@ -7,17 +7,20 @@ internal import Telemetry
 
 extension Shard {
     /// Returns nil while the disk of the store hangs. It wakes no region.
-    /// - Parameter absent: the stores whose copies do not count.
-    package func countCopies(absent: Set<StoreID>, at now: Instant) -> CopyCount? {
+    package func countCopies(_ question: CopyQuestion, at now: Instant) -> CopyCount? {
         guard !placement.isDiskHung, state.failure == nil else { return nil }
         var copies = CopyCount()
+        let broken = rules.countsBrokenLinks ? question.brokenLinks : []
         for slot in table.regions.indices where table.regions[slot].status.isServing {
             guard let raft = table.regions[slot].replica?.raft else { continue }
             var good = raft.followers.filter { raft.keepsUp($0, at: now) }.map(\.id)
             if !rules.countsOnlyCurrentCopies { good = raft.followers.map(\.id) }
             if !table.regions[slot].preference.hasNoRoom { good.append(raft.id) }
-            copies.add(table.regions[slot].descriptor.range, raft.membership) {
-                good.contains($0) && !absent.contains($0.store)
+            copies.add(
+                table.regions[slot].descriptor.range, raft.membership, ledBy: raft.id.store,
+                without: broken
+            ) {
+                good.contains($0) && !question.absent.contains($0.store)
             }
         }
         return copies
@@ -30,6 +33,23 @@ extension Shard {
         return ClusterHealth(copies, system: system.voters, planned: planned)
     }
 
+    /// The other members of the local regions. Only the shard of core 0 knows them.
+    package var neighbours: [StoreID] {
+        let members =
+            isPlaced ? directory.neighbours : groupStatus?.membership.everyone.map(\.store)
+        return members?.filter { $0 != ownStore } ?? []
+    }
+
+    /// The store to which requests for region 1 go; nil if none is known to lead it.
+    package var firstLeader: StoreID? {
+        groupStatus?.leader?.store ?? (isPlaced ? placement.contact.leader : nil)
+    }
+
+    /// Whether that store leads a local region.
+    package func follows(_ store: StoreID) -> Bool {
+        state.isSplit ? directory.leaderCounts[store] ?? 0 > 0 : firstLeader == store
+    }
+
     /// The leader of region 1 reports the metrics of the whole cluster.
     func measureCluster(into scrape: inout Scrape) {
         guard let copies = placement.seat?.copies else { return }
@@ -39,6 +59,8 @@ extension Shard {
         let health = health(by: copies, planned: planned)
         scrape.add(.regionsLackingReplicas, UInt64(health.regionsLackingReplicas))
         scrape.add(.toleratedFailures, health.toleratedFailures, over: 1)
+        scrape.add(.brokenLinks, UInt64(copies.brokenLinks.count))
+        scrape.add(.restartProblems, UInt64(copies.restartProblems.count))
     }
 
     /// Makes a store with a hung disk look stopped, so that it gets no clients and is replaced.

@@ -32,6 +32,22 @@ import Testing
         #expect(failing == ["accepting_requests"])
     }
 
+    @Test mutating func aFullNodeServesAndOneThatIsCutOffDoesNot() {
+        func failing(_ leader: LeaderPlace) -> [String] {
+            health.servingChecks(leader: leader).filter { !$0.isPassing }.map(\.name)
+        }
+        #expect(failing(.store(StoreID(2))) == ["caught_up"])
+        health.note(.disk(DiskGuard.seen(free: 0).space))
+        #expect(failing(.store(StoreID(2))).isEmpty && failing(.unknown) == ["caught_up"])
+        health.note(.caughtUp)
+        health.note(.outOfService("cut off"))
+        #expect(failing(.here) == ["serving"] && self.failing == ["store_writable"])
+        health.note(.outOfService(nil))
+        #expect(failing(.unknown).isEmpty)
+        health.note(.hungDisk(true))
+        #expect(failing(.here) == ["serving"])
+    }
+
     @Test mutating func aClaimRefusesKeysOnlyIfItSaysSoAndUntilItEnds() {
         health.note(.caughtUp)
         health.note(.claimed(OutsideClaim(reason: "claimed", refusesKeys: false)))
