@@ -166,6 +166,11 @@ void refuse(const char *what, const char *hint) {
     pg_unreachable();
 }
 
+void ignore_clause(const char *what) {
+    ereport(WARNING, errmsg("Martlet ignores %s", what),
+            errhint("No result depends on this. Omit it to avoid the warning."));
+}
+
 void *martlet_host_allocate(size_t size) {
     if (!AllocSizeIsValid(size)) return NULL;
     return MemoryContextAllocExtended(CurrentMemoryContext, size, MCXT_ALLOC_NO_OOM);

@@ -99,7 +99,10 @@ func fixStatement(_ statement: Int64, _ table: Int64) -> Bool {
 }
 
 @_cdecl("martlet_end_statement")
-func endStatement(_ statement: Int64) { Backend.shared.statements[statement] = nil }
+func endStatement(_ statement: Int64) {
+    Backend.shared.statements[statement] = nil
+    Backend.shared.sequences.end(statement: statement)
+}
 
 @_cdecl("martlet_describe")
 func describe(
@@ -230,22 +233,24 @@ func useSequence(
         let access = ClusterAccess(given.cluster)
         let transaction =
             try use == SEQUENCE_READ ? backend.reader(on: access) : backend.transaction(on: access)
-        let local = SequenceDefinition(
+        var local = SequenceDefinition(
             schema: Bytes(c: given.schema), name: Bytes(c: given.name),
             table: Bytes(c: given.table), width: given.width, start: given.start,
             increment: given.increment, min: given.min, max: given.max)
+        local.cache = given.cache > 0 ? given.cache : nil
         var state = (value: given.value, isCalled: given.is_called)
         switch use {
         case SEQUENCE_NEXT:
             state.value = try backend.sequences.next(
-                local, epoch: given.epoch, in: transaction, at: stamp)
+                local, epoch: given.epoch, statement: given.statement > 0 ? given.statement : nil,
+                in: transaction, at: stamp)
         case SEQUENCE_READ, SEQUENCE_READ_FOR_CHANGE:
             state = try backend.sequences.state(
                 of: local, epoch: given.epoch, in: transaction,
                 before: use == SEQUENCE_READ ? nil : stamp)
         case SEQUENCE_SET: try backend.sequences.set(local, to: state, in: transaction, at: stamp)
         case SEQUENCE_CREATE: try Sequences.create(local, as: state, in: transaction, at: stamp)
-        case SEQUENCE_CHANGE: try Sequences.define(local, as: state, in: transaction, at: stamp)
+        case SEQUENCE_CHANGE: try Sequences.change(local, to: state, in: transaction, at: stamp)
         case SEQUENCE_DROP: try Sequences.define(local, as: nil, in: transaction, at: stamp)
         default: throw SQLError(.internalError, "unknown use of a sequence")
         }
@@ -266,8 +271,8 @@ func listSequences(
             MartletSequence(
                 cluster: cluster, schema: schema, name: try exported(each.name),
                 table: try exported(each.table), width: each.width, start: each.start,
-                increment: each.increment, min: each.min, max: each.max, epoch: 0, value: 0,
-                is_called: false)
+                increment: each.increment, min: each.min, max: each.max, cache: each.cache ?? 0,
+                epoch: 0, statement: 0, value: 0, is_called: false)
         }
     }
 }

@@ -114,9 +114,13 @@ extension Limits {
     static let sqlReferenceAttempts = 10
     /// Guards of a table, and so the commits of it that can share a sync. This number is frozen.
     static let sqlGuardsPerTable = 32
-    /// Numbers that a session takes from a sequence at once. It begins with one and doubles, so
-    /// short sessions leave no gaps.
+    /// Numbers that a session takes at once from a sequence without a stored `CACHE`. It begins
+    /// with one and doubles, so short sessions leave no gaps.
     static let sqlSequenceBlock: Int64 = 100
+    /// The same within one statement for `CACHE 1`: a bulk load then spends little time on syncs.
+    static let sqlStatementBlock: Int64 = 1_000
+    /// The largest effective `CACHE`. A counter has room for billions of such blocks.
+    static let sqlSequenceCache: Int64 = 1 << 30
     /// Milliseconds after which a silent node is left for another one. Each attempt doubles them.
     static let sqlFirstAttemptMilliseconds = 3_000
     /// The longest pause between two attempts, in milliseconds: about one election.

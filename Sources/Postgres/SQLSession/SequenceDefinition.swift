@@ -12,6 +12,9 @@ package struct SequenceDefinition: Sendable {
     /// The bytes of its integer type.
     package let width: Int64
     package let start, increment, min, max: Int64
+    /// The numbers that a session takes at once. A sequence of an earlier release has nil: its
+    /// blocks grow, and outlast their statements.
+    package var cache: Int64?
     /// The value for the count 1.
     private var origin: Int64
     /// The count of a sequence that has handed out nothing since it was started.
@@ -45,6 +48,7 @@ package struct SequenceDefinition: Sendable {
             increment: increment, min: min, max: max)
         self.origin = origin
         unusedCount = number("unused_count")
+        cache = number("cache")
     }
 
     var text: Bytes {
@@ -53,7 +57,7 @@ package struct SequenceDefinition: Sendable {
         object.add("table", JSON(string: table))
         let numbers: [(StaticString, Int64?)] = [
             ("width", width), ("start", start), ("increment", increment), ("min", min),
-            ("max", max), ("origin", origin), ("unused_count", unusedCount),
+            ("max", max), ("origin", origin), ("unused_count", unusedCount), ("cache", cache),
         ]
         for case (let name, let number?) in numbers { object.add(name, JSON(literal: number)) }
         return Bytes(object.json.text)

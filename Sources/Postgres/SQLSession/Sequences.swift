@@ -2,9 +2,12 @@
 ///
 /// Like PostgreSQL's, they ignore transactions. Only a sequence that the transaction has created or
 /// altered is counted in its buffer, because the commit would overwrite the stored counter.
+///
+/// With `CACHE 1`, a later statement has to get a later number. So a block of numbers ends with its
+/// statement, which gives back the unused ones.
 package import Base
 
-package struct Sequences: Sendable {
+package struct Sequences {
     package typealias State = (value: Int64, isCalled: Bool)
 
     private struct Block {
@@ -13,6 +16,17 @@ package struct Sequences: Sendable {
         var next: Int64
         var last: Int64
         var size: Int64
+        /// The statement that has taken the block, and the version that the counter got.
+        var statement: Int64?
+        var version: UInt64
+        var cluster: Cluster
+
+        var endsWithStatement: Bool { definition.cache == 1 }
+
+        var nextSize: Int64 {
+            if endsWithStatement { return min(size * 2, Limits.sqlStatementBlock) }
+            return definition.cache ?? min(size * 2, Limits.sqlSequenceBlock)
+        }
     }
 
     private var blocks: [Key: Block] = [:]
@@ -36,8 +50,10 @@ package struct Sequences: Sendable {
     package mutating func forget() { blocks = [:] }
 
     /// - Parameter epoch: changes when a session of this server sets or alters the sequence.
+    /// - Parameter statement: the running statement, for which `end(statement:)` will be called.
     package mutating func next(
-        _ local: SequenceDefinition, epoch: UInt64, in transaction: SQLTransaction, at stamp: Stamp
+        _ local: SequenceDefinition, epoch: UInt64, statement: Int64? = nil,
+        in transaction: SQLTransaction, at stamp: Stamp
     ) throws(SQLError) -> Int64 {
         let key = local.counterKey
         if transaction.buffer.change(of: key) != nil {
@@ -47,11 +63,16 @@ package struct Sequences: Sendable {
             return try stored.definition.value(at: count + 1)
         }
         if blocks[key]?.epoch != epoch { blocks[key] = nil }
+        if let block = blocks[key], block.endsWithStatement,
+            statement == nil || statement != block.statement
+        {
+            blocks[key] = nil
+        }
         if let block = blocks[key], block.next < block.last {
             blocks[key]?.next += 1
             return try block.definition.value(at: block.next + 1)
         }
-        let size = min((blocks[key]?.size).map { $0 * 2 } ?? 1, Limits.sqlSequenceBlock)
+        let size = max(1, min(blocks[key]?.nextSize ?? local.cache ?? 1, Limits.sqlSequenceCache))
         transaction.changedCounters.insert(key)
         // A repetition only skips numbers, so the request needs no Idempotency-Key.
         let call = HTTPCall.post("/v1/txn") { json in
@@ -69,20 +90,39 @@ package struct Sequences: Sendable {
         if ["not_a_number", "number_overflow"].contains(Cluster.member("code", of: reply)) {
             throw Self.invalid(key)
         }
-        let results = try CommitResponse(try Cluster.body(of: reply), comparisons: 1, reads: 2)
-            .results
+        let response = try CommitResponse(try Cluster.body(of: reply), comparisons: 1, reads: 2)
+        let results = response.results
         guard let last = results.first?["value"]?.string.flatMap(Int64.init(canonical:)),
             last >= .min + size
         else { throw Self.invalid(key) }
         let definition = try Stored(local, rows: [nil, StoredRow(result: results[1])]).definition
         blocks[key] = Block(
-            definition: definition, epoch: epoch, next: last - size + 1, last: last, size: size)
+            definition: definition, epoch: epoch, next: last - size + 1, last: last, size: size,
+            statement: statement, version: response.version, cluster: transaction.cluster)
         return try definition.value(at: last - size + 1)
+    }
+
+    /// Gives back the unused numbers of a statement, unless another session has used the counter.
+    package mutating func end(statement: Int64) {
+        let ended = blocks.filter { $1.endsWithStatement && $1.statement == statement }
+        for (key, block) in ended.sorted(by: { $0.key < $1.key }) {
+            blocks[key] = nil
+            guard block.next < block.last else { continue }
+            var body = CommitBody()
+            body.writes = [(key, Bytes("\(block.next)".utf8))]
+            let unchanged = Comparison(key: key, expectation: .version(block.version))
+            let call = HTTPCall.post("/v1/txn") { json in
+                json.objects("compare", [unchanged]) { $0.write(to: &$1) }
+                body.writeOperations("then", to: &json)
+            }
+            // A failure only leaves a gap, which every user of a sequence has to allow for.
+            _ = block.cluster.attempt(call)
+        }
     }
 
     /// The last value that a session has taken, perhaps in advance.
     /// - Parameter change: makes the commit depend on this state, for an `ALTER SEQUENCE`.
-    package func state(
+    package mutating func state(
         of local: SequenceDefinition, epoch: UInt64, in transaction: SQLTransaction,
         before change: Stamp?
     ) throws(SQLError) -> State {
@@ -101,10 +141,11 @@ package struct Sequences: Sendable {
             }
         }
         if let own = blocks[local.counterKey], own.epoch == epoch, own.last == count,
-            own.definition.text == stored.definition.text
+            own.definition.text == stored.definition.text, own.definition.cache ?? 1 == 1
         {
             count = own.next
         }
+        if change != nil { blocks[local.counterKey] = nil }
         return stored.definition.state(at: count)
     }
 
@@ -130,6 +171,17 @@ package struct Sequences: Sendable {
         _ new: SequenceDefinition, as state: State, in transaction: SQLTransaction, at stamp: Stamp
     ) throws(SQLError) {
         try transaction.reserve(new.key, for: new.name, at: stamp)
+        try define(new, as: state, in: transaction, at: stamp)
+    }
+
+    /// Stores new parameters. Without a `cache`, the sequence keeps its own.
+    package static func change(
+        _ local: SequenceDefinition, to state: State, in transaction: SQLTransaction,
+        at stamp: Stamp
+    ) throws(SQLError) {
+        let stored = try Stored(local, in: transaction).definition
+        var new = local
+        new.cache = local.cache ?? stored.cache
         try define(new, as: state, in: transaction, at: stamp)
     }
 
@@ -166,6 +218,7 @@ private struct Stored {
 
     init(_ local: SequenceDefinition, rows: [StoredRow?]) throws(SQLError) {
         (self.rows, definition) = (rows, local)
+        definition.cache = nil
         guard let row = rows[1] else { return }
         definition = try SequenceDefinition(schema: local.schema, stored: row)
     }

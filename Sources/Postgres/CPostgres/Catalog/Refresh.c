@@ -126,14 +126,15 @@ static void import_sequence(Oid schema, const MartletSequence *new, Oid user) {
     MartletSequence *old = open_sequence(oid, 0);
     require_free_name(oid, old);
     if (old && old->width == new->width && old->start == new->start &&
-        old->increment == new->increment && old->min == new->min && old->max == new->max)
+        old->increment == new->increment && old->min == new->min && old->max == new->max &&
+        (new->cache == 0 || old->cache == new->cache))
         return;
     require_update();
     run_import(old ? oid : is_martlet_table(table) ? table : user,
                psprintf("%s SEQUENCE %s AS pg_catalog.int%ld START %ld INCREMENT %ld "
-                        "MINVALUE %ld MAXVALUE %ld RESTART",
+                        "MINVALUE %ld MAXVALUE %ld CACHE %ld RESTART",
                         old ? "ALTER" : "CREATE", full_name(schema, new->name), new->width,
-                        new->start, new->increment, new->min, new->max));
+                        new->start, new->increment, new->min, new->max, Max(new->cache, 1)));
     exhaust_local_sequence(get_relname_relid(new->name, schema));
 }
 
@@ -240,6 +241,10 @@ static void refresh(Oid schema, Oid only) {
         imported = lappend_oid(imported, import_table(schema, &tables[i], texts.texts[i], only));
     }
     foreach (cell, imported) copy_foreign_keys(lfirst_oid(cell));
+    // The import of an identity column creates its sequence anew, without the cache.
+    for (int i = 0; i < count; i++)
+        if (list_member_oid(imported, get_relname_relid(sequences[i].table, schema)))
+            import_sequence(schema, &sequences[i], only);
     for (int i = 0; i < count; i++)
         obsolete = list_delete_oid(obsolete, get_relname_relid(sequences[i].name, schema));
     foreach (cell, obsolete)

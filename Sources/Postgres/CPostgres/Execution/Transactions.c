@@ -40,6 +40,7 @@ Statement *statement_of(EState *estate) {
         *statement = (Statement){.id = ++last_statement,
                                  .snapshot = estate->es_snapshot,
                                  .subtransaction = GetCurrentSubTransactionId(),
+                                 .command_start = GetCurrentStatementStartTimestamp(),
                                  .next = statements};
         statements = statement;
     }
@@ -47,6 +48,13 @@ Statement *statement_of(EState *estate) {
     *callback = (MemoryContextCallback){.func = release_statement, .arg = statement};
     MemoryContextRegisterResetCallback(estate->es_query_cxt, callback);
     return statement;
+}
+
+int64 outermost_statement(void) {
+    int64 id = 0;
+    for (Statement *open = statements; open; open = open->next)
+        if (open->command_start == GetCurrentStatementStartTimestamp()) id = open->id;
+    return id;
 }
 
 // History: (1) a transaction writes a local table and one in Martlet; (2) Martlet commits; (3) the

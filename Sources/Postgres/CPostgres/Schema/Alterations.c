@@ -2,6 +2,7 @@
 // description, and then fills or validates the rows.
 #include "references.h"
 
+#include "commands/tablecmds.h"
 #include "parser/parse_coerce.h"
 #include "parser/parse_collate.h"
 #include "parser/parse_expr.h"
@@ -171,7 +172,27 @@ static void change_type(Alteration *alteration, AlterTableCmd *action) {
         validate_rows(relation);
 }
 
+// These actions leave the description as it is, so readers may go on.
+static bool is_local_setting(const AlterTableCmd *action) {
+    switch (action->subtype) {
+    case AT_SetStatistics:
+    case AT_SetOptions:
+    case AT_ResetOptions:
+    case AT_EnableTrig:
+    case AT_EnableTrigAll:
+    case AT_EnableTrigUser:
+    case AT_DisableTrig:
+    case AT_DisableTrigAll:
+    case AT_DisableTrigUser: return true;
+    default: return false;
+    }
+}
+
 static void perform(Alteration *alteration, AlterTableCmd *action) {
+    if (is_local_setting(action)) {
+        run_action(alteration, action);
+        return;
+    }
     alteration->has_dropped_column |= action->subtype == AT_DropColumn;
     switch (action->subtype) {
     case AT_AddColumn: add_column(alteration, action); break;
@@ -182,25 +203,22 @@ static void perform(Alteration *alteration, AlterTableCmd *action) {
         if (!drop_constraint(alteration->relation, action->name, action->behavior))
             change_columns(alteration, action);
         break;
+    case AT_AddIdentity:
+        run_action(alteration, action);
+        require_no_sequence(alteration->relation, action->name);
+        adopt_columns(alteration->relation, NULL, NULL);
+        break;
+    case AT_SetRelOptions:
+    case AT_ResetRelOptions: ignore_clause("the storage parameters of a table"); break;
     case AT_ValidateConstraint:
     case AT_AlterConstraint: break;
     case AT_DropColumn:
     case AT_ColumnDefault:
     case AT_DropNotNull:
-    case AT_AddIdentity:
     case AT_SetIdentity:
     case AT_DropIdentity:
     case AT_DropExpression: change_columns(alteration, action); break;
-    case AT_ChangeOwner:
-    case AT_SetStatistics:
-    case AT_SetOptions:
-    case AT_ResetOptions:
-    case AT_EnableTrig:
-    case AT_EnableTrigAll:
-    case AT_EnableTrigUser:
-    case AT_DisableTrig:
-    case AT_DisableTrigAll:
-    case AT_DisableTrigUser: run_action(alteration, action); break;
+    case AT_ChangeOwner: run_action(alteration, action); break;
     default:
         refuse("this form of ALTER TABLE",
                "Columns, defaults and constraints can be added and dropped. For other changes, "
@@ -264,12 +282,19 @@ static bool excludes_writers(const AlterTableCmd *action) {
            type != AT_ResetOptions && type != AT_ValidateConstraint;
 }
 
+// VALIDATE CONSTRAINT takes the exclusive lock only after it has read the rows.
+static LOCKMODE lock_for(List *actions) {
+    ListCell *cell;
+    foreach (cell, actions) {
+        AlterTableCmd *action = lfirst(cell);
+        if (!is_local_setting(action) && action->subtype != AT_ValidateConstraint)
+            return AccessExclusiveLock;
+    }
+    return AlterTableGetLockLevel(actions);
+}
+
 bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
-    // VALIDATE CONSTRAINT takes the exclusive lock only after it has read the rows.
-    bool only_validates =
-        list_length(statement->cmds) == 1 &&
-        linitial_node(AlterTableCmd, statement->cmds)->subtype == AT_ValidateConstraint;
-    LOCKMODE mode = only_validates ? ShareUpdateExclusiveLock : AccessExclusiveLock;
+    LOCKMODE mode = lock_for(statement->cmds);
     Alteration alteration = {command, statement,
                              .relation = lock_martlet_table(statement->relation, mode)};
     if (!OidIsValid(alteration.relation)) {

@@ -116,6 +116,10 @@ List *take_column_constraints(ColumnDef *column) {
     Constraint *previous = NULL;
     int attributes = 0;
     ListCell *cell;
+    if (column->compression) ignore_clause("COMPRESSION");
+#if PG_MAJORVERSION_NUM >= 17
+    if (column->storage_name) ignore_clause("STORAGE");
+#endif
     column->constraints = NIL;
     foreach (cell, all) {
         Constraint *constraint = lfirst(cell);
@@ -189,8 +193,10 @@ bool handle_create_table(const Command *command, CreateStmt *statement) {
     List *constraints = take_constraints(statement);
     CreateForeignTableStmt *foreign = makeNode(CreateForeignTableStmt);
     name->schemaname = foreign->servername = get_namespace_name(schema);
+    if (name->relpersistence == RELPERSISTENCE_UNLOGGED) ignore_clause("UNLOGGED");
+    if (statement->options || statement->tablespacename || statement->accessMethod)
+        ignore_clause("the storage parameters, tablespace and access method of a table");
     name->relpersistence = RELPERSISTENCE_PERMANENT;
-    // Storage parameters, tablespaces and access methods describe local files.
     foreign->base.relation = name;
     foreign->base.tableElts = statement->tableElts;
     foreign->base.oncommit = statement->oncommit;

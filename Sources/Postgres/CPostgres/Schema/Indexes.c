@@ -36,19 +36,26 @@ static Oid lock_table(RangeVar *name) {
     return lock_martlet_table(name, may_commit ? ShareUpdateExclusiveLock : AccessExclusiveLock);
 }
 
-// Finds an index like a relation, and locks its table.
-static NamedIndex lock_index(RangeVar *name) {
+// Finds an index like a relation.
+static Oid table_of_index(RangeVar *name) {
     ListCell *cell;
     foreach (cell, schemas_for(name)) {
-        Oid schema = lfirst_oid(cell);
-        if (OidIsValid(get_relname_relid(name->relname, schema))) break;
-        Oid relation = index_in_schema(schema, name->relname).relation;
-        if (!OidIsValid(relation)) continue;
-        lock_table(makeRangeVar(get_namespace_name(schema), get_rel_name(relation), -1));
-        // The index may have been dropped during the wait.
-        return (NamedIndex){relation, path_named(read_table(relation), name->relname)};
+        if (OidIsValid(get_relname_relid(name->relname, lfirst_oid(cell)))) break;
+        Oid relation = index_in_schema(lfirst_oid(cell), name->relname).relation;
+        if (OidIsValid(relation)) return relation;
     }
-    return (NamedIndex){0};
+    return InvalidOid;
+}
+
+bool is_martlet_index(RangeVar *name) { return OidIsValid(table_of_index(name)); }
+
+static NamedIndex lock_index(RangeVar *name) {
+    Oid relation = table_of_index(name);
+    if (!OidIsValid(relation)) return (NamedIndex){0};
+    char *schema = get_namespace_name(get_rel_namespace(relation));
+    lock_table(makeRangeVar(schema, get_rel_name(relation), -1));
+    // The index may have been dropped during the wait.
+    return (NamedIndex){relation, path_named(read_table(relation), name->relname)};
 }
 
 static bool is_taken(Oid relation, const char *name) {
@@ -102,6 +109,11 @@ static void add_index(Oid relation, const char *name, List *columns, bool is_uni
     if (!path_named(read_table(relation), name)->is_ready) build_in_steps(relation, name, true);
 }
 
+static void ignore_storage(List *included, List *options, const char *tablespace) {
+    if (included) ignore_clause("INCLUDE");
+    if (options || tablespace) ignore_clause("the storage parameters and tablespace of an index");
+}
+
 void add_constraint(Oid relation, Constraint *constraint) {
     if (constraint->contype == CONSTR_FOREIGN) {
         add_foreign_key(relation, constraint);
@@ -112,6 +124,7 @@ void add_constraint(Oid relation, Constraint *constraint) {
     if (constraint->deferrable) refuse("deferrable unique constraints", "Omit DEFERRABLE.");
     if (constraint->nulls_not_distinct) refuse("NULLS NOT DISTINCT", "Make the columns NOT NULL.");
     if (constraint->indexname) refuse("USING INDEX", "List the columns of the constraint.");
+    ignore_storage(constraint->including, constraint->options, constraint->indexspace);
     add_index(relation, constraint->conname, constraint->keys, true,
               constraint->contype == CONSTR_PRIMARY ? FOR_PRIMARY_KEY : FOR_UNIQUE, false);
 }
@@ -164,6 +177,10 @@ static List *columns_of(IndexStmt *statement) {
         if (!element->name) refuse("indexes on expressions", "Index a generated column instead.");
         if (statement->unique && (element->collation || element->opclass))
             refuse("a collation or operator class in a unique index", "Omit it.");
+        if (element->collation || element->opclass)
+            ignore_clause("the collation and operator class of an index column");
+        if (element->ordering == SORTBY_DESC || element->nulls_ordering == SORTBY_NULLS_FIRST)
+            ignore_clause("the direction of an index column");
         columns = lappend(columns, makeString(element->name));
     }
     return columns;
@@ -181,6 +198,7 @@ bool handle_create_index(IndexStmt *statement) {
         refuse("this index method", "Omit USING.");
     if (statement->whereClause) refuse("partial indexes", "Index a generated column instead.");
     if (statement->nulls_not_distinct) refuse("NULLS NOT DISTINCT", "Make the columns NOT NULL.");
+    ignore_storage(statement->indexIncludingParams, statement->options, statement->tableSpace);
     if (!may_commit) lock_on_all_servers(relation);
     if (statement->if_not_exists && is_taken(relation, statement->idxname))
         ereport(NOTICE, errcode(ERRCODE_DUPLICATE_TABLE),

@@ -221,6 +221,9 @@ bool handle_create_table_as(const Command *command, CreateTableAsStmt *statement
     CreateStmt *create = makeNode(CreateStmt);
     create->relation = into->rel;
     create->oncommit = into->onCommit;
+    create->options = into->options;
+    create->tablespacename = into->tableSpaceName;
+    create->accessMethod = into->accessMethod;
     if (query->utilityStmt) FetchPreparedStatement(((ExecuteStmt *)query->utilityStmt)->name, true);
     create->tableElts = columns_for(query->utilityStmt ? UtilityTupleDescriptor(query->utilityStmt)
                                                        : ExecCleanTypeFromTL(query->targetList),

@@ -47,6 +47,8 @@ MartletSequence *open_sequence(Oid oid, AclMode privileges) {
                                   .increment = form->seqincrement,
                                   .min = form->seqmin,
                                   .max = form->seqmax,
+                                  .cache = form->seqcache,
+                                  .statement = outermost_statement(),
                                   .value = form->seqstart};
     ReleaseSysCache(tuple);
     // Each change exhausts the local sequence again, which all sessions see in its page.
@@ -141,6 +143,10 @@ Datum martlet_currval(PG_FUNCTION_ARGS) { return current_value(PG_GETARG_OID(0))
 
 PG_FUNCTION_INFO_V1(martlet_lastval);
 Datum martlet_lastval(PG_FUNCTION_ARGS) {
+    if (OidIsValid(last_sequence) && !get_rel_relkind(last_sequence))
+        ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+                errmsg("lastval is not yet defined in this session"),
+                errhint("Its sequence was dropped. Call nextval first."));
     return OidIsValid(last_sequence) ? current_value(last_sequence) : lastval(fcinfo);
 }
 
@@ -192,6 +198,18 @@ static DefElem *find_option(List *options, const char *name) {
     return NULL;
 }
 
+void require_no_sequence(Oid table, const char *name) {
+    ListCell *cell;
+    foreach (cell, getOwnedSequences(table)) {
+        int32 column;
+        if (sequenceIsOwned(lfirst_oid(cell), DEPENDENCY_AUTO, &table, &column) &&
+            column == get_attnum(table, name))
+            refuse("a column that owns two sequences",
+                   psprintf("Drop sequence \"%s\" first, or make it OWNED BY NONE.",
+                            get_rel_name(lfirst_oid(cell))));
+    }
+}
+
 // A description has room for one sequence of each column.
 static void share_owner(Oid table) {
     List *columns = NIL;
@@ -216,6 +234,7 @@ static void share_sequence(Oid oid, List *options, bool is_called, MartletSequen
     MartletSequence *sequence = open_sequence(oid, 0);
     if (restart && restart->arg) sequence->value = defGetInt64(restart);
     sequence->is_called = is_called;
+    if (use == SEQUENCE_CHANGE && !find_option(options, "cache")) sequence->cache = 0;
     store_sequence(oid, sequence, use);
 }
 
@@ -224,6 +243,7 @@ bool handle_create_sequence(const Command *command, CreateSeqStmt *statement) {
     Oid schema = RangeVarGetCreationNamespace(statement->sequence);
     // PostgreSQL reports an existing relation, or skips it.
     if (OidIsValid(get_relname_relid(statement->sequence->relname, schema))) return false;
+    if (statement->sequence->relpersistence == RELPERSISTENCE_UNLOGGED) ignore_clause("UNLOGGED");
     statement->sequence->relpersistence = RELPERSISTENCE_PERMANENT;
     run_locally(command, statement);
     Oid oid = get_relname_relid(statement->sequence->relname, schema);

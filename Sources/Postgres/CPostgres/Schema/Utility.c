@@ -4,6 +4,7 @@
 
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
+#include "foreign/foreign.h"
 #include "storage/lmgr.h"
 
 bool may_commit, is_declaring_cursor;
@@ -107,6 +108,20 @@ static void refuse_drop(DropStmt *drop) {
     }
 }
 
+// Logical replication reads PostgreSQL's log, which lacks the rows in Martlet.
+static void refuse_publication(List *objects) {
+    ListCell *cell;
+    foreach (cell, objects) {
+        PublicationObjSpec *object = lfirst(cell);
+        List *path = fetch_search_path(false);
+        if ((object->pubobjtype == PUBLICATIONOBJ_TABLES_IN_SCHEMA &&
+             is_martlet_server(object->name)) ||
+            (object->pubobjtype == PUBLICATIONOBJ_TABLES_IN_CUR_SCHEMA && path &&
+             schema_cluster(linitial_oid(path))))
+            refuse("a publication of an attached schema", "Watch its keys with /v1/changes.");
+    }
+}
+
 static void refuse_unsupported(Node *statement) {
     switch (nodeTag(statement)) {
     case T_CreateTableAsStmt:
@@ -114,6 +129,17 @@ static void refuse_unsupported(Node *statement) {
     case T_RefreshMatViewStmt: note_local_rows(); break;
     case T_AlterObjectSchemaStmt: refuse_move((AlterObjectSchemaStmt *)statement); break;
     case T_DropStmt: refuse_drop((DropStmt *)statement); break;
+    case T_CreatePublicationStmt:
+        refuse_publication(((CreatePublicationStmt *)statement)->pubobjects);
+        if (((CreatePublicationStmt *)statement)->for_all_tables &&
+            OidIsValid(get_foreign_data_wrapper_oid("martlet", true)))
+            ereport(WARNING, errmsg("the publication omits the tables in Martlet"),
+                    errhint("Watch their keys with /v1/changes."));
+        break;
+    case T_AlterPublicationStmt:
+        if (((AlterPublicationStmt *)statement)->action != AP_DropObjects)
+            refuse_publication(((AlterPublicationStmt *)statement)->pubobjects);
+        break;
     case T_CreateForeignTableStmt:
         if (is_martlet_server(((CreateForeignTableStmt *)statement)->servername))
             refuse("CREATE FOREIGN TABLE", "Use CREATE TABLE in an attached schema.");
@@ -150,6 +176,11 @@ static void handle_truncate(const Command *command, TruncateStmt *statement) {
 }
 
 static bool handle_comment(const Command *command, CommentStmt *statement) {
+    if (statement->objtype == OBJECT_INDEX &&
+        is_martlet_index(makeRangeVarFromNameList((List *)statement->object))) {
+        ignore_clause("a comment on an index");
+        return true;
+    }
     if (statement->objtype != OBJECT_TABLE ||
         !OidIsValid(martlet_table_named(makeRangeVarFromNameList((List *)statement->object))))
         return false;

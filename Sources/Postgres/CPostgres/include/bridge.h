@@ -201,7 +201,10 @@ typedef struct {
     const MartletCluster *cluster;
     const char *schema, *name, *table;
     int64_t width, start, increment, min, max;
+    // The cache and the statement are 0 if there is none.
+    int64_t cache;
     uint64_t epoch;
+    int64_t statement;
     int64_t value;
     bool is_called;
 } MartletSequence;

@@ -35,6 +35,8 @@ extern bool pushes_down, allows_unenforced_keys;
 // Raises the error of a function of the bridge that has returned false.
 void require(bool succeeded);
 pg_attribute_noreturn() void refuse(const char *what, const char *hint);
+// Warns of a clause that cannot change a result.
+void ignore_clause(const char *what);
 bool may_select_columns(Oid table, MartletTexts columns);
 // Runs a function in a subtransaction, and returns its error or NULL.
 ErrorData *try_step(void (*step)(void *), void *argument);
@@ -106,6 +108,8 @@ typedef struct Statement {
     int64 id;
     Snapshot snapshot;
     SubTransactionId subtransaction;
+    // When the client's command began during which the statement was opened.
+    TimestampTz command_start;
     int users;
     struct Statement *next;
 } Statement;
@@ -115,6 +119,8 @@ extern bool has_imported_snapshot;
 extern bool is_cleaning_up;
 void install_transaction_hooks(void);
 Statement *statement_of(EState *estate);
+// The id of the outermost statement that the client's current command has opened, or 0.
+int64 outermost_statement(void);
 void note_local_write(Oid relation);
 // The same for a table that the statement is about to create.
 void note_local_rows(void);
@@ -214,6 +220,7 @@ bool rename_key(Oid relation, const char *name, const char *new_name);
 bool rename_index(RangeVar *name, const char *new_name);
 bool handle_create_index(IndexStmt *statement);
 bool handle_drop_index(const Command *command, DropStmt *statement);
+bool is_martlet_index(RangeVar *name);
 bool handle_reindex(ReindexStmt *statement);
 bool handle_copy(const Command *command, CopyStmt *statement);
 List *schemas_for(RangeVar *name);
@@ -245,6 +252,8 @@ MartletSequence *open_sequence(Oid oid, AclMode privileges);
 void use_sequence(MartletSequence *sequence, MartletSequenceUse use);
 Oid table_of_sequence(Oid oid);
 void exhaust_local_sequence(Oid oid);
+// Refuses a further sequence for a column.
+void require_no_sequence(Oid table, const char *column);
 void restart_sequences(Oid table);
 void discard_last_values(void);
 bool handle_create_sequence(const Command *command, CreateSeqStmt *statement);

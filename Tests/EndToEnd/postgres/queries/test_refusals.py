@@ -32,6 +32,7 @@ UNSUPPORTED = [
     "CREATE INDEX ON t (document)",
     "CREATE INDEX ON t USING gin (document)",
     "CREATE TABLE n (a interval UNIQUE)",
+    "CREATE PUBLICATION n FOR TABLES IN SCHEMA CURRENT_SCHEMA",
     "CREATE SEQUENCE n CYCLE",
     "CREATE SEQUENCE n OWNED BY t.id",
     "ALTER SEQUENCE t_id_seq CYCLE",
@@ -110,6 +111,24 @@ def test_refusal_with_a_hint(sql, table, statement):
 )
 def test_other_refusal(sql, table, statement, state):
     assert sql.error(statement).state == state
+
+
+def test_clause_without_an_effect_gets_a_warning(sql, table):
+    for statement in [
+        "CREATE UNLOGGED TABLE n (a serial)",
+        "CREATE UNLOGGED SEQUENCE n",
+        "CREATE TABLE n WITH (fillfactor = 50) AS SELECT 1",
+        "CREATE TABLE n (a text COMPRESSION pglz)",
+        "ALTER TABLE t SET (fillfactor = 50)",
+        "ALTER TABLE t ADD UNIQUE (v) INCLUDE (id)",
+        "CREATE INDEX ON t (v DESC)",
+        "CREATE INDEX ON t (v int4_ops)",
+        "CREATE INDEX ON t (v) TABLESPACE pg_default",
+        "COMMENT ON INDEX t_pkey IS 'text'",
+    ]:
+        sql.notices.clear()
+        sql.run(f"BEGIN; {statement}; ROLLBACK")
+        assert ["Martlet ignores" in notice for notice in sql.notices] == [True], statement
 
 
 def test_function_in_a_parallel_worker_does_not_miss_writes(sql, table):

@@ -21,7 +21,7 @@ def test_same_output_as_local_tables(sql, other, schema, path):
         for name in (f"local_{schema}", schema)
     )
     assert "ERROR:  42601" not in local
-    assert stored == local
+    assert [line for line in stored if line != "WARNING:  01000"] == local
     other.run("CALL martlet.refresh(current_schema)")
     for (table,) in sql.run(
         f"SELECT table_name FROM information_schema.tables WHERE table_schema = '{schema}'"

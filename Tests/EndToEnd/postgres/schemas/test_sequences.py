@@ -47,7 +47,7 @@ def test_sequence_of_one_table_serves_another(sql, other):
 
 
 def test_setval_reaches_a_session_with_numbers_in_advance(sql, peer):
-    sql.run("CREATE SEQUENCE s")
+    sql.run("CREATE SEQUENCE s CACHE 5")
     peer.run(f"{NEXT}; {NEXT}")
     sql.run("SELECT setval('s', 50)")
     assert peer.value(NEXT) == "51"
@@ -69,3 +69,56 @@ def test_counters_outlive_a_server(sql, schema):
 def test_reading_a_sequence_needs_the_privilege(sql, schema):
     sql.run(f"CREATE SEQUENCE s; CREATE ROLE {schema}; GRANT USAGE ON SCHEMA {schema} TO {schema}")
     assert sql.error(f"SET ROLE {schema}; TABLE s").state == "42501"
+
+
+def test_later_statement_gets_the_next_number(sql, rival):
+    sql.run("CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY, n int CHECK (n < 99))")
+    rival.run(REFRESH)
+    for turn, statement in enumerate(
+        [
+            *["INSERT INTO t (n) VALUES (1)"] * 4,
+            "INSERT INTO t (n) SELECT 1 FROM generate_series(1, 1100)",
+            "COPY t (n) FROM PROGRAM 'seq 5'",
+            "DO $$ BEGIN FOR i IN 1..4 LOOP INSERT INTO t (n) VALUES (1); END LOOP; END $$",
+            "INSERT INTO t (n) VALUES (1), (1)",
+        ]
+    ):
+        (sql, rival)[turn % 2].run(statement)
+        assert sql.value("SELECT max(id) - count(*) FROM t") == "0", statement
+    assert sql.outcome("INSERT INTO t (n) VALUES (1), (99)") == "23514"
+    assert rival.value(INSERT) == "1118"
+
+
+def test_unused_numbers_stay_taken_after_another_session(sql, peer):
+    sql.run("CREATE SEQUENCE s")
+    peer.run("BEGIN; SELECT pg_advisory_xact_lock(2)")
+    assert peer.blocks(sql, f"{NEXT}, pg_advisory_xact_lock(n) FROM generate_series(1, 2) n")
+    assert peer.value(NEXT) == "4"
+    peer.run("COMMIT")
+    assert ([row[0] for row in sql.receive()], sql.value(NEXT)) == (["1", "2"], "5")
+
+
+def test_cache_holds_on_all_servers(sql, other):
+    sql.run("CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY (CACHE 10))")
+    sql.run("TRUNCATE t RESTART IDENTITY; ALTER TABLE t ALTER id SET MAXVALUE 99")
+    other.run(REFRESH)
+    assert [each.value(INSERT) for each in (sql, other) * 2] == ["1", "11", "2", "12"]
+
+
+def test_earlier_sequence_keeps_its_blocks_until_it_gets_a_cache(sql, peer, schema):
+    sql.run("CREATE TABLE t (id serial)")
+    request("DELETE", f"/v1/kv/{schema}/.sequences/t_id/.definition")
+    for clause, expected in [("", ["1", "2", "4"]), ("CACHE 1", ["1", "2", "3"])]:
+        sql.run(f"ALTER SEQUENCE t_id_seq RESTART {clause}")
+        assert [each.value(INSERT) for each in (sql, sql, peer)] == expected
+
+
+def test_lastval_of_a_dropped_sequence(sql):
+    assert sql.outcome(f"CREATE SEQUENCE s; {NEXT}; DROP SEQUENCE s; SELECT lastval()") == "55000"
+
+
+def test_serial_column_becomes_an_identity(sql):
+    sql.run("CREATE TABLE t (id serial); ALTER TABLE t ALTER id DROP DEFAULT")
+    change = "ALTER TABLE t ALTER id ADD GENERATED ALWAYS AS IDENTITY"
+    assert 'Drop sequence "t_id_seq"' in sql.error(change).hint
+    assert sql.value(f"DROP SEQUENCE t_id_seq; {change}; {INSERT}") == "1"

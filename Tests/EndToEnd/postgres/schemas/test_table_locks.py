@@ -138,6 +138,12 @@ def test_lock_ends_with_its_session(sql, other, schema):
     assert other.outcome(INSERT) == []
 
 
+def test_disabled_trigger_allows_readers(sql, peer, other):
+    sql.run("BEGIN; ALTER TABLE t DISABLE TRIGGER USER")
+    assert len(peer.run("SET lock_timeout = 1; TABLE t")) == 2
+    assert other.outcome(INSERT) == "55P03"
+
+
 def test_copy_in_parts_under_a_lock(sql, schema):
     copy = "SET martlet.batch_rows = 2; COPY t (id) FROM STDIN;\n3\n4\n5\n6\n7\n\\.\n"
     psql(f"BEGIN; LOCK t; TABLE t; {copy} {COPY}; COMMIT", schema, "-v", "ON_ERROR_STOP=1")
