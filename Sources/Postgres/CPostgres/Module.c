@@ -116,6 +116,9 @@ static bool may_select(MartletTexts names) {
 }
 
 void require(bool succeeded) {
+    // Only a rollback cleans up after this error, so it counts even if Swift has gone on.
+    ErrorData *predicate_error = take_predicate_error();
+    if (predicate_error) ReThrowError(predicate_error);
     if (succeeded) return;
     MartletError error;
     martlet_last_error(&error);

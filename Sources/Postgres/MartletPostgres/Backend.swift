@@ -68,7 +68,8 @@ final class Backend {
             return number
         }
         let number = newNumber()
-        tables[number] = (try Table(schema: schema, text: text), access)
+        let table = try Table(schema: schema, text: text, satisfies: satisfiesPredicate)
+        tables[number] = (table, access)
         tableNumbers[fingerprint] = number
         return number
     }

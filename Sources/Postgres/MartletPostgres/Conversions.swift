@@ -105,7 +105,7 @@ func exported(_ table: Table, number: Int64) throws(SQLError) -> MartletDescript
             columns: try exported(path.columns) { Int32($0) }, is_unique: path.isUnique,
             is_ready: path.isReady,
             constraint: constraint.map { $0 == .primary ? FOR_PRIMARY_KEY : FOR_UNIQUE }
-                ?? FOR_NO_CONSTRAINT)
+                ?? FOR_NO_CONSTRAINT, clauses: try exported(path.clauses))
     }
     return MartletDescription(
         id: number, name: try exported(description.name),

@@ -175,10 +175,13 @@ extension SchemaChange {
                 constraint: request.constraint == FOR_NO_CONSTRAINT
                     ? nil : request.constraint == FOR_PRIMARY_KEY ? .primary : .unique)
             index.isReady = !request.is_concurrent
+            index.clauses = IndexClauses(request.clauses)
             return try add(index, to: table, allowsSteps: request.allows_steps)
         case CHANGE_FILL_INDEX: try fill(name ?? [], of: table)
         case CHANGE_FINISH_INDEX: return try finish(name ?? [], of: table)
         case CHANGE_DROP_INDEX: return try dropIndex(name ?? [], from: table)
+        case CHANGE_REWORD_INDEX:
+            return try reword(name ?? [], as: IndexClauses(request.clauses), in: table)
         case CHANGE_REINDEX: return try reindex(name, of: table)
         case CHANGE_PUT_FOREIGN_KEY: return try put(try ForeignKey(request.key), in: table)
         case CHANGE_DROP_FOREIGN_KEY:

@@ -11,6 +11,12 @@ package final class Table: Sendable {
         package let isUnique: Bool
         package let isReady: Bool
         let prefix: Key
+        package var clauses = IndexClauses()
+        /// The positions of the columns on which the entries of an index depend.
+        package var inputs: [Int] = []
+
+        /// Whether a foreign key can refer to it.
+        var isKey: Bool { isUnique && !clauses.isPartial }
     }
 
     package let schema: Bytes
@@ -29,11 +35,12 @@ package final class Table: Sendable {
     /// The positions of the columns by their names, and by those of their members.
     private let positions: [ArraySlice<UInt8>: Int]
     private let memberPositions: [ArraySlice<UInt8>: Int]
+    private let satisfies: PredicateTest?
 
     var rowPrefix: Key { paths[0].prefix }
     var indexes: ArraySlice<Path> { paths.dropFirst() }
 
-    package init(schema: Bytes, text: Bytes) throws(SQLError) {
+    package init(schema: Bytes, text: Bytes, satisfies: PredicateTest? = nil) throws(SQLError) {
         let invalid = SQLError(
             .dataCorrupted, "a table description in schema \(quoted(schema)) cannot be read",
             detail: "It begins with \(quoted(Bytes(text.prefix(100)))).",
@@ -63,7 +70,8 @@ package final class Table: Sendable {
             paths.append(
                 Path(
                     name: index.name, columns: try resolve(index.columns), isUnique: index.isUnique,
-                    isReady: index.isReady, prefix: prefix))
+                    isReady: index.isReady, prefix: prefix, clauses: index.clauses,
+                    inputs: index.clauses.isDeclared ? [] : try resolve(index.inputs)))
         }
         self.schema = schema
         self.text = text
@@ -71,6 +79,7 @@ package final class Table: Sendable {
         self.description = description
         self.positions = positions
         self.paths = paths
+        self.satisfies = satisfies
         descriptionKey = Self.descriptionKey(schema, description.name)
     }
 
@@ -88,12 +97,16 @@ package final class Table: Sendable {
 
     func position(of column: Bytes) -> Int? { positions[column[...]] }
 
+    func with(_ description: TableDescription) throws(SQLError) -> Table {
+        try Table(schema: schema, text: description.text, satisfies: satisfies)
+    }
+
     /// The same table after all its rows were rewritten.
     func withPlainRows(storage: Bytes?) throws(SQLError) -> Table {
         var plain = description
         plain.layout = RowLayout(storage: storage)
         plain.dropped.removeAll { position(of: $0) != nil }
-        return try Table(schema: schema, text: plain.text)
+        return try with(plain)
     }
 
     // MARK: Keys
@@ -113,7 +126,12 @@ package final class Table: Sendable {
     }
 
     /// The key of a row's entry in an index. A unique index has none for a row with a NULL.
-    func entry(in index: Path, of cells: [SQLCell], rowKey: Key) -> Key? {
+    func entry(in index: Path, of cells: [SQLCell], rowKey: Key) throws(SQLError) -> Key? {
+        if index.clauses.isDeclared { return nil }
+        if index.clauses.isPartial {
+            guard let satisfies else { throw SQLError(.internalError, "no test for a predicate") }
+            guard try satisfies(self, index, cells) else { return nil }
+        }
         guard index.isUnique else {
             let suffix = rowKey.bytes.dropFirst(rowPrefix.bytes.count)
             return Key(key(index, of: cells).bytes + "/".utf8 + suffix)
@@ -122,13 +140,24 @@ package final class Table: Sendable {
     }
 
     func entry(in index: Path, of row: StoredRow) throws(SQLError) -> Key? {
-        entry(in: index, of: try decode(row, columns: index.columns), rowKey: row.key)
+        try entry(in: index, of: decode(row, columns: index.inputs), rowKey: row.key)
     }
 
-    func pathEntry(in index: Path, of cells: [SQLCell], rowKey: Key) -> PathEntry? {
-        entry(in: index, of: cells, rowKey: rowKey).map {
+    func pathEntry(in index: Path, of cells: [SQLCell], rowKey: Key) throws(SQLError) -> PathEntry? {
+        try entry(in: index, of: cells, rowKey: rowKey).map {
             PathEntry(key: $0, value: rowKey.bytes, path: index, cells: cells)
         }
+    }
+
+    /// A row and its entries in all indexes.
+    func entries(ofRow key: Key, value: Bytes, cells: [SQLCell]) throws(SQLError) -> [PathEntry] {
+        var entries = [PathEntry(key: key, value: value, path: paths[0], cells: cells)]
+        for index in indexes {
+            if let entry = try pathEntry(in: index, of: cells, rowKey: key) {
+                entries.append(entry)
+            }
+        }
+        return entries
     }
 
     /// The columns whose values are part of a key; nil for a key of another table.

@@ -25,7 +25,7 @@ package final class TableLink: Equatable, Sendable {
             hint: "Run CALL martlet.refresh(). If this error persists, drop the key and add it.")
         guard let key = child.description.foreignKeys.first(where: { $0.id == id }),
             parent.description.foreignKeys.contains(where: key.agrees),
-            let path = parent.paths.first(where: { $0.name == key.parentKey && $0.isUnique })
+            let path = parent.paths.first(where: { $0.name == key.parentKey && $0.isKey })
         else { throw mismatch }
         (self.key, self.child, self.parent, parentPath) = (key, child, parent, path)
         columns = key.columns.compactMap(child.position)
@@ -74,7 +74,8 @@ package final class TableLink: Equatable, Sendable {
 
     private static func choosePath(of table: Table, for columns: [Int]) -> (Int, [Int]) {
         var best = (path: 0, order: [Int]())
-        for (number, path) in table.paths.enumerated() where path.isReady {
+        for (number, path) in table.paths.enumerated()
+        where path.isReady && !path.clauses.isPartial {
             // An entry has to move with each column of the key. A unique index omits NULLs.
             let hasAllChildren = path.columns.allSatisfy {
                 !path.isUnique || columns.contains($0) || table.description.columns[$0].isNotNull

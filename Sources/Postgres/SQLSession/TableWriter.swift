@@ -73,15 +73,15 @@ package final class TableWriter {
         change.moves = [Move(path: table.paths[0], from: old?.key, to: change.new?.key)]
         let oldCells = try old.map { row throws(SQLError) in
             table.indexes.isEmpty
-                ? [] : try table.decode(row, columns: table.indexes.flatMap(\.columns))
+                ? [] : try table.decode(row, columns: table.indexes.flatMap(\.inputs))
         }
         for index in table.indexes {
             var move = Move(path: index)
             if let old, let oldCells {
-                move.from = table.entry(in: index, of: oldCells, rowKey: old.key)
+                move.from = try table.entry(in: index, of: oldCells, rowKey: old.key)
             }
             if let new = change.new {
-                move.to = table.entry(in: index, of: change.cells, rowKey: new.key)
+                move.to = try table.entry(in: index, of: change.cells, rowKey: new.key)
             }
             // An entry contains the row key, so it is written again when that changes.
             if move.from != move.to || old?.key != change.new?.key { change.moves.append(move) }
@@ -134,7 +134,7 @@ package final class TableWriter {
         guard let change = prepared else { return }
         prepared = nil
         if let old = change.old,
-            change.moves.contains(where: { $0.path.isUnique && $0.from != $0.to })
+            change.moves.contains(where: { $0.path.isKey && $0.from != $0.to })
         {
             try transaction.excludeKeySharers(of: old.key, in: table, waits: true)
         }
@@ -282,7 +282,7 @@ package final class TableWriter {
     /// The keys that `FOR KEY SHARE` protects. The cluster lacks an index of this transaction.
     private func uniqueKeys(of row: StoredRow) throws(SQLError) -> [Key] {
         var keys = [row.key]
-        for index in table.indexes where index.isUnique && index.isReady {
+        for index in table.indexes where index.isKey && index.isReady {
             if let key = try table.entry(in: index, of: row),
                 transaction.buffer.change(of: key) == nil
             {

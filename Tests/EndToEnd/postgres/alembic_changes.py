@@ -140,6 +140,7 @@ CHANGES = {
     "add_check": Change(*CHECK_SCRIPT, **CHECKED),
     "drop_check": Change(*reversed(CHECK_SCRIPT), before=CHECKED),
     "add_primary_key": Change(*KEY_SCRIPT, before={"key": None}),
+    "drop_primary_key": Change(*reversed(KEY_SCRIPT), key=None),
     "create_child_table": Change(before={"table": None}, parent=reference(ondelete="SET NULL")),
     "add_foreign_key": Change(parent=reference(deferrable=True, initially="DEFERRED")),
     "add_referring_column": Change(new=column("new", sa.Integer), parent=reference("new")),
@@ -165,15 +166,13 @@ CHANGES = {
         price=None,
         **INDEXED,
     ),
+    "partial_index": Change(index=index("large", "size", postgresql_where=sa.text("size > 3"))),
+    "expression_index": Change(index=index("lower_name", sa.text("lower(name)"))),
+    "gin_index": Change(new=column("new", JSONB), index=index("g", "new", postgresql_using="gin")),
 }
 
 # PostgreSQL makes these changes, and the extension refuses them.
 REFUSED = {
-    "drop_primary_key": Change(*reversed(KEY_SCRIPT)),
-    "recreate_table": Change(batch("batch.drop_column('price')", "always"), "pass"),
-    "partial_index": Change(index=index("large", "size", postgresql_where=sa.text("size > 3"))),
-    "expression_index": Change(index=index("lower_name", sa.text("lower(name)"))),
-    "gin_index": Change(new=column("new", JSONB), index=index("g", "new", postgresql_using="gin")),
     "deferrable_unique": Change(unique=unique("name", name="one_name", deferrable=True)),
     "nulls_not_distinct": Change(unique=unique("id", name="u", postgresql_nulls_not_distinct=True)),
     "exclusion": Change(

@@ -1,6 +1,6 @@
 """Two Django models, and a series of migrations with every kind of operation."""
 
-from django.contrib.postgres.indexes import BTreeIndex
+from django.contrib.postgres.indexes import BrinIndex, BTreeIndex
 from django.contrib.postgres.operations import AddIndexConcurrently, RemoveIndexConcurrently
 from django.db import migrations, models
 
@@ -57,6 +57,10 @@ INDEXES = [
     title(),
     migrations.AlterField("Book", "pages", models.PositiveIntegerField(db_index=True)),
     migrations.AddIndex("Book", models.Index(fields=["pages"], name="by_pages")),
+    migrations.AddIndex("Book", BrinIndex(fields=["pages"], name="pages_brin")),
+    migrations.AddIndex(
+        "Book", models.Index(fields=["title"], condition=models.Q(pages=1), name="thin")
+    ),
     AddIndexConcurrently("Book", BTreeIndex(fields=["pages"], name="pages_btree")),
     migrations.AlterField("Book", "pages", models.IntegerField()),
     migrations.RemoveIndex("Book", "by_pages"),

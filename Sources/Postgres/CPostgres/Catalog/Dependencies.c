@@ -106,6 +106,17 @@ static void note_drop(ObjectAddress object) {
                "Use REASSIGN OWNED, or drop it by its name.");
 }
 
+// The hook runs before the new name becomes visible, so the old texts can still be parsed.
+static void note_new_name(ObjectAddress object) {
+    ListCell *cell;
+    foreach (cell, list_difference_oid(users_of(object), effects->tables)) {
+        effects->tables = lappend_oid(effects->tables, lfirst_oid(cell));
+        // handle_rename does this for the table's own columns.
+        if (lfirst_oid(cell) != object.objectId)
+            effects->indexes = list_concat(effects->indexes, parse_indexes(lfirst_oid(cell)));
+    }
+}
+
 static void note_access(ObjectAccessType access, Oid class, Oid oid, int column, void *argument) {
     if (next_access) next_access(access, class, oid, column, argument);
     // An exit drops temporary tables while `effects` still points at the aborted statement.
@@ -124,11 +135,13 @@ static void note_access(ObjectAccessType access, Oid class, Oid oid, int column,
         if (link) effects->dropped_keys = lappend(effects->dropped_keys, link);
     }
     if (access == OAT_POST_ALTER && IsA(statement, AlterEnumStmt) &&
-        ((AlterEnumStmt *)statement)->oldVal)
+        ((AlterEnumStmt *)statement)->oldVal) {
+        note_new_name(object);
         note_changed_type(oid);
+    }
     if (access == OAT_POST_ALTER &&
         (IsA(statement, RenameStmt) || IsA(statement, AlterObjectSchemaStmt)))
-        effects->tables = list_concat_unique_oid(effects->tables, users_of(object));
+        note_new_name(object);
     MemoryContextSwitchTo(outer);
 }
 
@@ -165,6 +178,7 @@ void apply_effects(const Effects *noted, Oid handled) {
         CommandCounterIncrement();
         if (lfirst_oid(cell) != handled) share_catalog(lfirst_oid(cell));
     }
+    reword_indexes(noted->indexes);
     foreach (cell, noted->retyped) require_unaffected_rows(lfirst_oid(cell), noted->statement);
 }
 

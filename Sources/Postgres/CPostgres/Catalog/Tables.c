@@ -62,6 +62,18 @@ List *tables_in_schema(Oid schema) {
     return tables;
 }
 
+static bool is_described_as(Oid relation, const char *name) {
+    return is_martlet_table(relation) && strcmp(read_table(relation)->description.name, name) == 0;
+}
+
+Oid table_described_as(const char *schema_name, const char *name) {
+    Oid schema = get_namespace_oid(schema_name, true), named = get_relname_relid(name, schema);
+    ListCell *cell;
+    foreach (cell, is_described_as(named, name) ? NIL : tables_in_schema(schema))
+        if (is_described_as(lfirst_oid(cell), name)) return lfirst_oid(cell);
+    return named;
+}
+
 Oid owner_of(Oid relation) {
     return GetSysCacheOid1(RELOID, Anum_pg_class_relowner, ObjectIdGetDatum(relation));
 }
@@ -100,6 +112,7 @@ void store_problem(Oid relation, const char *problem) {
 
 void store_description(Oid relation, const char *text) {
     store_options(relation, text, "");
+    forget_predicates();
     copy_key_constraints(relation);
     update_reference_triggers(relation);
 }

@@ -178,6 +178,7 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
         release_table_locks(InvalidSubTransactionId);
         martlet_end_transaction();
         forget_pending_checks();
+        forget_predicates();
         has_run_query = has_imported_snapshot = false;
         first_local_write = InvalidSubTransactionId;
         // An executor that has failed may be freed later, when its snapshot's address is reused.
@@ -199,6 +200,7 @@ static void end_subtransaction(SubXactEvent event, SubTransactionId id,
     if (proc_exit_inprogress || event != SUBXACT_EVENT_ABORT_SUB) return;
     martlet_roll_back_subtransaction(id);
     roll_back_pending_checks(id);
+    forget_predicates();
     roll_back_locks(id);
     release_table_locks(id);
     if (first_local_write >= id) first_local_write = InvalidSubTransactionId;

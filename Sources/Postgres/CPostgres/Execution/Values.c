@@ -48,8 +48,7 @@ Datum martlet_encoding(PG_FUNCTION_ARGS) {
     PG_RETURN_TEXT_P(cstring_to_text(encoding_names[encoding]));
 }
 
-// Returns the level for AtEOXact_GUC. An error restores the settings too.
-static int fix_settings(void) {
+int fix_settings(void) {
     static const char *const settings[][2] = {
         {"DateStyle", "ISO, MDY"}, {"IntervalStyle", "postgres"}, {"TimeZone", "UTC"},
         {"bytea_output", "hex"},   {"extra_float_digits", "1"},   {"lc_monetary", "C"},

@@ -77,7 +77,7 @@ static void choose_parent_key(MartletForeignKey *key, const Table *parent, List 
                 errhint("Name each column once."));
     for (int number = 0; number < parent->description.path_count; number++) {
         const MartletPath *path = &parent->description.paths[number];
-        if (!path->is_unique || !path->is_ready) continue;
+        if (!path->is_unique || !path->is_ready || path->clauses.predicate) continue;
         List *columns = NIL;
         for (int i = 0; i < path->column_count; i++)
             columns = lappend(

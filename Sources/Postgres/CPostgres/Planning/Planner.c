@@ -152,12 +152,14 @@ Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int number, List *cla
 Access *choose_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
     Table *table = rel->fdw_private;
     const MartletPath *path = &table->description.paths[number];
+    if (!path->is_ready || !predicate_implied_by(table->predicates[number], clauses, false))
+        return NULL;
     Access *access = partial_access(root, rel, number, clauses);
     // A unique index has no entry for a row with a NULL.
     int restricted = list_length(access->values) + (access->lower || access->upper);
     for (int i = restricted; path->is_unique && i < path->column_count; i++)
         if (!table->columns[path->columns[i]].is_not_null) return NULL;
-    return path->is_ready ? access : NULL;
+    return access;
 }
 
 bool is_exact(RelOptInfo *rel, const Access *access, List *clauses) {
@@ -189,6 +191,9 @@ double estimate_access(PlannerInfo *root, RelOptInfo *rel, const Access *access,
                         : estimate_list_length(root,
                                                list_nth(access->values, access->list_position));
     Selectivity share = clauselist_selectivity(root, access->clauses, rel->relid, JOIN_INNER, NULL);
+    List *predicate = ((Table *)rel->fdw_private)->predicates[access->path];
+    if (!predicate_implied_by(predicate, access->clauses, false))
+        share *= clauselist_selectivity(root, predicate, rel->relid, JOIN_INNER, NULL);
     double rows = clamp_row_est(by_key ? probes : rel->tuples * share);
     // A lookup also wins in a tiny table, because a scan causes more conflicts.
     *startup = REQUEST_COST * (by_key ? 1 : 2) + (access->path > 0 ? REQUEST_COST : 0);
@@ -202,14 +207,16 @@ static void add_paths(PlannerInfo *root, RelOptInfo *rel, Relids outer) {
     ParamPathInfo *parameters = get_baserel_parampathinfo(root, rel, outer);
     List *clauses = list_concat_copy(rel->baserestrictinfo,
                                      parameters ? parameters->ppi_clauses : NIL);
-    for (int number = 0; number < ((Table *)rel->fdw_private)->description.path_count; number++) {
+    Table *table = rel->fdw_private;
+    for (int number = 0; number < table->description.path_count; number++) {
         // The direction 0 promises no order, which is cheaper for text.
         for (int direction = 1; direction >= -1; direction--) {
             Access *access = choose_access(root, rel, number, clauses);
             if (!access) break;
             access->is_reverse = direction < 0;
             List *order = direction ? order_of(root, rel, access) : NIL;
-            if (order == NIL && (direction || (number > 0 && access->clauses == NIL))) continue;
+            bool has_all_rows = !access->clauses && !table->predicates[number];
+            if (order == NIL && (direction || (number > 0 && has_all_rows))) continue;
             Cost startup, total;
             double rows = estimate_access(root, rel, access, &startup, &total);
             rows = Min(rows, parameters ? parameters->ppi_rows : rel->rows);
@@ -239,7 +246,7 @@ static List *outer_candidates(PlannerInfo *root, RelOptInfo *rel) {
     for (int number = 0; number < table->description.path_count; number++) {
         const MartletPath *path = &table->description.paths[number];
         Relids all = rel->lateral_relids;
-        for (int i = 0; i < path->column_count; i++) {
+        for (int i = 0; path->is_ready && i < path->column_count; i++) {
             Column *column = &table->columns[path->columns[i]];
             List *clauses = list_concat_copy(
                 rel->joininfo, !rel->has_eclass_joins ? NIL

@@ -5,6 +5,7 @@
 #include "access/sysattr.h"
 #include "foreign/foreign.h"
 #include "jit/jit.h"
+#include "optimizer/optimizer.h"
 #include "optimizer/planner.h"
 #include "parser/parsetree.h"
 
@@ -61,9 +62,8 @@ static bool has_columns(const Table *table, const MartletPath *path, List *eleme
 }
 
 // PostgreSQL would look for the conflict target among the local indexes, and a foreign table has
-// none. So the target is removed, and the numbers of its paths take the place of its predicate,
-// which only partial indexes need.
-static void resolve_conflict_target(OnConflictExpr *clause, Oid oid) {
+// none. So the target is removed, and the numbers of its paths take the place of its predicate.
+static void resolve_conflict_target(OnConflictExpr *clause, Oid oid, Index entry) {
     Relation relation = table_open(oid, NoLock);
     Table *table = open_table(relation);
     table_close(relation, NoLock);
@@ -73,6 +73,10 @@ static void resolve_conflict_target(OnConflictExpr *clause, Oid oid) {
     for (int number = 0; number < table->description.path_count; number++) {
         const MartletPath *path = &table->description.paths[number];
         if (!path->is_unique || !path->is_ready) continue;
+        if (clause->arbiterElems != NIL &&
+            !predicate_implied_by(read_predicate(oid, path->clauses.predicate, entry),
+                                  (List *)clause->arbiterWhere, false))
+            continue;
         if (name ? strcmp(name, path->name) == 0
                  : clause->arbiterElems == NIL || has_columns(table, path, clause->arbiterElems))
             arbiters = lappend_int(arbiters, number);
@@ -91,7 +95,8 @@ static void finish_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo 
     if (next_upper_paths) next_upper_paths(root, stage, input, output, extra);
     if (stage != UPPERREL_FINAL || !root->parse->onConflict) return;
     Oid relation = rt_fetch(root->parse->resultRelation, root->parse->rtable)->relid;
-    if (is_martlet_table(relation)) resolve_conflict_target(root->parse->onConflict, relation);
+    if (is_martlet_table(relation))
+        resolve_conflict_target(root->parse->onConflict, relation, root->parse->resultRelation);
 }
 
 void install_query_hooks(void) {

@@ -1,5 +1,6 @@
 // Replaces calls of PostgreSQL's own functions that would not know about Martlet: those for
-// sequences (Sequences.c), and the one that prints a constraint (Constraints.c).
+// sequences (Sequences.c), and the one that prints a constraint (Constraints.c). It also adds the
+// tables and indexes in Martlet to pg_tables and pg_indexes.
 #include "extension.h"
 
 #include "access/htup_details.h"
@@ -30,11 +31,51 @@ static FuncExpr *private_call(Oid function, Oid sequence) {
                         COERCE_EXPLICIT_CALL);
 }
 
-void require_update(void) {
-    if (!OidIsValid(own_function("enforce_foreign_keys", NULL, 0)))
+static void require_version(bool is_installed) {
+    if (!is_installed)
         ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
                 errmsg("the extension martlet is older than its library"),
                 errhint("Run ALTER EXTENSION martlet UPDATE."));
+}
+
+void require_update(void) {
+    require_version(OidIsValid(own_function("enforce_foreign_keys", NULL, 0)));
+}
+
+bool has_version_1_2(void) {
+    return OidIsValid(get_relname_relid("pg_indexes", get_namespace_oid("martlet", true)));
+}
+
+void require_version_1_2(void) { require_version(has_version_1_2()); }
+
+// The name of a view of PostgreSQL that omits foreign tables, if the entry is one, or NULL.
+static const char *incomplete_view(const RangeTblEntry *entry) {
+    if (entry->rtekind != RTE_SUBQUERY) return NULL;
+#if PG_MAJORVERSION_NUM >= 17
+    Oid view = entry->relid;
+#else
+    // The rewriter leaves the view as the first entry of its own query.
+    List *inner = entry->subquery->rtable;
+    Oid view = inner ? linitial_node(RangeTblEntry, inner)->relid : InvalidOid;
+#endif
+    if (!OidIsValid(view) || view >= FirstNormalObjectId) return NULL;
+    const char *name = get_rel_name(view);
+    bool is_incomplete = strcmp(name, "pg_tables") == 0 || strcmp(name, "pg_indexes") == 0;
+    return is_incomplete && has_version_1_2() ? name : NULL;
+}
+
+// The new query reads the view again, and so checks its privileges.
+static Query *complete_views(Query *query) {
+    ListCell *cell;
+    foreach (cell, query->rtable) {
+        RangeTblEntry *entry = lfirst(cell);
+        const char *name = incomplete_view(entry);
+        if (!name) continue;
+        char *text = psprintf("TABLE pg_catalog.%s UNION ALL TABLE martlet.%s", name, name);
+        RawStmt *raw = linitial(pg_parse_query(text));
+        entry->subquery = linitial(pg_analyze_and_rewrite_fixedparams(raw, text, NULL, 0, NULL));
+    }
+    return query;
 }
 
 static bool is_sequence_entry(const RangeTblEntry *entry) {
@@ -98,7 +139,8 @@ static Node *with_default_arguments(Node *node) {
 
 static bool has_replacement(Node *node, void *context) {
     if (!node) return false;
-    if (IsA(node, RangeTblEntry)) return is_sequence_entry((RangeTblEntry *)node);
+    if (IsA(node, RangeTblEntry))
+        return is_sequence_entry((RangeTblEntry *)node) || incomplete_view((RangeTblEntry *)node);
     if (IsA(node, Query))
         return query_tree_walker((Query *)node, has_replacement, context, QTW_EXAMINE_RTES_BEFORE);
     return OidIsValid(replacement_of(node)) ||
@@ -109,7 +151,7 @@ static Node *redirect(Node *node, void *context) {
     if (!node) return NULL;
     if (IsA(node, Query))
         return (Node *)redirect_sequence_scans(
-            query_tree_mutator((Query *)node, redirect, context, 0));
+            complete_views(query_tree_mutator((Query *)node, redirect, context, 0)));
     node = expression_tree_mutator(with_default_arguments(node), redirect, context);
     Oid function = replacement_of(node);
     if (!OidIsValid(function)) return node;

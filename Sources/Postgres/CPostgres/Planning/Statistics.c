@@ -45,9 +45,12 @@ static void describe_relation(PlannerInfo *root, Oid oid, bool is_parent, RelOpt
     Relation relation = table_open(oid, NoLock);
     Table *table = rel->fdw_private = open_table(relation);
     table_close(relation, NoLock);
+    table->predicates = palloc0(sizeof(List *) * table->description.path_count);
     for (int i = 0; i < table->description.path_count; i++) {
         const MartletPath *path = &table->description.paths[i];
-        if (path->is_unique && path->is_ready)
+        if (!path->is_ready) continue;
+        table->predicates[i] = read_predicate(oid, path->clauses.predicate, rel->relid);
+        if (path->is_unique && !path->clauses.predicate)
             rel->indexlist = lappend(rel->indexlist, unique_index(rel, table, path));
     }
 }

@@ -141,6 +141,8 @@ static bool keeps_values(Oid relation, AttrNumber number, AlterTableCmd *action)
     Encoding encoding = encoding_of(type, GetColumnDefCollation(NULL, column, type));
     // A read adds the zeros or spaces that a modifier asks for. Without it, the rows need them.
     bool keeps_padding = modifier >= 0 || old_modifier < 0;
+    // A new collation or scale may move rows into a partial index, or out of it.
+    if (is_in_predicate(relation, action->name)) return false;
     return is_plain_cast(action) && encoding == encoding_of(old, collation) &&
            (encoding == AS_INTEGER || encoding == AS_TEXT ||
             ((encoding == AS_DECIMAL || encoding == AS_PADDED) && keeps_padding));
@@ -166,6 +168,7 @@ static void change_type(Alteration *alteration, AlterTableCmd *action) {
     drop_obstructing_keys(relation, list_make1(action));
     change_columns(alteration, action);
     copy_key_constraints(relation);
+    reword_indexes(parse_indexes(relation));
     if (rows)
         put_rows(relation, rows);
     else
@@ -327,9 +330,11 @@ bool handle_rename(const Command *command, RenameStmt *statement) {
         (rename_foreign_key(relation, name, new_name) || rename_key(relation, name, new_name)))
         return true;
     if (!name) require_new_name(relation, new_name);
+    bool is_column = kind == OBJECT_COLUMN || kind == OBJECT_ATTRIBUTE;
+    List *indexes = is_column ? parse_indexes(relation) : NIL;
     run_locally(command, statement);
     if (!name) change_table(relation, (MartletChange){.kind = CHANGE_RENAME, .name = new_name});
-    bool is_column = kind == OBJECT_COLUMN || kind == OBJECT_ATTRIBUTE;
     adopt_columns(relation, name, is_column ? new_name : NULL);
+    reword_indexes(indexes);
     return true;
 }

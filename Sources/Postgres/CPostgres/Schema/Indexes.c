@@ -4,6 +4,7 @@
 #include "catalog/pg_constraint.h"
 #include "commands/defrem.h"
 #include "funcapi.h"
+#include "parser/parse_target.h"
 
 typedef struct {
     Oid relation;
@@ -85,28 +86,28 @@ void require_new_name(Oid relation, const char *name) {
                 errmsg("relation \"%s\" already exists", name), errhint("Choose another name."));
 }
 
-static void add_index(Oid relation, const char *name, List *columns, bool is_unique,
-                      MartletConstraint constraint, bool is_concurrent) {
+// `change` has the name, if any, and the kind of the index.
+static void add_index(Oid relation, List *columns, MartletChange change) {
+    const char *name = change.name;
+    MartletConstraint constraint = change.constraint;
     if (name) require_new_name(relation, name);
     if (list_length(columns) > INDEX_MAX_KEYS)
         ereport(ERROR, errcode(ERRCODE_TOO_MANY_COLUMNS),
                 errmsg("cannot use more than %d columns in an index", INDEX_MAX_KEYS));
     if (!name && constraint == FOR_PRIMARY_KEY) name = choose_name(relation, NIL, "pkey");
     if (!name && constraint == FOR_UNIQUE) name = choose_name(relation, columns, "key");
-    if (!name) name = choose_name(relation, columns, "idx");
     const char **names = palloc(sizeof(char *) * list_length(columns));
     ListCell *cell;
-    foreach (cell, columns) names[foreach_current_index(cell)] = strVal(lfirst(cell));
+    foreach (cell, columns) names[change.column_count++] = strVal(lfirst(cell));
+    change.kind = CHANGE_ADD_INDEX, change.name = name, change.columns = names;
+    change.allows_steps = may_commit;
     lock_when_idle(relation);
-    change_table(relation, (MartletChange){.kind = CHANGE_ADD_INDEX,
-                                           .name = name,
-                                           .columns = names,
-                                           .column_count = list_length(columns),
-                                           .is_unique = is_unique,
-                                           .allows_steps = may_commit,
-                                           .is_concurrent = is_concurrent,
-                                           .constraint = constraint});
-    if (!path_named(read_table(relation), name)->is_ready) build_in_steps(relation, name, true);
+    change_table(relation, change);
+    if (change.clauses.method)
+        ereport(WARNING, errmsg("index \"%s\" is only declared, and speeds up no query", name),
+                errhint("Martlet stores only B-tree and hash indexes on columns."));
+    else if (!path_named(read_table(relation), name)->is_ready)
+        build_in_steps(relation, name, true);
 }
 
 static void ignore_storage(List *included, List *options, const char *tablespace) {
@@ -125,8 +126,9 @@ void add_constraint(Oid relation, Constraint *constraint) {
     if (constraint->nulls_not_distinct) refuse("NULLS NOT DISTINCT", "Make the columns NOT NULL.");
     if (constraint->indexname) refuse("USING INDEX", "List the columns of the constraint.");
     ignore_storage(constraint->including, constraint->options, constraint->indexspace);
-    add_index(relation, constraint->conname, constraint->keys, true,
-              constraint->contype == CONSTR_PRIMARY ? FOR_PRIMARY_KEY : FOR_UNIQUE, false);
+    MartletConstraint kind = constraint->contype == CONSTR_PRIMARY ? FOR_PRIMARY_KEY : FOR_UNIQUE;
+    add_index(relation, constraint->keys,
+              (MartletChange){.name = constraint->conname, .is_unique = true, .constraint = kind});
 }
 
 bool drop_constraint(Oid relation, const char *name, DropBehavior behavior) {
@@ -169,43 +171,67 @@ bool rename_index(RangeVar *name, const char *new_name) {
 
 // Directions, operator classes and included columns only affect speed, so they are ignored. In a
 // unique index, a collation or an operator class could change what is equal.
-static List *columns_of(IndexStmt *statement) {
+static List *columns_of(IndexStmt *statement, bool is_declared) {
     List *columns = NIL;
     ListCell *cell;
     foreach (cell, statement->indexParams) {
         IndexElem *element = lfirst(cell);
-        if (!element->name) refuse("indexes on expressions", "Index a generated column instead.");
+        if (element->name) columns = lappend(columns, makeString(element->name));
+        if (is_declared) continue;
         if (statement->unique && (element->collation || element->opclass))
             refuse("a collation or operator class in a unique index", "Omit it.");
         if (element->collation || element->opclass)
             ignore_clause("the collation and operator class of an index column");
         if (element->ordering == SORTBY_DESC || element->nulls_ordering == SORTBY_NULLS_FIRST)
             ignore_clause("the direction of an index column");
-        columns = lappend(columns, makeString(element->name));
     }
     return columns;
 }
 
-bool handle_create_index(IndexStmt *statement) {
+// A column in parentheses is no expression.
+static void unwrap_columns(List *elements) {
+    ListCell *cell;
+    foreach (cell, elements) {
+        IndexElem *element = lfirst(cell);
+        ColumnRef *column = (ColumnRef *)element->expr;
+        if (column && IsA(column, ColumnRef) && list_length(column->fields) == 1)
+            element->name = strVal(linitial(column->fields));
+    }
+}
+
+static const char *name_of(Oid relation, IndexStmt *statement) {
+    List *labels = NIL;
+    ListCell *cell;
+    foreach (cell, statement->indexParams) {
+        IndexElem *element = lfirst(cell);
+        char *label = element->name ? element->name : FigureIndexColname(element->expr);
+        labels = lappend(labels, makeString(label ? label : "expr"));
+    }
+    return statement->idxname ? statement->idxname : choose_name(relation, labels, "idx");
+}
+
+bool handle_create_index(const Command *command, IndexStmt *statement) {
     Oid relation = lock_table(statement->relation);
     if (!OidIsValid(relation)) return false;
     require_no_pending_checks(relation, "CREATE INDEX");
     if (statement->concurrent && !may_commit)
         ereport(WARNING, errmsg("CONCURRENTLY has no effect inside a transaction block"),
                 errhint("Run the statement alone, so that other sessions can write the table."));
-    if (strcmp(statement->accessMethod, "btree") != 0 && strcmp(statement->accessMethod,
-        "hash") != 0)
-        refuse("this index method", "Omit USING.");
-    if (statement->whereClause) refuse("partial indexes", "Index a generated column instead.");
     if (statement->nulls_not_distinct) refuse("NULLS NOT DISTINCT", "Make the columns NOT NULL.");
     ignore_storage(statement->indexIncludingParams, statement->options, statement->tableSpace);
     if (!may_commit) lock_on_all_servers(relation);
-    if (statement->if_not_exists && is_taken(relation, statement->idxname))
+    if (statement->if_not_exists && is_taken(relation, statement->idxname)) {
         ereport(NOTICE, errcode(ERRCODE_DUPLICATE_TABLE),
                 errmsg("relation \"%s\" already exists, skipping", statement->idxname));
-    else
-        add_index(relation, statement->idxname, columns_of(statement), statement->unique,
-                  FOR_NO_CONSTRAINT, statement->concurrent && may_commit);
+        return true;
+    }
+    unwrap_columns(statement->indexParams);
+    MartletChange change = {.name = name_of(relation, statement),
+                            .is_unique = statement->unique,
+                            .is_concurrent = statement->concurrent && may_commit};
+    change.clauses = clauses_of(relation, statement, command->text);
+    if (change.clauses.predicate || change.clauses.method) require_version_1_2();
+    add_index(relation, columns_of(statement, change.clauses.method), change);
     return true;
 }
 
@@ -250,7 +276,7 @@ bool handle_reindex(ReindexStmt *statement) {
     }
     const MartletDescription *table = &read_table(index.relation)->description;
     for (int i = 1; i < table->path_count; i++)
-        if (!name || strcmp(name, table->paths[i].name) == 0)
+        if ((!name || strcmp(name, table->paths[i].name) == 0) && !table->paths[i].clauses.method)
             build_in_steps(index.relation, table->paths[i].name, false);
     return true;
 }

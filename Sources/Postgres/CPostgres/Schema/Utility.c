@@ -218,7 +218,7 @@ static bool handle(const Command *command, Node *statement) {
         return false;
     }
     case T_RenameStmt: return handle_rename(command, (void *)copyObject(statement));
-    case T_IndexStmt: return handle_create_index((void *)copyObject(statement));
+    case T_IndexStmt: return handle_create_index(command, (void *)copyObject(statement));
     case T_ReindexStmt: return handle_reindex((void *)copyObject(statement));
     case T_CopyStmt: return handle_copy(command, (void *)copyObject(statement));
     case T_ConstraintsSetStmt: return handle_set_constraints(command,

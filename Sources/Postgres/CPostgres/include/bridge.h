@@ -51,6 +51,12 @@ typedef struct {
 
 typedef enum { FOR_NO_CONSTRAINT, FOR_UNIQUE, FOR_PRIMARY_KEY } MartletConstraint;
 
+// See IndexClauses. Only a partial index has a predicate, and only a declared one a method.
+typedef struct {
+    const char *NULLABLE predicate, *NULLABLE method;
+    MartletTexts expressions, operator_classes, used_columns;
+} MartletClauses;
+
 // The row key, which may have no columns, or an index.
 typedef struct {
     const char *name;
@@ -58,6 +64,7 @@ typedef struct {
     const int *columns;
     bool is_unique, is_ready;
     MartletConstraint constraint;
+    MartletClauses clauses;
 } MartletPath;
 
 typedef struct {
@@ -165,10 +172,11 @@ typedef enum {
 
 typedef enum {
     CHANGE_COLUMNS,          // catalog, and for a renamed column name and new_name
-    CHANGE_ADD_INDEX,        // name, columns, constraint, and the Booleans
+    CHANGE_ADD_INDEX,        // name, columns, constraint, clauses, and the Booleans
     CHANGE_FILL_INDEX,       // name
     CHANGE_FINISH_INDEX,     // name
     CHANGE_DROP_INDEX,       // name
+    CHANGE_REWORD_INDEX,     // name, clauses
     CHANGE_REINDEX,          // name, or none for all
     CHANGE_PUT_FOREIGN_KEY,  // key
     CHANGE_DROP_FOREIGN_KEY, // key
@@ -194,6 +202,7 @@ typedef struct {
     MartletConstraint constraint;
     const MartletForeignKey *NULLABLE key;
     MartletCell value;
+    MartletClauses clauses;
 } MartletChange;
 
 // See SequenceDefinition and Sequences. The last two members are the state that is read or written.
@@ -235,6 +244,9 @@ bool martlet_host_lock(uint64_t hash, bool is_shared, int milliseconds, int sock
 void martlet_host_unlock(uint64_t hash, bool is_shared);
 bool martlet_host_is_excluded(uint64_t hash);
 int martlet_host_lock_capacity(void);
+// Evaluates the predicate of an index. It reports an error like martlet_host_lock.
+bool martlet_host_test_row(const char *schema, const char *table, const char *predicate,
+                           const MartletCell *cells, int count, bool *is_true);
 // Shows a wait in the cluster in pg_stat_activity.
 void martlet_host_report_wait(bool is_waiting);
 

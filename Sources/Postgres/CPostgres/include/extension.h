@@ -73,9 +73,14 @@ typedef struct {
     const char *text;
     MartletDescription description;
     Column *columns;
+    // Only for the planner: the conditions of each partial path.
+    List **predicates;
 } Table;
 
 extern const char *const encoding_names[];
+// Sets the styles of dates and the like. Returns the level for AtEOXact_GUC. An error restores the
+// settings too.
+int fix_settings(void);
 Encoding encoding_of(Oid type, Oid collation);
 MartletCell cell_of(const Column *column, Datum value, bool is_null);
 // A value of a condition has the encoding of its column, but may have another type.
@@ -92,6 +97,8 @@ const MartletCluster *schema_cluster(Oid schema);
 bool is_martlet_server(const char *name);
 bool is_martlet_table(Oid relation);
 List *tables_in_schema(Oid schema);
+// A table keeps the name in its description until a rename has reached both.
+Oid table_described_as(const char *schema, const char *name);
 Oid owner_of(Oid relation);
 const char *stored_description(Oid relation);
 void store_description(Oid relation, const char *text);
@@ -166,8 +173,10 @@ void drop_obstructing_keys(Oid relation, List *actions);
 
 // Queries.c and Redirects.c
 void install_query_hooks(void);
-// Raises an error if the SQL objects of the extension are older than its library.
+// Raises an error if the SQL objects of the extension are older than version 1.1.
 void require_update(void);
+bool has_version_1_2(void);
+void require_version_1_2(void);
 // A function in the schema martlet, or InvalidOid while the extension is created or dropped.
 Oid own_function(const char *name, const Oid *types, int count);
 // Makes an expression or a query use the sequences and constraints in Martlet.
@@ -218,13 +227,29 @@ bool drop_constraint(Oid relation, const char *name, DropBehavior behavior);
 void require_new_name(Oid relation, const char *name);
 bool rename_key(Oid relation, const char *name, const char *new_name);
 bool rename_index(RangeVar *name, const char *new_name);
-bool handle_create_index(IndexStmt *statement);
+bool handle_create_index(const Command *command, IndexStmt *statement);
 bool handle_drop_index(const Command *command, DropStmt *statement);
 bool is_martlet_index(RangeVar *name);
 bool handle_reindex(ReindexStmt *statement);
 bool handle_copy(const Command *command, CopyStmt *statement);
 List *schemas_for(RangeVar *name);
 const MartletPath *path_named(const Table *table, const char *name);
+
+// IndexClauses.c
+// Checks the predicate and the elements of a new index, and returns them as they are stored.
+MartletClauses clauses_of(Oid relation, IndexStmt *statement, const char *source);
+// The predicate as the planner's list of conditions on an entry of the range table.
+List *read_predicate(Oid relation, const char *predicate, Index entry);
+bool is_in_predicate(Oid relation, const char *column);
+// Parses the clauses of a table before a name in them changes. `reword_indexes` stores them again.
+List *parse_indexes(Oid relation);
+void reword_indexes(List *parsed);
+
+// Predicates.c
+// Drops the compiled predicates, because the catalog may change.
+void forget_predicates(void);
+// Returns the error with which martlet_host_test_row has failed, once, and otherwise NULL.
+ErrorData *take_predicate_error(void);
 
 // TableLocks.c
 // Extends a local lock that excludes writers. It does nothing for a local table.
@@ -267,6 +292,8 @@ typedef struct {
     List *tables, *dropped_sequences, *dropped_keys, *restarted;
     // The tables that use an enum with a renamed value, or a row type with other fields.
     List *retyped;
+    // The indexes of the tables in which a name has changed, as parsed before.
+    List *indexes;
 } Effects;
 
 // The effects of the running utility statement, or NULL.

@@ -9,6 +9,8 @@ final class Migration {
     var sweptSchemas: Set<Bytes> = []
     /// The stored keys that the commit deletes as ranges, including those of undone statements.
     var clearedKeys: Int64 = 0
+    /// The generations of the tables whose row keys the transaction has dropped.
+    var unkeyedTables: Set<Bytes> = []
     private(set) lazy var id = cluster.transport.uniqueName()
     private(set) lazy var locks = TableLocks(on: cluster, owner: id)
     private let cluster: Cluster

@@ -10,7 +10,7 @@ package import Base
 
 extension SchemaChange {
     /// The primary key of an empty table becomes its row key. Existing rows keep their keys, and
-    /// get a unique index.
+    /// get a unique index, unless the transaction has dropped their row key.
     /// - Parameter allowsSteps: the index of a large table may be returned unready, as is
     ///   any index that is passed so. The caller then commits, and calls `fill` and `finish`.
     package func add(_ index: TableDescription.Index, to table: Table, allowsSteps: Bool = false)
@@ -25,7 +25,14 @@ extension SchemaChange {
             (new.key, new.keyName) = (index.columns, index.name)
             return try publish(new, replacing: table)
         }
+        if index.constraint == .primary,
+            transaction.migration.unkeyedTables.contains(new.generation)
+        {
+            (new.key, new.keyName) = (index.columns, index.name)
+            return try moveRows(of: table, toKeysOf: publish(new, replacing: table))
+        }
         var index = index
+        if index.clauses.isDeclared { index.isReady = false }
         let stem = new.name + "_".utf8
         if index.name.starts(with: stem), index.name.count > stem.count {
             index.segment = Bytes(index.name.dropFirst(stem.count))
@@ -35,7 +42,7 @@ extension SchemaChange {
         {
             index.segment.append(ascii("_"))
         }
-        if allowsSteps, !transaction.buffer.hasWrites,
+        if allowsSteps, index.isReady, !transaction.buffer.hasWrites,
             try storedKeys(under: table.rowPrefix, of: table) > Limits.sqlKeysRewrittenAtOnce
         {
             index.isReady = false
@@ -46,16 +53,31 @@ extension SchemaChange {
     }
 
     package func dropIndex(_ name: Bytes, from table: Table) throws(SQLError) -> Table {
-        guard let index = table.indexes.first(where: { $0.name == name }) else {
-            throw SQLError(
-                .featureNotSupported, "\(quoted(name)) determines the keys of the rows",
-                hint: Self.copyHint)
-        }
         try transaction.lock(table, at: stamp)
         var new = table.description
+        if new.keyName == name { dropRowKey(of: &new) }
         new.indexes.removeAll { $0.name == name }
-        try deleteEntries(of: index, in: table)
+        for index in table.indexes where index.name == name {
+            try deleteEntries(of: index, in: table)
+        }
         return try publish(new, replacing: table)
+    }
+
+    /// The rows keep their keys, which from now on mean as little as generated ones.
+    func dropRowKey(of table: inout TableDescription) {
+        (table.key, table.keyName) = ([], nil)
+        transaction.migration.unkeyedTables.insert(table.generation)
+    }
+
+    /// Stores texts with the same meaning, after a column or type in them got a new name.
+    package func reword(_ name: Bytes, as clauses: IndexClauses, in table: Table) throws(SQLError)
+        -> Table
+    {
+        var new = table.description
+        for number in new.indexes.indices where new.indexes[number].name == name {
+            new.indexes[number].clauses = clauses
+        }
+        return new.text == table.text ? table : try publish(new, replacing: table)
     }
 
     func deleteEntries(of index: Table.Path, in table: Table) throws(SQLError) {
@@ -90,7 +112,7 @@ extension SchemaChange {
         try transaction.lock(table, at: stamp)
         var result = table
         for (number, index) in table.description.indexes.enumerated()
-        where name == nil || name == index.name {
+        where (name == nil || name == index.name) && !index.clauses.isDeclared {
             result = try build(number, of: result.description, replacing: result)
         }
         return result
@@ -110,11 +132,11 @@ extension SchemaChange {
                 do throws(SQLError) {
                     let cells = try table.decode(
                         row, columns: Array(table.description.columns.indices))
-                    expected += indexes.compactMap { index in
-                        table.entry(in: index, of: cells, rowKey: row.key)
-                            .map { ($0, row.key, index.name) }
+                    for index in indexes {
+                        let entry = try table.entry(in: index, of: cells, rowKey: row.key)
+                        if let entry { expected.append((entry, row.key, index.name)) }
                     }
-                } catch { report(row.key, error.message) }
+                } catch  where error.state != .queryCanceled { report(row.key, error.message) }
             }
             let entries = try transaction.get(
                 expected.map(\.entry), of: table, in: view, before: .max)
@@ -151,7 +173,7 @@ extension SchemaChange {
                 .invalidTableDefinition,
                 "multiple primary keys for table \(quoted(description.name)) are not allowed")
         }
-        for name in index.columns {
+        for name in index.columns where !index.clauses.isDeclared {
             guard let position = table.position(of: name) else {
                 throw SQLError(.undefinedColumn, "column \(quoted(name)) does not exist")
             }
@@ -165,6 +187,15 @@ extension SchemaChange {
             .featureNotSupported,
             "the type or collation of column \(quoted(column.name)) cannot be part of a key",
             hint: "Index a generated column of a number, text, time or uuid type instead.")
+    }
+
+    private func moveRows(of old: Table, toKeysOf new: Table) throws(SQLError) -> Table {
+        let loader = try TableLoader(replacing: new, in: transaction)
+        let columns = Array(old.description.columns.indices)
+        try forEachWatchedRow(of: old) { row throws(SQLError) in
+            try loader.add(old.decode(row, columns: columns), from: row)
+        }
+        return try loader.finish(at: stamp)
     }
 
     private func build(
@@ -207,8 +238,8 @@ extension SchemaChange {
         in index: Table.Path, of table: Table, _ visit: (PathEntry) throws(SQLError) -> Void
     ) throws(SQLError) {
         try forEachWatchedRow(of: table) { row throws(SQLError) in
-            let cells = try table.decode(row, columns: index.columns)
-            if let entry = table.pathEntry(in: index, of: cells, rowKey: row.key) {
+            let cells = try table.decode(row, columns: index.inputs)
+            if let entry = try table.pathEntry(in: index, of: cells, rowKey: row.key) {
                 try visit(entry)
             }
         }

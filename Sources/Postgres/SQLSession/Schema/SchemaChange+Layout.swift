@@ -14,12 +14,12 @@ extension SchemaChange {
             description.foreignKeys[number].renameTable(old.description.name, to: name)
         }
         description.layout.storage = nil
-        if let moved = try move(old, to: Table(schema: old.schema, text: description.text)) {
+        if let moved = try move(old, to: old.with(description)) {
             return moved
         }
         let storage = old.description.layout.storage ?? old.description.name
         description.layout.storage = storage == name ? nil : storage
-        let table = try Table(schema: old.schema, text: description.text)
+        let table = try old.with(description)
         try transaction.reserve(table.descriptionKey, for: name, at: stamp)
         try transaction.store(old, exists: false, at: stamp)
         try transaction.store(table, exists: true, at: stamp)
@@ -91,9 +91,8 @@ extension SchemaChange {
     private func move(_ old: Table, to new: Table) throws(SQLError) -> Table? {
         func entries(of row: StoredRow) throws(SQLError) -> [PathEntry] {
             let key = Key(new.rowPrefix.bytes + row.key.bytes.dropFirst(old.rowPrefix.bytes.count))
-            let cells = try old.decode(row, columns: old.indexes.flatMap(\.columns))
-            return [PathEntry(key: key, value: row.value, path: new.paths[0], cells: cells)]
-                + new.indexes.compactMap { new.pathEntry(in: $0, of: cells, rowKey: key) }
+            let cells = try old.decode(row, columns: old.indexes.flatMap(\.inputs))
+            return try new.entries(ofRow: key, value: row.value, cells: cells)
         }
         guard try !isRecorded(new.rowPrefix) else { return nil }
         let isSmall = try hasRoom(for: old) { row throws(SQLError) in

@@ -59,18 +59,20 @@ package struct SchemaChange {
             }
             for at in new.indexes.indices {
                 new.indexes[at].columns = renamed(new.indexes[at].columns)
+                new.indexes[at].clauses.usedColumns = renamed(new.indexes[at].clauses.usedColumns)
             }
         }
         let (before, after) = (table.description.columns, new.columns)
         let removed = before.map(\.name).filter { name in
             name != rename?.from && !after.contains { $0.name == name }
         }
-        try checkColumns(of: table, becoming: new, removed: removed)
+        if new.key.contains(where: removed.contains) { dropRowKey(of: &new) }
         for (index, path) in zip(new.indexes, table.indexes)
-        where index.columns.contains(where: removed.contains) {
+        where index.inputs.contains(where: removed.contains) {
             try deleteEntries(of: path, in: table)
         }
-        new.indexes.removeAll { $0.columns.contains(where: removed.contains) }
+        new.indexes.removeAll { $0.inputs.contains(where: removed.contains) }
+        try checkColumns(of: new)
         for name in removed {
             for member in [name, new.layout.member(of: name)]
             where !(new.dropped + new.members).contains(member) {
@@ -176,7 +178,7 @@ package struct SchemaChange {
     func publish(
         _ description: TableDescription, replacing old: Table, allowsWrites: Bool = false
     ) throws(SQLError) -> Table {
-        let table = try Table(schema: old.schema, text: description.text)
+        let table = try old.with(description)
         try confirm(old, allowsWrites: allowsWrites)
         try transaction.store(table, exists: true, at: stamp)
         return table
@@ -232,26 +234,19 @@ package struct SchemaChange {
         try append(.write(PrefixRecord(of: table.rowPrefix).key, nil))
     }
 
-    private func checkColumns(
-        of table: Table, becoming new: TableDescription, removed: [Bytes]
-    ) throws(SQLError) {
-        if let name = new.key.first(where: removed.contains) {
-            throw SQLError(
-                .featureNotSupported, "column \(quoted(name)) is part of the keys of the rows",
-                hint: Self.copyHint)
-        }
+    private func checkColumns(of new: TableDescription) throws(SQLError) {
+        let indexed = new.key + new.indexes.filter { !$0.clauses.isDeclared }.flatMap(\.columns)
         let primary = new.key + new.indexes.filter { $0.constraint == .primary }.flatMap(\.columns)
         for column in new.columns {
             if primary.contains(column.name), !column.isNotNull {
                 throw SQLError(
                     .invalidTableDefinition, "column \(quoted(column.name)) is in a primary key")
             }
-            if (new.key + new.indexes.flatMap(\.columns)).contains(column.name) {
+            if indexed.contains(column.name) {
                 try Self.checkCanBeKey(column)
             }
         }
     }
 
-    static let copyHint = "Create a new table, and copy the rows with INSERT ... SELECT."
     private static let invalidCatalog = SQLError(.internalError, "invalid list of columns")
 }

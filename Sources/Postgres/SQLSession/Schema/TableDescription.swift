@@ -44,6 +44,10 @@ package struct TableDescription: Sendable {
         package var constraint: Constraint?
         /// An index that is not ready is maintained by writes and not used by reads.
         package var isReady = true
+        package var clauses = IndexClauses()
+
+        /// The columns on which its entries depend.
+        var inputs: [Bytes] { columns + clauses.usedColumns }
 
         package init(name: Bytes, columns: [Bytes], isUnique: Bool, constraint: Constraint?) {
             self.name = name
@@ -56,13 +60,15 @@ package struct TableDescription: Sendable {
         fileprivate init?(_ json: JSON) {
             guard let object = json.object, let name = object["name"]?.string,
                 let segment = object["segment"]?.string, let columns = object["columns"]?.strings,
-                let isUnique = object["unique"]?.bool, !columns.isEmpty
+                let isUnique = object["unique"]?.bool, let clauses = IndexClauses(index: object),
+                clauses.isDeclared ? !isUnique : !columns.isEmpty
             else { return nil }
             self.init(
                 name: name, columns: columns, isUnique: isUnique,
                 constraint: object["constraint"]?.word())
             self.segment = segment
-            isReady = object["state"]?.string == Bytes("ready".utf8)
+            self.clauses = clauses
+            isReady = object["state"]?.string == Bytes("ready".utf8) && !clauses.isDeclared
         }
 
         fileprivate var json: JSON {
@@ -72,7 +78,9 @@ package struct TableDescription: Sendable {
             object.add("columns", JSON(strings: columns))
             object.add("unique", JSON(literal: isUnique))
             if let constraint { object.add("constraint", JSON(string: constraint.rawValue)) }
-            object.add("state", JSON(string: isReady ? "ready" : "building"))
+            clauses.add(to: &object)
+            let state = clauses.isDeclared ? "declared" : isReady ? "ready" : "building"
+            object.add("state", JSON(string: state))
             return object.json
         }
     }
@@ -100,8 +108,8 @@ package struct TableDescription: Sendable {
 
     /// Whether the keys and members have the names of the table and its columns.
     package var isPlain: Bool { layout.isPlain }
-    /// A reader that knows no layouts refuses the format 2.
-    private var format: Int64 { isPlain ? 1 : 2 }
+    /// A reader that knows no layouts refuses the format 2, and one without `IndexClauses` 3.
+    private var format: Int64 { !indexes.allSatisfy(\.clauses.isEmpty) ? 3 : isPlain ? 1 : 2 }
 
     init(name: Bytes, generation: Bytes) {
         self.name = name

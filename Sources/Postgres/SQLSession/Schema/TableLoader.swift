@@ -38,7 +38,7 @@ package final class TableLoader {
                 ?? generatedKeys.next(), value: Bytes(object.json.text), cells: cells)
         if let draft { return try write(row, to: draft) }
         kept.append(row)
-        for entry in entries(of: row, in: inPlace)
+        for entry in try entries(of: row, in: inPlace)
         where !room.take(entry.key, entry.value, beside: transaction.buffer) {
             return try beginDraft(usesTableName: false)
         }
@@ -54,8 +54,10 @@ package final class TableLoader {
             return try change.publish(draft.table.description, replacing: old)
         }
         for prefix in [old.rowPrefix, old.indexesPrefix] { try change.append(.clear(prefix)) }
-        for entry in kept.flatMap({ entries(of: $0, in: inPlace) }) {
-            try transaction.buffer.insert(entry, of: inPlace, at: stamp)
+        for row in kept {
+            for entry in try entries(of: row, in: inPlace) {
+                try transaction.buffer.insert(entry, of: inPlace, at: stamp)
+            }
         }
         return try change.publish(inPlace.description, replacing: old)
     }
@@ -71,13 +73,12 @@ package final class TableLoader {
     }
 
     private func write(_ row: Row, to draft: Draft) throws(SQLError) {
-        for entry in entries(of: row, in: draft.table) { try draft.add(entry) }
+        for entry in try entries(of: row, in: draft.table) { try draft.add(entry) }
     }
 
-    private func entries(of row: Row, in table: Table) -> [PathEntry] {
+    private func entries(of row: Row, in table: Table) throws(SQLError) -> [PathEntry] {
         let key = Key(table.rowPrefix.bytes + row.suffix)
-        return [PathEntry(key: key, value: row.value, path: table.paths[0], cells: row.cells)]
-            + table.indexes.compactMap { table.pathEntry(in: $0, of: row.cells, rowKey: key) }
+        return try table.entries(ofRow: key, value: row.value, cells: row.cells)
     }
 }
 

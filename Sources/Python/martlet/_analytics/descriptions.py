@@ -11,8 +11,8 @@ from .._errors import InvalidRequest, Unavailable
 from .._operations import Compare
 from .._values import Json
 
-#: The format of descriptions that this package understands.
-FORMAT: Final = 1
+#: The formats that this package understands. Format 3 only adds kinds of indexes.
+FORMATS: Final = (1, 3)
 
 
 @dataclass(frozen=True)
@@ -47,9 +47,9 @@ def describe(client: Client, prefix: str, at: int | None = None) -> Description:
             f"Since a migration, the keys or members of {table!r} differ from its definition. "
             "Run VACUUM FULL for this table in PostgreSQL, and take a new snapshot."
         )
-    if not isinstance(document, dict) or document.get("format") != FORMAT:
+    if not isinstance(document, dict) or document.get("format") not in FORMATS:
         raise InvalidRequest(
-            f"{key!r} is no table description of format {FORMAT}. Upgrade the package martlet, "
+            f"{key!r} is no table description of format 1 or 3. Upgrade the package martlet, "
             "or delete this key if it does not belong to a SQL table."
         )
     if document["state"] != "ready":

@@ -31,7 +31,8 @@ _TABLES: Final = """
     WHERE coalesce(n.nspname = CAST(:schema AS text), pg_catalog.pg_table_is_visible(c.oid))
 """
 _INDEXES: Final = f"""
-    SELECT i.*, pg_catalog.obj_description(k.oid, 'pg_constraint') AS comment
+    SELECT i.*, pg_catalog.obj_description(k.oid, 'pg_constraint') AS comment,
+        ARRAY(SELECT pg_catalog.quote_ident(pg_catalog.unnest(i.columns))) AS quoted_columns
     FROM martlet.indexes i JOIN ({_TABLES}) t ON t.nspname = i.schema AND t.relname = i."table"
         LEFT JOIN pg_catalog.pg_constraint k ON k.conrelid = t.oid AND k.conname = i.name
     WHERE i."table" = ANY (CAST(:tables AS text[]))
@@ -55,6 +56,19 @@ def _indexes(
 ) -> Iterator[tuple[_TableKey, Any]]:
     for row in _query(connection, _INDEXES, schema=schema, tables=[name for _, name in tables]):
         yield (schema, row.table), row
+
+
+def _add_declaration(index: dict[str, Any], row: Any) -> None:
+    names = dict(zip(row.quoted_columns, row.columns, strict=True))
+    elements = [names.get(each, each) for each in row.expressions]
+    index["column_names"] = [names.get(each) for each in row.expressions]
+    if None in index["column_names"]:
+        index["expressions"] = elements
+    if row.method != "btree":
+        index["dialect_options"]["postgresql_using"] = row.method
+    classes = zip(elements, row.operator_classes, strict=True)
+    if chosen := {element: name for element, name in classes if name}:
+        index["dialect_options"]["postgresql_ops"] = chosen
 
 
 class _Reflection(PGDialect):
@@ -105,7 +119,12 @@ class _Reflection(PGDialect):
             index["dialect_options"] = {"postgresql_include": []}
             if row.constraint:
                 index["duplicates_constraint"] = row.name
-            if row.state != "ready":
+            # Before version 1.2 of the extension, the view has no such column.
+            if predicate := getattr(row, "predicate", None):
+                index["dialect_options"]["postgresql_where"] = predicate
+            if row.state == "declared":
+                _add_declaration(index, row)
+            if row.state == "building":
                 index["dialect_options"]["postgresql_invalid"] = True
             indexes[table].append(index)
         return indexes.items()

@@ -19,6 +19,9 @@ CREATE TABLE notes (body text, id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     twice int GENERATED ALWAYS AS (id * 2) STORED,
     author int DEFAULT 1 REFERENCES users ON DELETE CASCADE DEFERRABLE);
 CREATE INDEX ON users (mood, ticket);
+CREATE UNIQUE INDEX ON users (ticket) WHERE mood = 'good';
+CREATE INDEX ON notes (lower(body) text_pattern_ops, id) WHERE body <> '\';
+CREATE INDEX ON notes USING brin (id);
 CREATE VIEW moods AS SELECT id, mood FROM users GROUP BY id;
 CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
 CREATE TRIGGER keep BEFORE INSERT ON users FOR EACH ROW EXECUTE FUNCTION keep();

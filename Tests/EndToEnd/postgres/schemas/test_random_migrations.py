@@ -37,12 +37,18 @@ def statement(chance, table, columns):
             f"{alter} ALTER {column} TYPE {chance.choice(['bigint', 'numeric(9,1)'])}",
             f"{alter} ALTER {column} TYPE int USING {column} + id",
             f"CREATE {chance.choice(['', 'UNIQUE'])} INDEX i{number % 2} ON {table} ({column})",
+            f"CREATE {chance.choice(['', 'UNIQUE'])} INDEX i{number % 2} ON {table} "
+            f"({chance.choice(columns)}) WHERE {column} < {number}",
+            f"CREATE INDEX i{number % 2} ON {table} USING brin (({column} + 1))",
+            f"{alter} DROP CONSTRAINT t_pkey",
+            f"{alter} DROP CONSTRAINT IF EXISTS t_pkey, "
+            f"ADD CONSTRAINT t_pkey PRIMARY KEY ({chance.choice(['id', f'{column}, id'])})",
             f"DROP INDEX i{number % 2}",
             f"INSERT INTO {table} (id) VALUES (-{number})",
             f"UPDATE {table} SET {column} = {value} WHERE id = {number}",
             f"DELETE FROM {table} WHERE id = {number}",
             f"SELECT count(*), count({column}), sum({column}) FROM {table}",
-            f"SELECT * FROM {table} WHERE {column} = {number} ORDER BY id LIMIT 9",
+            f"SELECT * FROM {table} WHERE {column} = {number} ORDER BY id, {table} LIMIT 9",
             f"SELECT count(*) FROM {table} WHERE {column} IS NULL",
         ]
     )

@@ -14,8 +14,13 @@ from django.db.models import Index
 
 __all__ = ["DatabaseWrapper"]
 
+# Before version 1.2 of the extension, the view has no column `method`.
 _INDEXES: Final = """
-    SELECT i.name, i.columns, i."unique" FROM martlet.indexes i
+    SELECT i.name, i.columns, i."unique", coalesce(to_jsonb(i)->>'method', 'btree'), d.indexdef
+    FROM martlet.indexes i
+        LEFT JOIN pg_catalog.pg_indexes d
+            ON d.schemaname = i.schema AND d.tablename = i."table" AND d.indexname = i.name
+            AND jsonb_array_length(to_jsonb(i)->'expressions') > cardinality(i.columns)
         JOIN pg_catalog.pg_namespace n ON n.nspname = i.schema
         JOIN pg_catalog.pg_class c ON c.relnamespace = n.oid AND c.relname = i."table"
     WHERE i."table" = %s AND i."constraint" IS NULL AND pg_catalog.pg_table_is_visible(c.oid)
@@ -31,18 +36,19 @@ class DatabaseIntrospection(introspection.DatabaseIntrospection):
         if cursor.fetchone() is None:
             return constraints
         cursor.execute(_INDEXES, [table_name])
-        for name, columns, is_unique in cursor.fetchall():
+        for name, columns, is_unique, method, definition in cursor.fetchall():
+            # Django recognizes a BTreeIndex by its name, and keeps it for db_index=False.
+            is_basic = method == "btree" and not name.endswith("_btree")
             index = {
                 "columns": columns,
-                "orders": ["ASC"] * len(columns),
+                "orders": ["ASC"] * len(columns) if method == "btree" else [],
                 "primary_key": False,
                 "unique": is_unique,
                 "foreign_key": None,
                 "check": False,
                 "index": True,
-                # Django recognizes a BTreeIndex by its name, and keeps it for db_index=False.
-                "type": "btree" if name.endswith("_btree") else Index.suffix,
-                "definition": None,
+                "type": Index.suffix if is_basic else method,
+                "definition": definition,
                 "options": None,
             }
             constraints.setdefault(name, index)

@@ -1,0 +1,238 @@
+// The predicates and expressions of indexes, between their statements, the texts in a description
+// and the planner.
+//
+// All servers have to agree on the rows of a partial index. So its predicate may use only what is
+// built into PostgreSQL, and the types of its columns.
+#include "extension.h"
+
+#include "access/sysattr.h"
+#include "commands/defrem.h"
+#include "optimizer/optimizer.h"
+#include "parser/parse_coerce.h"
+#include "parser/parse_collate.h"
+#include "parser/parse_expr.h"
+#include "parser/parse_relation.h"
+#include "parser/parser.h"
+#include "rewrite/rewriteManip.h"
+#include "utils/guc.h"
+#include "utils/ruleutils.h"
+
+typedef struct {
+    Oid relation;
+    const char *name;
+    Node *predicate;
+    List *expressions;
+    MartletClauses clauses;
+} ParsedIndex;
+
+// A text has to mean the same in every session.
+static int fix_syntax(void) {
+    static const char *const settings[][2] = {{"standard_conforming_strings", "on"},
+                                              {"quote_all_identifiers", "off"},
+                                              {"transform_null_equals", "off"},
+                                              {"search_path", "pg_catalog, pg_temp"}};
+    int level = fix_settings();
+    for (size_t i = 0; i < lengthof(settings); i++)
+        set_config_option(settings[i][0], settings[i][1], PGC_USERSET, PGC_S_SESSION,
+                          GUC_ACTION_SAVE, true, 0, false);
+    return level;
+}
+
+static bool is_user_function(Oid function, void *context UNUSED) {
+    return function >= FirstNormalObjectId;
+}
+
+// `known` has the types and collations of the columns.
+static bool has_user_object(Node *node, List *known) {
+    if (!node) return false;
+    if (IsA(node, CoerceToDomain) || check_functions_in_node(node, is_user_function, NULL) ||
+        (IsA(node, OpExpr) && ((OpExpr *)node)->opno >= FirstNormalObjectId))
+        return true;
+    Oid used = IsA(node, CollateExpr)                    ? exprCollation(node)
+               : IsA(node, List) || IsA(node, CaseWhen) ? InvalidOid
+                                                         : exprType(node);
+    return (used >= FirstNormalObjectId && !list_member_oid(known, used)) ||
+           expression_tree_walker(node, has_user_object, known);
+}
+
+static void check_expression(Node *node, bool is_predicate) {
+    List *known = NIL;
+    ListCell *cell;
+    foreach (cell, pull_var_clause(node, 0)) {
+        Var *column = lfirst(cell);
+        if (column->varattno <= 0)
+            refuse("a system column or a whole row in an index", "Name the columns of the table.");
+        Oid base = getBaseType(column->vartype);
+        known = list_concat(known, list_make5_oid(column->vartype, column->varcollid, base,
+                                                  get_array_type(base), get_element_type(base)));
+    }
+    if (is_predicate && has_user_object(node, known))
+        refuse("a user-defined function, operator or type in the predicate of an index",
+               "Compute the condition in a generated column, and use that in the predicate.");
+}
+
+static void require_immutable(Node *node) {
+    if (contain_mutable_functions((Node *)expression_planner((Expr *)node)))
+        ereport(ERROR, errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
+                errmsg("functions in an index must be marked IMMUTABLE"),
+                errhint("Use only the values of the row, and constants."));
+}
+
+static Node *analyze(Oid oid, Node *raw, const char *source, bool is_predicate) {
+    ParseState *parser = make_parsestate(NULL);
+    parser->p_sourcetext = source;
+    Relation relation = table_open(oid, AccessShareLock);
+    addNSItemToQuery(
+        parser, addRangeTableEntryForRelation(parser, relation, AccessShareLock, NULL, false, true),
+        false, true, true);
+    table_close(relation, NoLock);
+    Node *node = transformExpr(
+        parser, raw, is_predicate ? EXPR_KIND_INDEX_PREDICATE : EXPR_KIND_INDEX_EXPRESSION);
+    if (is_predicate) node = coerce_to_boolean(parser, node, "WHERE");
+    assign_expr_collations(parser, node);
+    check_expression(node, is_predicate);
+    if (is_predicate) require_immutable(node);
+    return node;
+}
+
+// The owner looks up the names, because the user of a view may lack the privileges for that.
+static Node *parse(Oid relation, const char *text, bool is_predicate) {
+    if (!text) return NULL;
+    Oid user;
+    int context, level = fix_syntax();
+    GetUserIdAndSecContext(&user, &context);
+    SetUserIdAndSecContext(owner_of(relation), context | SECURITY_RESTRICTED_OPERATION);
+    RawStmt *raw = linitial(raw_parser(text, RAW_PARSE_PLPGSQL_EXPR));
+    List *targets = castNode(SelectStmt, raw->stmt)->targetList;
+    if (list_length(targets) != 1)
+        ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+                errmsg("an index of table \"%s\" cannot be read", get_rel_name(relation)),
+                errhint("Drop the index, and create it again."));
+    Node *node = analyze(relation, linitial_node(ResTarget, targets)->val, NULL, is_predicate);
+    SetUserIdAndSecContext(user, context);
+    AtEOXact_GUC(true, level);
+    return node;
+}
+
+static MartletTexts texts_of(List *strings) {
+    const char **texts = palloc(sizeof(char *) * list_length(strings));
+    ListCell *cell;
+    foreach (cell, strings) texts[foreach_current_index(cell)] = lfirst(cell);
+    return (MartletTexts){texts, list_length(strings)};
+}
+
+static MartletTexts used_columns(const ParsedIndex *index) {
+    Bitmapset *used = NULL;
+    List *names = NIL;
+    pull_varattnos((Node *)list_make2(index->predicate, index->expressions), 1, &used);
+    for (int member = -1; (member = bms_next_member(used, member)) >= 0;) {
+        AttrNumber number = member + FirstLowInvalidHeapAttributeNumber;
+        names = lappend(names, get_attname(index->relation, number, false));
+    }
+    return texts_of(names);
+}
+
+static MartletClauses deparse(const ParsedIndex *index) {
+    MartletClauses clauses = index->clauses;
+    int level = fix_syntax();
+    List *context = deparse_context_for(get_rel_name(index->relation), index->relation);
+    if (index->predicate)
+        clauses.predicate = deparse_expression(index->predicate, context, false, false);
+    List *texts = NIL;
+    ListCell *cell;
+    foreach (cell, index->expressions)
+        texts = lappend(texts, deparse_expression(lfirst(cell), context, false, false));
+    clauses.expressions = texts_of(texts);
+    clauses.used_columns = used_columns(index);
+    AtEOXact_GUC(true, level);
+    return clauses;
+}
+
+// Returns the full name of the element's operator class, or an empty text for the default.
+static char *check_operator_class(const IndexElem *element, Oid type, const char *method) {
+    Oid class = ResolveOpClass(element->opclass, type, method, get_index_am_oid(method, false));
+    if (!element->opclass) return "";
+    int level = fix_syntax();
+    char *name = generate_opclass_name(class);
+    AtEOXact_GUC(true, level);
+    return name;
+}
+
+static bool can_have_entries(const IndexStmt *statement) {
+    ListCell *cell;
+    foreach (cell, statement->indexParams)
+        if (!lfirst_node(IndexElem, cell)->name) return false;
+    return strcmp(statement->accessMethod, "btree") == 0 ||
+           strcmp(statement->accessMethod, "hash") == 0;
+}
+
+MartletClauses clauses_of(Oid relation, IndexStmt *statement, const char *source) {
+    ParsedIndex index = {.relation = relation};
+    if (statement->whereClause)
+        index.predicate = analyze(relation, statement->whereClause, source, true);
+    if (!can_have_entries(statement)) index.clauses.method = statement->accessMethod;
+    if (index.clauses.method && statement->unique)
+        refuse("a unique index on expressions or with this method",
+               "Index a generated column instead, and omit USING.");
+    List *classes = NIL;
+    ListCell *cell;
+    foreach (cell, index.clauses.method ? statement->indexParams : NIL) {
+        IndexElem *element = lfirst(cell);
+        ColumnRef column = {T_ColumnRef, list_make1(makeString(element->name)), -1};
+        Node *raw = element->name ? (Node *)&column : element->expr;
+        Node *node = analyze(relation, raw, source, false);
+        require_immutable(node);
+        index.expressions = lappend(index.expressions, node);
+        classes =
+            lappend(classes, check_operator_class(element, exprType(node), index.clauses.method));
+    }
+    index.clauses.operator_classes = texts_of(classes);
+    return deparse(&index);
+}
+
+// These are the steps of RelationGetIndexPredicate.
+List *read_predicate(Oid relation, const char *predicate, Index entry) {
+    if (!predicate) return NIL;
+    Node *node = eval_const_expressions(NULL, parse(relation, predicate, true));
+    List *conditions = make_ands_implicit(canonicalize_qual((Expr *)node, false));
+    fix_opfuncids((Node *)conditions);
+    ChangeVarNodes((Node *)conditions, 1, entry, 0);
+    return conditions;
+}
+
+bool is_in_predicate(Oid relation, const char *column) {
+    const MartletDescription *table = &read_table(relation)->description;
+    for (int number = 1; number < table->path_count; number++) {
+        const MartletClauses *clauses = &table->paths[number].clauses;
+        for (int i = 0; i < clauses->used_columns.count && !clauses->method; i++)
+            if (strcmp(clauses->used_columns.texts[i], column) == 0) return true;
+    }
+    return false;
+}
+
+List *parse_indexes(Oid relation) {
+    const MartletDescription *table = &read_table(relation)->description;
+    List *parsed = NIL;
+    for (int number = 1; number < table->path_count; number++) {
+        MartletClauses clauses = table->paths[number].clauses;
+        if (!clauses.predicate && !clauses.method) continue;
+        ParsedIndex *index = palloc(sizeof(ParsedIndex));
+        *index = (ParsedIndex){relation, table->paths[number].name,
+                               parse(relation, clauses.predicate, true), NIL, clauses};
+        for (int i = 0; i < clauses.expressions.count; i++)
+            index->expressions =
+                lappend(index->expressions, parse(relation, clauses.expressions.texts[i], false));
+        parsed = lappend(parsed, index);
+    }
+    return parsed;
+}
+
+void reword_indexes(List *parsed) {
+    ListCell *cell;
+    foreach (cell, parsed) {
+        const ParsedIndex *index = lfirst(cell);
+        change_table(index->relation, (MartletChange){.kind = CHANGE_REWORD_INDEX,
+                                                      .name = index->name,
+                                                      .clauses = deparse(index)});
+    }
+}

@@ -1,0 +1,52 @@
+"""What local tables cannot show of partial and declared indexes, and of a new primary key."""
+
+import pytest
+from migrating import checksum, count_keys, fill
+from sessions import REFRESH
+
+
+def plan(session, query):
+    return str(session.run(f"EXPLAIN {query}"))
+
+
+@pytest.mark.parametrize("rows", [20, pytest.param(10_400, marks=pytest.mark.long)])
+@pytest.mark.parametrize("form", ["{}", "BEGIN; {}; COMMIT"])
+def test_partial_index_has_only_its_rows(sql, other, schema, rows, form):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, v int, is_open bool)")
+    fill(sql.run, "t", "n, n / 2, n % 2 = 0", rows)
+    sql.run(form.format("CREATE UNIQUE INDEX i ON t (v) WHERE is_open"))
+    other.run(REFRESH)
+    other.run("UPDATE t SET is_open = NULL WHERE id = 2")
+    assert other.outcome("UPDATE t SET is_open = true WHERE id = 5") == "23505"
+    assert count_keys(f"{schema}/t.") == rows // 2 - 1
+    assert "lookup using i" in plan(other, "SELECT FROM t WHERE v = 3 AND is_open")
+    assert "using i" not in plan(other, "SELECT FROM t WHERE v = 3")
+    assert sql.run("SELECT martlet.check('t')") == []
+
+
+def test_declared_index_has_no_entries(sql, schema):
+    sql.run("CREATE TABLE t AS SELECT ARRAY[1] v; CREATE INDEX ON t USING gin (v)")
+    sql.run("INSERT INTO t TABLE t")
+    assert "only declared" in sql.notices[0]
+    listed = sql.run("SELECT state, method FROM martlet.indexes WHERE schema = current_schema")
+    assert (listed, count_keys(f"{schema}/t.")) == ([("declared", "gin")], 0)
+
+
+def test_predicate_follows_its_type(sql, schema):
+    sql.run("CREATE TYPE mood AS ENUM ('a', 'b'); CREATE TABLE t (v int, m mood)")
+    sql.run("CREATE UNIQUE INDEX ON t (v) WHERE m = 'b'; ALTER TYPE mood RENAME TO state")
+    sql.run("ALTER TYPE state RENAME VALUE 'b' TO 'c'; CREATE TEMP VIEW entry AS TABLE t")
+    sql.run(f"CREATE ROLE {schema}; GRANT ALL ON entry TO {schema}; SET ROLE {schema}")
+    sql.run("INSERT INTO entry VALUES (1, 'a'), (1, 'a'), (1, 'c')")
+    assert sql.outcome("INSERT INTO entry VALUES (1, 'c')") == "23505"
+
+
+@pytest.mark.parametrize("rows", [20, pytest.param(5100, marks=pytest.mark.long)])
+def test_replaced_primary_key_becomes_the_row_key(sql, other, rows):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, v int); CREATE INDEX ON t (id) WHERE v < -9")
+    fill(sql.run, "t", "n, -n", rows)
+    before = other.run(f"{REFRESH}; {checksum('t')}")
+    sql.run("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (v)")
+    assert other.run(f"{REFRESH}; {checksum('t')}") == before
+    assert "key lookup" in plan(other, "SELECT FROM t WHERE v = -3")
+    assert sql.run("SELECT martlet.check('t')") == []
