@@ -24,15 +24,17 @@ struct TableTests {
                 constraint: constraint)
             table = try change.add(index, to: table)
         }
-        #expect(text(table.text) == Users.description)
+        let created = Users.description.dropLast() + #","id":"name1"}"#
+        #expect(text(table.text) == created)
         try transaction.commit()
 
         let commit = try #require(nodes.requests.last)
         let free = ["prefixes", "tables"].map { "key=shop/.\($0)/users exists=false" }
         #expect(commit.list("compare") == free)
+        let hash = Fingerprint(of: table.text)
         var expected = ["op=delete_range prefix=shop/users.", "op=delete_range prefix=shop/users/"]
-        expected += repeatElement("op=put key=GUARD value=HASH", count: 32)
-        expected.append("op=put key=shop/.tables/users value=DESCRIPTION")
+        expected += repeatElement("op=put key=GUARD value=\(hash.high.hex)\(hash.low.hex)", count: 32)
+        expected.append("op=put key=shop/.tables/users value=\(created)")
         #expect(commit.list("then") == expected)
         let guards = (0..<32).map { "shop/.guards/users/\($0 / 10)\($0 % 10)" }
         #expect(commit.keys("then").starts(with: guards))

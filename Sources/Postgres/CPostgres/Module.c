@@ -131,8 +131,8 @@ void require(bool succeeded) {
     if (code == ERRCODE_QUERY_CANCELED) CHECK_FOR_INTERRUPTS();
     if (code == ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN) QueryCancelPending = false;
     if (error.shown.count > 0 && !may_select(error.shown)) error.detail = NULL;
-    if (error.stale_schema && error.stale_table)
-        refresh_in_background(error.stale_schema, error.stale_table);
+    if (error.stale_schema && error.stale_table && error.stale_text)
+        refresh_in_background(error.stale_schema, error.stale_table, error.stale_text);
     ereport(ERROR, errcode(code),
             errmsg_internal("%s", error.message ? error.message : "out of memory"),
             error.detail && *error.detail ? errdetail_internal("%s", error.detail) : 0,

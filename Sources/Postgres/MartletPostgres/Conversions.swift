@@ -110,6 +110,7 @@ func exported(_ table: Table, number: Int64) throws(SQLError) -> MartletDescript
     return MartletDescription(
         id: number, name: try exported(description.name),
         generation: try exported(description.generation),
+        identity: try exported(description.id ?? []),
         column_count: Int32(description.columns.count), path_count: Int32(table.paths.count),
         foreign_key_count: Int32(description.foreignKeys.count), columns: columns, paths: paths,
         unenforced_keys: try exported(description.unenforcedKeys), is_plain: description.isPlain)

@@ -15,7 +15,8 @@ func lastError(_ result: UnsafeMutablePointer<MartletError>) {
         state: string(error?.state.rawValue), message: string(error?.message),
         detail: shown == nil ? nil : string(error?.detail), hint: string(error?.hint),
         constraint: text(error?.constraint), stale_schema: text(error?.staleTable?.schema),
-        stale_table: text(error?.staleTable?.description.name), shown: shown ?? MartletTexts())
+        stale_table: text(error?.staleTable?.description.name),
+        stale_text: text(error?.staleTable?.text), shown: shown ?? MartletTexts())
 }
 
 @_cdecl("martlet_check_urls")
@@ -197,6 +198,7 @@ extension SchemaChange {
         case CHANGE_INITIAL_VALUE: return try setInitialValue(SQLCell(request.value), in: table)
         case CHANGE_RESTORE_LAYOUT:
             return try restoreLayout(of: table, allowsDetour: request.allows_steps)
+        case CHANGE_TYPES: return try noteChangedType(in: table)
         case CHANGE_SWEEP: try sweepSchema(of: table)
         case CHANGE_WATCH_ROWS: try watchRows(of: table)
         case CHANGE_DROP: try drop(table)
@@ -252,7 +254,9 @@ func useSequence(
                 of: local, epoch: given.epoch, in: transaction,
                 before: use == SEQUENCE_READ ? nil : stamp)
         case SEQUENCE_SET: try backend.sequences.set(local, to: state, in: transaction, at: stamp)
-        case SEQUENCE_CREATE: try Sequences.create(local, as: state, in: transaction, at: stamp)
+        case SEQUENCE_CREATE:
+            pointer.pointee.id = try exported(
+                Sequences.create(local, as: state, in: transaction, at: stamp))
         case SEQUENCE_CHANGE: try Sequences.change(local, to: state, in: transaction, at: stamp)
         case SEQUENCE_DROP: try Sequences.define(local, as: nil, in: transaction, at: stamp)
         default: throw SQLError(.internalError, "unknown use of a sequence")
@@ -273,7 +277,8 @@ func listSequences(
         result.pointee = try exported(found) { each throws(SQLError) in
             MartletSequence(
                 cluster: cluster, schema: schema, name: try exported(each.name),
-                table: try exported(each.table), width: each.width, start: each.start,
+                table: try exported(each.table), id: try exported(each.id ?? []),
+                width: each.width, start: each.start,
                 increment: each.increment, min: each.min, max: each.max, cache: each.cache ?? 0,
                 epoch: 0, statement: 0, value: 0, is_called: false)
         }

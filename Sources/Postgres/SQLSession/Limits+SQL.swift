@@ -79,7 +79,7 @@ extension Limits {
     static let sqlBytesPerBatch = 512 << 10
     /// Bytes of a new column's value that a description keeps. Every read sends the description.
     static let sqlInitialValueBytes = 256
-    /// Bytes of a unique name that a new prefix takes: its 64 random bits.
+    /// Bytes of a unique name that a new prefix or an id takes: its 64 random bits.
     static let sqlStorageSuffixBytes = 16
     /// How long other servers wait for a migration that is idle or has crashed.
     static let sqlLeaseSeconds = 15

@@ -15,6 +15,8 @@ package struct SequenceDefinition: Sendable {
     /// The numbers that a session takes at once. A sequence of an earlier release has nil: its
     /// blocks grow, and outlast their statements.
     package var cache: Int64?
+    /// Tells the sequence from an earlier one of its name. That of an earlier release has none.
+    package var id: Bytes?
     /// The value for the count 1.
     private var origin: Int64
     /// The count of a sequence that has handed out nothing since it was started.
@@ -48,13 +50,14 @@ package struct SequenceDefinition: Sendable {
             increment: increment, min: min, max: max)
         self.origin = origin
         unusedCount = number("unused_count")
-        cache = number("cache")
+        (cache, id) = (number("cache"), object?["id"]?.string)
     }
 
     var text: Bytes {
         var object = JSONMembers()
         object.add("name", JSON(string: name))
         object.add("table", JSON(string: table))
+        if let id { object.add("id", JSON(string: id)) }
         let numbers: [(StaticString, Int64?)] = [
             ("width", width), ("start", start), ("increment", increment), ("min", min),
             ("max", max), ("origin", origin), ("unused_count", unusedCount), ("cache", cache),

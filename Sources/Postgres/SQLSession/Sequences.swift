@@ -167,11 +167,17 @@ package struct Sequences {
         try own.commit()
     }
 
+    /// Returns the id of the new sequence.
     package static func create(
-        _ new: SequenceDefinition, as state: State, in transaction: SQLTransaction, at stamp: Stamp
-    ) throws(SQLError) {
+        _ local: SequenceDefinition, as state: State, in transaction: SQLTransaction,
+        at stamp: Stamp
+    ) throws(SQLError) -> Bytes {
+        let id = transaction.cluster.transport.newID()
+        var new = local
+        new.id = id
         try transaction.reserve(new.key, for: new.name, at: stamp)
         try define(new, as: state, in: transaction, at: stamp)
+        return id
     }
 
     /// Stores new parameters. Without a `cache`, the sequence keeps its own.
@@ -181,7 +187,7 @@ package struct Sequences {
     ) throws(SQLError) {
         let stored = try Stored(local, in: transaction).definition
         var new = local
-        new.cache = local.cache ?? stored.cache
+        (new.cache, new.id) = (local.cache ?? stored.cache, stored.id)
         try define(new, as: state, in: transaction, at: stamp)
     }
 

@@ -30,11 +30,20 @@ static Oid relation_of(ObjectAddress object) {
 
 static ObjectAddress type_address(Oid type) { return (ObjectAddress){TypeRelationId, type, 0}; }
 
+// The type itself, or that of a field or of a domain's check.
+static Oid type_of(ObjectAddress object) {
+    if (object.classId == TypeRelationId) return object.objectId;
+    if (object.classId == RelationRelationId) return get_rel_type_id(object.objectId);
+    if (object.classId != ConstraintRelationId) return InvalidOid;
+    return GetSysCacheOid1(CONSTROID, Anum_pg_constraint_contypid, object.objectId);
+}
+
 // Adds the tables that use an object, also through arrays, domains, ranges and row types.
-static List *add_users(List *tables, ObjectAddress object, ObjectAddresses *seen) {
+static List *add_users(List *tables, ObjectAddress object, ObjectAddresses *seen, List **types) {
     check_stack_depth();
     if (object_address_present(&object, seen)) return tables;
     add_exact_object_address(&object, seen);
+    if (OidIsValid(type_of(object))) *types = list_append_unique_oid(*types, type_of(object));
     ScanKeyData keys[2];
     ScanKeyInit(&keys[0], Anum_pg_depend_refclassid, BTEqualStrategyNumber, F_OIDEQ,
                 object.classId);
@@ -48,7 +57,7 @@ static List *add_users(List *tables, ObjectAddress object, ObjectAddresses *seen
             user = type_address(get_rel_type_id(user.objectId));
         Oid relation = relation_of(user);
         tables = is_martlet_table(relation) ? list_append_unique_oid(tables, relation)
-                                            : add_users(tables, user, seen);
+                                            : add_users(tables, user, seen, types);
     }
     systable_endscan(scan);
     table_close(catalog, AccessShareLock);
@@ -56,7 +65,11 @@ static List *add_users(List *tables, ObjectAddress object, ObjectAddresses *seen
 }
 
 static List *users_of(ObjectAddress object) {
-    return add_users(NIL, object, new_object_addresses());
+    return add_users(NIL, object, new_object_addresses(), &(List *){NIL});
+}
+
+List *users_of_type(Oid type, List **types) {
+    return add_users(NIL, type_address(type), new_object_addresses(), types);
 }
 
 static void note_changed_type(Oid type) {
@@ -109,12 +122,27 @@ static void note_drop(ObjectAddress object) {
 // The hook runs before the new name becomes visible, so the old texts can still be parsed.
 static void note_new_name(ObjectAddress object) {
     ListCell *cell;
-    foreach (cell, list_difference_oid(users_of(object), effects->tables)) {
+    List *tables = add_users(NIL, object, new_object_addresses(), &effects->types);
+    foreach (cell, list_difference_oid(tables, effects->tables)) {
         effects->tables = lappend_oid(effects->tables, lfirst_oid(cell));
         // handle_rename does this for the table's own columns.
         if (lfirst_oid(cell) != object.objectId)
             effects->indexes = list_concat(effects->indexes, parse_indexes(lfirst_oid(cell)));
     }
+}
+
+static void note_type(ObjectAccessType access, ObjectAddress object) {
+    Node *statement = effects->statement;
+    Oid type = type_of(object);
+    // Each server has its own owners.
+    if (!OidIsValid(type) || IsA(statement, ReassignOwnedStmt)) return;
+    effects->types = list_append_unique_oid(effects->types, type);
+    if (object.classId != TypeRelationId) return;
+    bool is_moved = IsA(statement, AlterObjectSchemaStmt);
+    MartletTypeChange *drop = access == OAT_DROP || is_moved ? drop_of_type(type) : NULL;
+    if (!drop) return;
+    effects->dropped_types = lappend(effects->dropped_types, drop);
+    if (is_moved) effects->moved_type = type;
 }
 
 static void note_access(ObjectAccessType access, Oid class, Oid oid, int column, void *argument) {
@@ -127,6 +155,7 @@ static void note_access(ObjectAccessType access, Oid class, Oid oid, int column,
     if (class == RelationRelationId && column > 0 &&
         (access != OAT_POST_ALTER || changes_a_type(statement)))
         note_changed_type(get_rel_type_id(oid));
+    note_type(access, object);
     if (access == OAT_DROP) note_drop(object);
     // An internal deletion only replaces the copy of a key.
     if (access == OAT_DROP && class == ConstraintRelationId &&
@@ -159,6 +188,8 @@ static void validate_domain(AlterDomainStmt *statement) {
 }
 
 void apply_effects(const Effects *noted, Oid handled) {
+    if (is_importing) return;
+    List *types = share_types(noted);
     if (IsA(noted->statement, AlterDomainStmt))
         validate_domain((AlterDomainStmt *)noted->statement);
     ListCell *cell;
@@ -180,6 +211,7 @@ void apply_effects(const Effects *noted, Oid handled) {
     }
     reword_indexes(noted->indexes);
     foreach (cell, noted->retyped) require_unaffected_rows(lfirst_oid(cell), noted->statement);
+    announce_types(types);
 }
 
 void install_dependency_hook(void) {

@@ -15,7 +15,7 @@ static Statement *statements;
 static int64 last_statement;
 static SubTransactionId first_local_write = InvalidSubTransactionId;
 static bool has_run_query;
-bool has_imported_snapshot, is_cleaning_up;
+bool has_imported_snapshot, has_imported_enum_values, is_cleaning_up;
 
 static void release_statement(void *argument) {
     Statement *statement = argument;
@@ -75,6 +75,11 @@ void note_local_rows(void) {
 }
 
 void note_local_write(Oid relation) {
+    // A rollback would remove the values, and leave them in the indexes of a local table.
+    if (has_imported_enum_values && !is_martlet_table(relation))
+        ereport(ERROR, errcode(ERRCODE_UNSAFE_NEW_ENUM_VALUE_USAGE),
+                errmsg("a transaction that has loaded new enum values cannot write local tables"),
+                errhint("Commit after CALL martlet.refresh()."));
     if (IsCatalogRelationOid(relation) || get_rel_relkind(relation) == RELKIND_VIEW ||
         get_rel_persistence(relation) == RELPERSISTENCE_TEMP || is_martlet_table(relation))
         return;
@@ -179,7 +184,7 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
         martlet_end_transaction();
         forget_pending_checks();
         forget_predicates();
-        has_run_query = has_imported_snapshot = false;
+        has_run_query = has_imported_snapshot = has_imported_enum_values = false;
         first_local_write = InvalidSubTransactionId;
         // An executor that has failed may be freed later, when its snapshot's address is reused.
         for (Statement *open = statements; open; open = open->next) open->snapshot = NULL;

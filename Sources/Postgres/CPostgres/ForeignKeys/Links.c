@@ -145,10 +145,8 @@ static List *add_name(List *names, const char *name) {
     return list_append_unique(names, makeString(pstrdup(name)));
 }
 
-List *names_to_reload(Oid schema, List *roots, const MartletDescription *stored, int count) {
-    List *names = NIL;
+List *names_to_reload(Oid schema, List *names, const MartletDescription *stored, int count) {
     ListCell *cell;
-    foreach (cell, roots) names = add_name(names, get_rel_name(lfirst_oid(cell)));
     for (int next = 0; next < list_length(names); next++) {
         const char *name = strVal(list_nth(names, next));
         Oid relation = get_relname_relid(name, schema);

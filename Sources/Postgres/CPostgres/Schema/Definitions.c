@@ -39,20 +39,24 @@ void change_table(Oid relation, MartletChange change) {
     share_foreign_keys(table);
 }
 
-const char *catalog_of(Oid relation) {
+const char *query_catalog(const char *query, Oid object) {
     MemoryContext outer = CurrentMemoryContext;
-    Oid type = REGCLASSOID;
-    Datum argument = ObjectIdGetDatum(relation);
+    Oid type = OIDOID;
+    Datum argument = ObjectIdGetDatum(object);
     // A snapshot of REPEATABLE READ may be older than the catalog that the table was locked in.
     SPI_connect();
-    SPIPlanPtr plan = SPI_prepare("SELECT martlet.catalog($1)", 1, &type);
+    SPIPlanPtr plan = SPI_prepare(query, 1, &type);
     if (!plan || SPI_execute_snapshot(plan, &argument, NULL, GetLatestSnapshot(), InvalidSnapshot,
                                       true, false, 1) != SPI_OK_SELECT)
-        elog(ERROR, "cannot read the columns of table %u", relation);
+        elog(ERROR, "cannot describe object %u", object);
     const char *text =
         MemoryContextStrdup(outer, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1));
     SPI_finish();
     return text;
+}
+
+const char *catalog_of(Oid relation) {
+    return query_catalog("SELECT martlet.catalog($1)", relation);
 }
 
 void adopt_columns(Oid relation, const char *old_name, const char *new_name) {
@@ -60,6 +64,7 @@ void adopt_columns(Oid relation, const char *old_name, const char *new_name) {
                                            .catalog = catalog_of(relation),
                                            .name = old_name,
                                            .new_name = new_name});
+    use_types_in(get_rel_type_id(relation));
 }
 
 void refuse_newer_clauses(const Constraint *constraint UNUSED) {
@@ -207,6 +212,7 @@ bool handle_create_table(const Command *command, CreateStmt *statement) {
     require(martlet_create_table(cluster, name->schemaname, name->relname, catalog_of(relation),
                                  GetCurrentCommandId(true), &text));
     store_description(relation, text);
+    use_types_in(get_rel_type_id(relation));
     report_layout(relation);
     foreach (cell, constraints) add_constraint(relation, lfirst(cell));
     return true;

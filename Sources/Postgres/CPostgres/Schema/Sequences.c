@@ -42,6 +42,7 @@ MartletSequence *open_sequence(Oid oid, AclMode privileges) {
                                   .schema = get_namespace_name(RelationGetNamespace(relation)),
                                   .name = get_rel_name(oid),
                                   .table = "",
+                                  .id = "",
                                   .width = get_typlen(form->seqtypid),
                                   .start = form->seqstart,
                                   .increment = form->seqincrement,
@@ -88,6 +89,7 @@ static void store_sequence(Oid oid, MartletSequence *sequence, MartletSequenceUs
     Oid table = table_of_sequence(oid);
     if (OidIsValid(table)) sequence->table = get_rel_name(table);
     use_sequence(sequence, use);
+    if (use == SEQUENCE_CREATE) set_label(RelationRelationId, oid, sequence->id);
     exhaust_local_sequence(oid);
 }
 

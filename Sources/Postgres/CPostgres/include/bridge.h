@@ -39,7 +39,7 @@ typedef struct {
     const char *NULLABLE state, *NULLABLE message, *NULLABLE detail, *NULLABLE hint;
     const char *NULLABLE constraint;
     // The table that has another description in the cluster.
-    const char *NULLABLE stale_schema, *NULLABLE stale_table;
+    const char *NULLABLE stale_schema, *NULLABLE stale_table, *NULLABLE stale_text;
     // The schema, the table and the columns whose values the detail shows, or nothing.
     MartletTexts shown;
 } MartletError;
@@ -77,6 +77,8 @@ typedef struct {
 typedef struct {
     int64_t id;
     const char *name, *generation;
+    // The id in the stored description, or an empty text.
+    const char *identity;
     int column_count, path_count, foreign_key_count;
     const MartletColumn *columns;
     const MartletPath *paths;
@@ -186,6 +188,7 @@ typedef enum {
     CHANGE_RENAME,           // name
     CHANGE_INITIAL_VALUE,    // value
     CHANGE_RESTORE_LAYOUT,   // allows_steps
+    CHANGE_TYPES,
     CHANGE_SWEEP,
     CHANGE_WATCH_ROWS,
     CHANGE_TRUNCATE,
@@ -208,7 +211,7 @@ typedef struct {
 // See SequenceDefinition and Sequences. The last two members are the state that is read or written.
 typedef struct {
     const MartletCluster *cluster;
-    const char *schema, *name, *table;
+    const char *schema, *name, *table, *id;
     int64_t width, start, increment, min, max;
     // The cache and the statement are 0 if there is none.
     int64_t cache;
@@ -227,6 +230,19 @@ typedef enum {
     SEQUENCE_CHANGE,
     SEQUENCE_DROP,
 } MartletSequenceUse;
+
+// See TypeRecord.
+typedef struct {
+    const char *id, *name, *text;
+} MartletType;
+
+// With a definition, it replaces the record, which a new type lacks. Otherwise it drops the type,
+// or only uses it. `is_changed` stays false if another server has already made the change.
+typedef struct {
+    const MartletCluster *cluster;
+    const char *schema, *NULLABLE record, *NULLABLE definition;
+    bool is_rename, is_drop, is_changed;
+} MartletTypeChange;
 
 #define NO_HANDLE (-1)
 
@@ -295,6 +311,13 @@ bool martlet_find_orphan(const MartletLink *link, bool is_rewritten,
                          MartletCell *NULLABLE *NONNULL values);
 // Makes the newest writer of a table report its duplicates now.
 bool martlet_check_new_keys(int64_t table);
+
+// Types. The definitions are the newest texts of all tables and types.
+bool martlet_read_type(const char *record, MartletType *type);
+bool martlet_list_types(const MartletCluster *cluster, const char *schema, MartletTexts *records);
+bool martlet_list_definitions(const MartletCluster *cluster, const char *schema,
+                              MartletTexts *texts);
+bool martlet_change_type(MartletTypeChange *change, uint32_t command);
 
 // Sequences.
 bool martlet_use_sequence(MartletSequence *sequence, MartletSequenceUse use, uint32_t command);

@@ -121,7 +121,7 @@ typedef struct Statement {
     struct Statement *next;
 } Statement;
 
-extern bool has_imported_snapshot;
+extern bool has_imported_snapshot, has_imported_enum_values;
 // Whether the work after a transaction runs. It can be cancelled, although interrupts are held.
 extern bool is_cleaning_up;
 void install_transaction_hooks(void);
@@ -211,6 +211,8 @@ Oid lock_martlet_table(RangeVar *name, LOCKMODE mode);
 void change_table(Oid relation, MartletChange change);
 // Stores the description that a change has returned.
 void accept_description(const Table *old, const char *text);
+// Runs a query that describes an object with one text.
+const char *query_catalog(const char *query, Oid object);
 const char *catalog_of(Oid relation);
 void adopt_columns(Oid relation, const char *old_name, const char *new_name);
 // Refuses the clauses that a description cannot store, because PostgreSQL 15 lacks them.
@@ -294,20 +296,53 @@ typedef struct {
     List *retyped;
     // The indexes of the tables in which a name has changed, as parsed before.
     List *indexes;
+    // The types that may have changed, and the MartletTypeChange for each dropped one.
+    List *types, *dropped_types;
+    // A type that has left an attached schema, and counts as dropped there.
+    Oid moved_type;
 } Effects;
 
 // The effects of the running utility statement, or NULL.
 extern Effects *effects;
 void install_dependency_hook(void);
+// The tables in Martlet that use a type, also indirectly. `types` gets the types that do so.
+List *users_of_type(Oid type, List **types);
 // The caller itself describes the table `handled` anew.
 void apply_effects(const Effects *noted, Oid handled);
 
-// Refresh.c
+// Labels.c
+// NULL means no label.
+const char *label_of(Oid class, Oid object);
+void set_label(Oid class, Oid object, const char *label);
+// The local types of a schema that have a record.
+List *shared_types_in(Oid schema);
+
+// Types.c
+bool is_shareable(Oid type);
+// A type and all that it consists of.
+List *types_in(Oid type);
+// Makes the commit depend on the records of these types.
+void use_types_in(Oid type);
+// NULL for a type without a record.
+MartletTypeChange *drop_of_type(Oid type);
+// Stores the types that a statement has changed. Returns those that `announce_types` needs.
+List *share_types(const Effects *noted);
+// Makes other servers load them. The tables have to match their descriptions by now.
+void announce_types(List *changes);
+
+// Imports.c and Refresh.c
 extern bool is_importing;
+// Loads one table with all that it needs, or all objects if `only` is InvalidOid.
+void refresh(Oid schema, Oid only);
 // Makes the description of a table follow a change of its local columns and checks.
 void share_catalog(Oid relation);
+// Whether an error with this code says nothing about the object that was being loaded.
+bool is_temporary(int code);
+const char *problem_of(const ErrorData *error);
+
+// RefreshWorker.c
 // Raises an error if the last attempt has failed for a lasting reason.
-void refresh_in_background(const char *schema, const char *table);
+void refresh_in_background(const char *schema, const char *table, const char *description);
 
 #pragma GCC visibility pop
 #endif

@@ -35,8 +35,8 @@ const Column *column_named(const Table *table, const char *name);
 Oid equality_of(Oid left_type, Oid right_type);
 // Carries the keys that have changed since `old` into their other tables and into pg_constraint.
 void share_foreign_keys(const Table *old);
-// The names of the roots, and of the tables that a reload needs because their common keys changed.
-List *names_to_reload(Oid schema, List *roots, const MartletDescription *stored, int count);
+// Adds the names of the tables that a reload needs because their common keys changed.
+List *names_to_reload(Oid schema, List *names, const MartletDescription *stored, int count);
 bool has_name(List *names, const char *name);
 
 // Definitions.c

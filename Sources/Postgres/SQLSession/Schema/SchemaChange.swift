@@ -17,6 +17,7 @@ package struct SchemaChange {
     package func create(schema: Bytes, name: Bytes, catalog: Bytes) throws(SQLError) -> Table {
         var description = TableDescription(
             name: name, generation: transaction.cluster.transport.uniqueName())
+        description.id = description.generation
         guard description.adopt(catalog: catalog) else { throw Self.invalidCatalog }
         var table = try Table(schema: schema, text: description.text)
         if try isRecorded(table.rowPrefix) {
@@ -83,6 +84,11 @@ package struct SchemaChange {
         // Old rows still have the members of a dropped column, which a new one must not inherit.
         let added = after.map(\.name).filter { $0 != rename?.to && table.position(of: $0) == nil }
         for name in added { new.layout.add(name, avoiding: new.dropped + table.memberNames) }
+        if rename != nil || !added.isEmpty || new.columnIDs != nil {
+            new.columnIDs = (new.columnIDs ?? MemberIDs()).following(
+                before.map(\.name), to: after.map(\.name), isRename: rename != nil,
+                transport: transaction.cluster.transport)
+        }
         if new.text == table.text {
             try confirm(table)
             return table

@@ -87,8 +87,14 @@ package struct TableDescription: Sendable {
 
     package var name: Bytes
     /// Random, and new whenever the sequences start again, so that sessions drop cached numbers.
-    /// A renamed table keeps it, and other servers recognize the table by it.
     package var generation: Bytes
+    /// The first generation. Other servers recognize the table by it. Only a new table gets one,
+    /// and an earlier extension removes it, like the next two members.
+    package var id: Bytes?
+    /// nil until a column is added or renamed.
+    var columnIDs: MemberIDs?
+    /// Random, and new whenever a type of the table changes.
+    var typesVersion: Bytes?
     /// True while the rows of a large table are deleted in batches. It cannot be used meanwhile.
     var isClearing = false
     package private(set) var columns: [Column] = []
@@ -131,6 +137,8 @@ package struct TableDescription: Sendable {
         unenforcedKeys = foreignKeys.compactMap(\.string)
         self.dropped = dropped
         self.layout = layout
+        (id, typesVersion) = (object["id"]?.string, object["types_version"]?.string)
+        columnIDs = object["column_ids"].flatMap(MemberIDs.init)
         keyName = object["key_name"]?.string
         isClearing = object["state"]?.string != Bytes("ready".utf8)
         guard self.indexes.count == indexes.count, adopt(catalog: text),
@@ -168,6 +176,9 @@ package struct TableDescription: Sendable {
         object.add("foreign_keys", JSON(array: names + foreignKeys.map(\.json)))
         object.add("dropped", JSON(strings: dropped))
         if !isPlain { object.add("layout", layout.json) }
+        if let id { object.add("id", JSON(string: id)) }
+        if let columnIDs { object.add("column_ids", columnIDs.json) }
+        if let typesVersion { object.add("types_version", JSON(string: typesVersion)) }
         return Bytes(object.json.text)
     }
 }

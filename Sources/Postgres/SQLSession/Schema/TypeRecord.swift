@@ -1,0 +1,135 @@
+/// An enum, row type or domain as it is stored under `SCHEMA/.types/NAME`. PostgreSQL writes and
+/// reads its definition. The histories are in docs/dev/catalogs.md.
+package import Base
+
+package struct TypeRecord: Sendable {
+    package let id: Bytes
+    package let name: Bytes
+    package let text: Bytes
+    fileprivate let definition: JSON
+    fileprivate let memberIDs: MemberIDs
+
+    package init(_ text: Bytes) throws(SQLError) {
+        guard let object = JSON(text).object, let id = object["id"]?.string,
+            let definition = object["definition"], let name = definition.object?["name"]?.string,
+            let memberIDs = object["member_ids"].flatMap(MemberIDs.init)
+        else {
+            throw SQLError(
+                .dataCorrupted, "the record of a type cannot be read",
+                detail: "It begins with \(quoted(Bytes(text.prefix(100)))).",
+                hint: "Restore or delete its key through Martlet's HTTP interface.")
+        }
+        (self.id, self.name, self.text) = (id, name, text)
+        (self.definition, self.memberIDs) = (definition, memberIDs)
+    }
+
+    fileprivate init(
+        _ definition: JSON, after old: TypeRecord?, isRename: Bool, transport: any Transport
+    ) throws(SQLError) {
+        func members(_ definition: JSON) -> [Bytes] { definition.object?["members"]?.strings ?? [] }
+        let ids = old.map {
+            $0.memberIDs.following(
+                members($0.definition), to: members(definition), isRename: isRename,
+                transport: transport)
+        }
+        var object = JSONMembers()
+        object.add("id", JSON(string: old?.id ?? transport.newID()))
+        object.add("definition", definition)
+        object.add("member_ids", (ids ?? MemberIDs()).json)
+        try self.init(Bytes(object.json.text))
+    }
+
+    fileprivate static func prefix(_ schema: Bytes) -> Key {
+        Key(Encoding.segment(name: schema) + "/.types/".utf8)
+    }
+
+    fileprivate func key(in schema: Bytes) -> Key {
+        Key(Self.prefix(schema).bytes + Encoding.segment(name: name))
+    }
+
+    fileprivate var outdated: SQLError {
+        SQLError(
+            .objectNotInPrerequisiteState,
+            "another server has created or changed type \(quoted(name))",
+            hint: "Run CALL martlet.refresh(), then repeat the statement if it is still needed.")
+    }
+}
+
+extension SchemaChange {
+    /// Stores a new or changed type.
+    /// - Returns: its record, and false if the cluster already has this definition.
+    package func defineType(
+        _ definition: Bytes, replacing old: TypeRecord?, in schema: Bytes, isRename: Bool
+    ) throws(SQLError) -> (record: TypeRecord, isChanged: Bool) {
+        if let old, old.definition.text == definition[...] { return (old, false) }
+        let new = try TypeRecord(
+            JSON(definition), after: old, isRename: isRename,
+            transport: transaction.cluster.transport)
+        let key = new.key(in: schema)
+        if let stored = try transaction.newest([key], of: nil)[0] {
+            let known = try TypeRecord(stored.value)
+            if known.definition.text == definition[...], old == nil || old?.id == known.id {
+                return (known, false)
+            }
+            guard known.id == old?.id else { throw new.outdated }
+        } else if transaction.buffer.change(of: key) == nil {
+            try append(.expect(key, .absent))
+        }
+        if let old, try !dropType(old, in: schema) { throw old.outdated }
+        try append(.write(key, new.text))
+        return (new, true)
+    }
+
+    /// Returns false if another server has already dropped the type.
+    package func dropType(_ old: TypeRecord, in schema: Bytes) throws(SQLError) -> Bool {
+        let key = old.key(in: schema)
+        guard let stored = try transaction.newest([key], of: nil)[0], stored.value == old.text
+        else {
+            let exists = try transaction.reader().types(in: schema).contains { $0.id == old.id }
+            if exists { throw old.outdated }
+            return false
+        }
+        if let version = stored.version { try append(.expect(key, .version(version))) }
+        try append(.write(key, nil))
+        return true
+    }
+
+    /// History: (1) A finds a type unused; (2) B commits a table with it; (3) A drops the type.
+    /// So each new user writes the record again, and a change compares its version.
+    package func useType(_ record: TypeRecord, in schema: Bytes) throws(SQLError) {
+        let key = record.key(in: schema)
+        guard transaction.buffer.change(of: key) == nil else { return }
+        guard try transaction.newest([key], of: nil)[0]?.value == record.text else {
+            throw record.outdated
+        }
+        try append(.expect(key, .value(record.text)))
+        try append(.hold(key, record.text))
+    }
+
+    /// History: (1) A adds a check to a domain; (2) B does not know it, and writes a row.
+    /// So the tables of a changed type get a new description, which B has to load first.
+    package func noteChangedType(in table: Table) throws(SQLError) -> Table {
+        var new = table.description
+        new.typesVersion = transaction.cluster.transport.newID()
+        return try publish(new, replacing: table)
+    }
+}
+
+extension SQLTransaction {
+    package func types(in schema: Bytes) throws(SQLError) -> [TypeRecord] {
+        var found: [TypeRecord] = []
+        try forEach(under: TypeRecord.prefix(schema), of: nil, in: view()) {
+            page throws(SQLError) in
+            for row in page {
+                let record = try TypeRecord(row.value)
+                if record.key(in: schema) == row.key { found.append(record) }
+            }
+        }
+        return found
+    }
+
+    /// The newest texts of all tables and types of a schema, with those of this transaction.
+    package func definitions(in schema: Bytes) throws(SQLError) -> [Bytes] {
+        try reader().descriptions(in: schema).map(\.text) + reader().types(in: schema).map(\.text)
+    }
+}
