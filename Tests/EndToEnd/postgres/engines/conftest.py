@@ -17,6 +17,7 @@ def installed_package(tmp_path_factory):
     command += ["--no-build-isolation", "--target", folder, ROOT / "Sources/Python"]
     subprocess.run(command, check=True)
     sys.path.append(str(folder))
+    return folder
 
 
 @pytest.fixture
