@@ -33,7 +33,8 @@ struct TableTests {
         #expect(commit.list("compare") == free)
         let hash = Fingerprint(of: table.text)
         var expected = ["op=delete_range prefix=shop/users.", "op=delete_range prefix=shop/users/"]
-        expected += repeatElement("op=put key=GUARD value=\(hash.high.hex)\(hash.low.hex)", count: 32)
+        expected += repeatElement(
+            "op=put key=GUARD value=\(hash.high.hex)\(hash.low.hex)", count: 32)
         expected.append("op=put key=shop/.tables/users value=\(created)")
         #expect(commit.list("then") == expected)
         let guards = (0..<32).map { "shop/.guards/users/\($0 / 10)\($0 % 10)" }

@@ -9,6 +9,9 @@ private func exported(_ record: TypeRecord) throws(SQLError) -> MartletType {
         text: try exported(record.text))
 }
 
+@_cdecl("martlet_writes_only_types")
+func writesOnlyTypes() -> Bool { Backend.shared.current?.transaction.writesOnlyTypes != false }
+
 @_cdecl("martlet_read_type")
 func readType(_ text: UnsafePointer<CChar>, _ result: UnsafeMutablePointer<MartletType>) -> Bool {
     succeeds { _ throws(SQLError) in

@@ -143,7 +143,8 @@ package final class Table: Sendable {
         try entry(in: index, of: decode(row, columns: index.inputs), rowKey: row.key)
     }
 
-    func pathEntry(in index: Path, of cells: [SQLCell], rowKey: Key) throws(SQLError) -> PathEntry? {
+    func pathEntry(in index: Path, of cells: [SQLCell], rowKey: Key) throws(SQLError) -> PathEntry?
+    {
         try entry(in: index, of: cells, rowKey: rowKey).map {
             PathEntry(key: $0, value: rowKey.bytes, path: index, cells: cells)
         }

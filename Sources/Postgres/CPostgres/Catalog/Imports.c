@@ -62,7 +62,7 @@ static void free_name(const SharedObject *object, List *objects) {
         const char *name = local_name(other);
         if (name && strcmp(name, object->name) == 0 &&
             (other->is_obsolete || strcmp(name, other->name) != 0))
-            rename_to(other, psprintf("martlet_replaced_%u", other->local));
+            rename_to(other, psprintf("replaced_%u", other->local));
     }
 }
 
@@ -142,8 +142,8 @@ static void require_current_types(const SharedObject *object, Oid type, List *ob
     ListCell *cell;
     foreach (cell, objects) {
         const SharedObject *other = lfirst(cell);
-        if (other != object && other->kind == SHARED_TYPE && other->is_pending &&
-            list_member_oid(types, other->local))
+        if (other != object && other->kind == SHARED_TYPE && list_member_oid(types, other->local) &&
+            (other->is_obsolete || other->error || !is_current(other)))
             ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
                     errmsg("its type \"%s\" is not loaded", other->name),
                     other->error ? errdetail_internal("%s", other->error->message) : 0);

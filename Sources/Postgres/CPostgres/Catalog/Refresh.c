@@ -36,7 +36,21 @@ static bool attempt(void (*step)(void *), SharedObject *object, List *objects) {
     return !error;
 }
 
+// A predicate with the old name of a type or value could not be parsed any more.
+static bool loses_predicate(const SharedObject *table) {
+    const MartletDescription *old = &read_table(table->local)->description;
+    for (int i = 1; i < old->path_count; i++) {
+        const char *predicate = old->paths[i].clauses.predicate;
+        if (!predicate) continue;
+        StringInfo json = makeStringInfo();
+        escape_json(json, predicate);
+        if (!strstr(table->text, json->data)) return true;
+    }
+    return false;
+}
+
 // The names of a table, of all that were renamed or replaced, and of their new or former partners.
+// Other users of a changed type have their own workers, which would deadlock with this one.
 static List *tables_needed_by(Oid only, List *objects) {
     MartletDescription *tables = palloc(sizeof(MartletDescription) * list_length(objects));
     int count = 0;
@@ -52,7 +66,8 @@ static List *tables_needed_by(Oid only, List *objects) {
         const SharedObject *object = lfirst(cell);
         if (object->kind != SHARED_TABLE || object->is_obsolete) continue;
         tables[count++] = *object->table;
-        if (holder_of_name(object) != object->local || list_member_oid(changed, object->local))
+        if (holder_of_name(object) != object->local ||
+            (list_member_oid(changed, object->local) && loses_predicate(object)))
             names = lappend(names, makeString(pstrdup(object->name)));
     }
     return names_to_reload(get_rel_namespace(only), names, tables, count);

@@ -42,13 +42,13 @@ static MartletTypeChange *change_of(Oid type) {
 
 static void send_change(MartletTypeChange *change) {
     require(martlet_change_type(change, GetCurrentCommandId(true)));
-    if (change->is_changed) refuse_after_local_write();
 }
 
 void use_types_in(Oid type) {
     ListCell *cell;
     foreach (cell, types_in(type))
-        if (schema_of(lfirst_oid(cell)) == schema_of(type)) send_change(change_of(lfirst_oid(cell)));
+        if (schema_of(lfirst_oid(cell)) == schema_of(type))
+            send_change(change_of(lfirst_oid(cell)));
 }
 
 MartletTypeChange *drop_of_type(Oid type) {

@@ -69,7 +69,7 @@ void refuse_after_local_write(void) {
 }
 
 void note_local_rows(void) {
-    if (martlet_has_writes()) refuse_both();
+    if (martlet_has_writes() && !martlet_writes_only_types()) refuse_both();
     if (first_local_write == InvalidSubTransactionId)
         first_local_write = GetCurrentSubTransactionId();
 }
@@ -164,7 +164,7 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
             if (martlet_has_strict_table_lock()) require(martlet_commit());
             break;
         }
-        refuse_after_local_write();
+        if (first_local_write != InvalidSubTransactionId) note_local_rows();
         run_pending_checks(0, true);
         require(martlet_commit());
         if (!martlet_empty_marked_tables())

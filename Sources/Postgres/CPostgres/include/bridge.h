@@ -313,6 +313,7 @@ bool martlet_find_orphan(const MartletLink *link, bool is_rewritten,
 bool martlet_check_new_keys(int64_t table);
 
 // Types. The definitions are the newest texts of all tables and types.
+bool martlet_writes_only_types(void);
 bool martlet_read_type(const char *record, MartletType *type);
 bool martlet_list_types(const MartletCluster *cluster, const char *schema, MartletTexts *records);
 bool martlet_list_definitions(const MartletCluster *cluster, const char *schema,

@@ -3,6 +3,8 @@
 package import Base
 
 package struct TypeRecord: Sendable {
+    fileprivate static let folder = Bytes("/.types/".utf8)
+
     package let id: Bytes
     package let name: Bytes
     package let text: Bytes
@@ -40,7 +42,7 @@ package struct TypeRecord: Sendable {
     }
 
     fileprivate static func prefix(_ schema: Bytes) -> Key {
-        Key(Encoding.segment(name: schema) + "/.types/".utf8)
+        Key(Encoding.segment(name: schema) + folder)
     }
 
     fileprivate func key(in schema: Bytes) -> Key {
@@ -116,6 +118,17 @@ extension SchemaChange {
 }
 
 extension SQLTransaction {
+    /// A repetition of such a transaction finds its records, and adopts them.
+    package var writesOnlyTypes: Bool {
+        buffer.entries.allSatisfy { entry in
+            switch entry {
+            case .write(let key, _), .clear(let key):
+                key.bytes.drop { $0 != ascii("/") }.starts(with: TypeRecord.folder)
+            default: true
+            }
+        }
+    }
+
     package func types(in schema: Bytes) throws(SQLError) -> [TypeRecord] {
         var found: [TypeRecord] = []
         try forEach(under: TypeRecord.prefix(schema), of: nil, in: view()) {

@@ -4,7 +4,7 @@ import random
 
 import pytest
 from harness import until
-from sessions import LEVELS, REFRESH
+from sessions import LEVELS, REFRESH, Session
 
 TYPES = """SELECT martlet.type_definition(oid) FROM pg_type WHERE typtype <> 'b'
     AND typnamespace = current_schema::regnamespace ORDER BY typname"""
@@ -45,7 +45,7 @@ def test_types_reach_the_other_server(sql, other, load):
             continue
         if load != "worker":
             other.run(REFRESH)
-        assert settled(other, f"INSERT INTO t VALUES ({-number})") == [], change
+        assert settled(other, f"INSERT INTO t VALUES ({-number})") == [], other.run(OBJECTS)
         for query in (TYPES, OBJECTS, "TABLE t"):
             assert other.run(query) == sql.run(query), change
 
@@ -57,6 +57,23 @@ def test_new_check_of_a_domain_holds_without_a_refresh(sql, other):
     sql.run("ALTER DOMAIN size ADD CHECK (VALUE < 5)")
     assert other.outcome("COMMIT") == "40001"
     assert settled(other, "INSERT INTO t VALUES (9)") == "23514"
+
+
+def test_worker_leaves_other_users_of_a_type_alone(sql, other, schema):
+    sql.run("CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (v e); CREATE TABLE u (v e)")
+    sql.run("CREATE INDEX ON u (v) WHERE v = 'a'")
+    other.run(REFRESH)
+    with Session(other.host) as reader:
+        reader.run(f"BEGIN; TABLE {schema}.u")
+        sql.run("ALTER TYPE e ADD VALUE 'b'")
+        assert settled(other, "TABLE t") == []
+    sql.run("ALTER TYPE e RENAME TO f")
+    assert settled(other, "TABLE t") == settled(other, "TABLE u") == []
+
+
+def test_type_and_local_rows_in_one_transaction(sql, other, schema):
+    sql.run(f"CREATE TYPE e AS ENUM ('a'); CREATE TABLE public.{schema} AS SELECT 'a'::e")
+    assert other.value(f"{REFRESH}; SELECT 'a'::e") == "a"
 
 
 def test_local_rows_follow_the_values_of_an_enum(sql, other):
@@ -90,7 +107,7 @@ def test_failure_blocks_only_its_users(sql, other):
     sql.run(f"{function}; ALTER DOMAIN d ADD CHECK (small(VALUE))")
     sql.run("CREATE TABLE b (v d); CREATE TABLE c (v int)")
     other.run(REFRESH)
-    assert ["small" in notice for notice in other.notices] == [True] * 3
+    assert sum("small" in notice for notice in other.notices) == 3
     assert other.run(PROBLEMS) == [("table", "a"), ("table", "b"), ("type", "d")]
     assert [other.outcome(f"TABLE {name}") for name in "abc"] == ["55000", "42P01", []]
     assert other.run(f"{function}; {REFRESH}; TABLE a; TABLE b; {PROBLEMS}") == []

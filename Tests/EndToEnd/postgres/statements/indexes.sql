@@ -24,6 +24,10 @@ INSERT INTO jobs VALUES (20, 'n1', 'open') ON CONFLICT (name) DO NOTHING;
 INSERT INTO jobs VALUES (20, 'n1', 'open') ON CONFLICT (name) WHERE state = 'done' DO NOTHING;
 INSERT INTO jobs VALUES (20, 'n1', 'open'), (21, 'n1', 'done')
     ON CONFLICT (name) WHERE state = 'open' DO UPDATE SET n = 99 RETURNING id;
+INSERT INTO jobs VALUES (22, 'n7', 'open');
+INSERT INTO jobs VALUES (22) ON CONFLICT (id) DO UPDATE SET state = 'done';
+INSERT INTO jobs VALUES (23, 'n7', 'open'), (24, 'n7', 'open') ON CONFLICT DO NOTHING;
+UPDATE jobs SET id = -id WHERE name = 'n7' AND state = 'open' RETURNING id;
 SELECT id FROM jobs WHERE name = 'n1' ORDER BY id;
 SELECT id FROM jobs WHERE name = 'n1' AND state = 'open';
 SELECT id FROM jobs WHERE name = 'n2' AND state = 'open' OR id = 7 ORDER BY id;
