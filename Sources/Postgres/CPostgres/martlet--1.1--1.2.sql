@@ -38,10 +38,7 @@ CREATE VIEW martlet.pg_indexes AS
         NULL::name AS tablespace,
         format('CREATE %sINDEX %I ON %I.%I USING %I (%s)%s', CASE WHEN "unique" THEN 'UNIQUE ' END,
             name, schema, "table", method,
-            (SELECT string_agg(concat_ws(' ',
-                    CASE WHEN element IN (SELECT quote_ident(unnest(columns))) THEN element
-                        ELSE '(' || element || ')' END,
-                    nullif(class, '')), ', ' ORDER BY number)
+            (SELECT string_agg(concat_ws(' ', element, nullif(class, '')), ', ' ORDER BY number)
                 FROM unnest(expressions, operator_classes)
                     WITH ORDINALITY AS elements(element, class, number)),
             ' WHERE ' || predicate) COLLATE "default" AS indexdef

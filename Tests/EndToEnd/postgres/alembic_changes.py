@@ -166,6 +166,13 @@ CHANGES = {
         price=None,
         **INDEXED,
     ),
+    "recreate_table": Change(
+        batch("batch.create_index('by_size', ['size'])", "always"),
+        batch("batch.drop_index('by_size')", "always"),
+        before={"id": column("id", sa.Integer, autoincrement=False)},
+        id=column("id", sa.Integer, autoincrement=False),
+        **INDEXED,
+    ),
     "partial_index": Change(index=index("large", "size", postgresql_where=sa.text("size > 3"))),
     "expression_index": Change(index=index("lower_name", sa.text("lower(name)"))),
     "gin_index": Change(new=column("new", JSONB), index=index("g", "new", postgresql_using="gin")),

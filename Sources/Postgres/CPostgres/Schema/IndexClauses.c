@@ -132,6 +132,15 @@ static MartletTexts used_columns(const ParsedIndex *index) {
     return texts_of(names);
 }
 
+// Tools compare their models with the form of pg_get_indexdef, which has few parentheses.
+static char *element_text(Node *node, Oid relation) {
+    Datum tree = CStringGetTextDatum(nodeToString(node));
+    char *sql = TextDatumGetCString(DirectFunctionCall3(pg_get_expr_ext, tree, relation, true));
+    bool is_call = IsA(node, CoalesceExpr) || IsA(node, NullIfExpr) || IsA(node, MinMaxExpr) ||
+                   (IsA(node, FuncExpr) && ((FuncExpr *)node)->funcformat == COERCE_EXPLICIT_CALL);
+    return is_call || IsA(node, Var) ? sql : psprintf("(%s)", sql);
+}
+
 static MartletClauses deparse(const ParsedIndex *index) {
     MartletClauses clauses = index->clauses;
     int level = fix_syntax();
@@ -141,7 +150,7 @@ static MartletClauses deparse(const ParsedIndex *index) {
     List *texts = NIL;
     ListCell *cell;
     foreach (cell, index->expressions)
-        texts = lappend(texts, deparse_expression(lfirst(cell), context, false, false));
+        texts = lappend(texts, element_text(lfirst(cell), index->relation));
     clauses.expressions = texts_of(texts);
     clauses.used_columns = used_columns(index);
     AtEOXact_GUC(true, level);

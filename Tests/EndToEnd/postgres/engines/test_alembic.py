@@ -105,8 +105,8 @@ def series():
     """Kinds that begin with the same model share its rows. Those that lose values come last."""
     found = {}
     for kind in sorted(CHANGES, key=lambda kind: kind.startswith(("drop", "convert"))):
-        # An UPDATE of all rows exceeds the keys of a transaction.
-        if kind != "update_rows":
+        # An UPDATE or INSERT of all rows exceeds the keys of a transaction.
+        if kind not in ("update_rows", "recreate_table"):
             found.setdefault(tuple(CHANGES[kind].before), []).append(kind)
     return list(found.values())
 

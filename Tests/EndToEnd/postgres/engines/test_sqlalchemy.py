@@ -24,7 +24,7 @@ TABLES = f"""
     COMMENT ON CONSTRAINT users_email_key ON users IS 'one account';
     CREATE TABLE pairs (a int, b uuid, c jsonb, d date, PRIMARY KEY (b, a), UNIQUE (d, a));
     CREATE UNIQUE INDEX ON users (age) WHERE email IS NULL;
-    CREATE INDEX ON users (lower(email), age);
+    CREATE INDEX ON pairs (lower(b::text), (a + 1), d);
     CREATE INDEX ON pairs USING gin (c jsonb_path_ops);
     CREATE TABLE keyless (a int GENERATED ALWAYS AS IDENTITY, b int[]);
     CREATE TABLE late (a int);

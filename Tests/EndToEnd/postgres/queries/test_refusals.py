@@ -84,7 +84,7 @@ def table(sql):
     sql.run("CALL martlet.refresh(current_schema)")
     assert sql.run("TABLE t") == [("1", "1", None, None)]
     assert sql.run("TABLE public.local") == []
-    assert sql.run("SELECT FROM pg_class WHERE relname = 'n'") == []
+    assert sql.run("SELECT to_regclass('n'), to_regclass('public.n')") == [(None, None)]
 
 
 @pytest.mark.parametrize("statement", UNSUPPORTED)

@@ -11,7 +11,7 @@ import pytest
 from migrating import expire_leases, fill
 from sessions import LEVELS, REFRESH
 
-SEEDS = [*range(3), *(pytest.param(seed, marks=pytest.mark.long) for seed in range(3, 24))]
+SEEDS = [*range(2), *(pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 24))]
 NEW = "CREATE TABLE {} (id int PRIMARY KEY, v bigint)"
 MIGRATIONS = [
     "ALTER TABLE t ADD w int; UPDATE t SET w = v; ALTER TABLE t DROP v; "
@@ -92,7 +92,9 @@ def migrate(session, migration, writer, chance):
         outcome = session.outcome(statement)
         print(level, statement, outcome)
         if outcome:
-            assert outcome in ("40001", "55P03")
+            # A row that was inserted during a pause has no value in the new key.
+            lacks_key = pauses and "ADD PRIMARY" in statement and outcome == "23502"
+            assert lacks_key or outcome in ("40001", "55P03")
             assert pauses or keeps_writes_open or migration.startswith(("CREATE", "SAVE", "DROP"))
             session.run("ROLLBACK")
             return False

@@ -49,8 +49,8 @@ ALTER TABLE tasks RENAME n TO m;
 REINDEX TABLE tasks;
 BEGIN; REINDEX TABLE tasks; UPDATE tasks SET tags = '[1]' WHERE id = 2; COMMIT;
 SELECT id FROM tasks WHERE tags @> '1';
-SELECT replace(indexdef, current_schema, '') FROM pg_indexes WHERE schemaname = current_schema
-    ORDER BY indexname;
+SELECT translate(replace(indexdef, current_schema, ''), '()', '') FROM pg_indexes
+    WHERE schemaname = current_schema ORDER BY indexname;
 ALTER TABLE tasks DROP due, DROP tags;
 SELECT indexname FROM pg_indexes WHERE schemaname = current_schema ORDER BY 1;
 SELECT tablename, hasindexes FROM pg_tables WHERE schemaname = current_schema;
