@@ -80,12 +80,13 @@ class Writer:
 def migrate(session, migration, writer, chance):
     """Returns whether the migration has committed."""
     pauses, keeps_writes_open = chance.random() < 0.4, chance.random() < 0.3
-    level = chance.choice(LEVELS) if len(writer.model) < 100 else LEVELS[0]
+    # A snapshot has checks of its own, so READ COMMITTED depends most on the locks.
+    level = chance.choices(LEVELS, [4, 1, 1])[0] if len(writer.model) < 100 else LEVELS[0]
     session.run(f"BEGIN ISOLATION LEVEL {level}; SET LOCAL lock_timeout = 50")
     for statement in [*migration.split("; "), "COMMIT"]:
         if pauses and not writer.pending and chance.random() < 0.5:
             expire_leases(writer.session)
-        if not writer.pending and chance.random() < 0.7:
+        if not writer.pending:
             writer.begin()
         if not keeps_writes_open or chance.random() < 0.5:
             writer.commit()
