@@ -58,7 +58,8 @@ def test_a_lost_volume_is_replaced_and_the_cluster_grows(new_cluster):
     first, second, lost = cluster
     first.succeed("PUT", "/v1/kv/a", b"1")
     lost.close()
-    lost.options += ["--failpoints", "snapshot.whole=pause"]
+    # A short log needs no snapshot.
+    lost.options += ["--failpoints", "snapshot.whole=pause;log.sync=pause"]
     lost.start()
     assert cluster.run("stores", "--safe-to-stop", "self", through=second).returncode == 1
     lost.succeed("DELETE", "/v1/debug/failpoints")
@@ -133,9 +134,20 @@ def test_followers_without_room_for_an_entry_count_as_full(new_cluster, tmp_path
 
     cluster.until(is_refused, "the refusal")
     cluster.until(lambda: is_refused() and "full" in cluster.run("stores").stderr, "the verdict")
-    assert [node.send("GET", "/readyz?serving=true").status for node in cluster] == [200] * 3
     restore = cluster.run("restore", tmp_path / "file", "--replace", through=cluster[0])
     assert restore.returncode == 0 or "stays closed" not in restore.stderr
+
+
+def test_nodes_with_full_disks_stay_in_service(new_cluster):
+    cluster = new_cluster(3, options=[*SMALL, "--capacity", "64MiB"])
+    cluster.succeed("PUT", "/v1/raw/kv/a", b"1")
+    for node in cluster:
+        with (node.data / "ballast").open("wb") as file:
+            file.truncate(64 * MIB)
+    cluster.until(lambda: not any(node.is_ready() for node in cluster), "the full disks")
+    for node in cluster:
+        assert node.send("GET", "/readyz?serving=true").status == 200
+        assert node.send("GET", "/v1/raw/kv/a").body == b"1"
 
 
 @pytest.mark.parametrize("replicas", [2, 3])
