@@ -48,13 +48,17 @@ extension StartChecks {
     /// Its status keeps systemd from a restart, which could create an empty cluster.
     func displaced(_ reason: String, from node: RunningNode) -> StartError {
         let way = emptyRestart(leaving: "broken", among: node.otherAddresses)
+        // A deletion may still be under way.
+        let test =
+            way.command.hasPrefix("mv ")
+            ? "test ! -e \(shellQuoted(settings.dataDirectory)) || " : ""
         let sequel =
             way.isAlone
             ? "the node then starts empty; fill it with martlet restore" : Self.conditionsOfJoin
         return .dataCorrupt(
             path: settings.dataDirectory, reason: reason,
             advice: "if it was moved or unmounted, put it back and start again; only if it is "
-                + "lost: \(way.command)   # \(sequel)")
+                + "lost: \(test)\(way.command)   # \(sequel)")
     }
 
     /// Advises a member of a cluster to join as a new store. If it were restored from a backup, it

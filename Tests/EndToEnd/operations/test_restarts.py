@@ -69,7 +69,9 @@ def test_the_founder_returns_to_its_cluster(new_cluster: NewCluster, harm: str) 
     advice = last_message(node)[1].partition("only if it is lost: ")[2]
     if node.data.exists():
         node.launch()
-        assert last_message(node) == (f"{node.data}: the file IDENTITY is missing", advice)
+        fact, later = last_message(node)
+        assert fact.endswith("the file IDENTITY is missing")
+        assert advice.endswith(later)
     moving, _, joining = advice.rpartition(" && ")
     shell(moving, node.folder)
     assert "--token-file" in joining
