@@ -148,6 +148,7 @@ static void update_object(void *argument) {
     const Attempt *given = argument;
     SharedObject *object = given->object;
     List *own = list_make1_oid(object->local);
+    if (object->kind == SHARED_TYPE && has_version_1_2()) note_loaded_changes(object);
     if (!object->is_obsolete)
         object->local = import_object(object, given->objects);
     else

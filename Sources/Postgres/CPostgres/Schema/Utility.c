@@ -1,6 +1,6 @@
 // The hook for all statements that are not queries. It passes those that concern an attached schema
 // to their handlers, and refuses those that would leave local objects in place of shared ones.
-#include "references.h"
+#include "imports.h"
 
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
@@ -203,6 +203,7 @@ static bool handle_arguments(const Command *command, Node *statement) {
 
 // The handlers change a copy, because a prepared statement keeps its tree.
 static bool handle(const Command *command, Node *statement) {
+    if (handle_repetition(command, statement)) return true;
     switch (nodeTag(statement)) {
     case T_CreateStmt: return handle_create_table(command, (void *)copyObject(statement));
     case T_CreateTableAsStmt: return handle_create_table_as(command, (void *)copyObject(statement));

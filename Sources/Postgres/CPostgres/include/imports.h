@@ -45,5 +45,21 @@ Oid import_object(const SharedObject *object, List *objects);
 // Drops objects together, because one may use another. It fails if a local object needs one.
 void forget(List *relations, List *types);
 
+// LoadedChanges.c. The actions are those of martlet.type_changes. NULL matches all that follows.
+typedef struct {
+    Oid schema;
+    const char *type, *action, *name, *new_name;
+} LoadedChange;
+// Call it before the type is loaded or dropped, in the same subtransaction.
+void note_loaded_changes(const SharedObject *type);
+// Waits for a refresh that is changing types.
+void await_loaded_changes(Oid schema);
+bool has_loaded_change(LoadedChange change);
+// Forgets the matching changes, and returns whether there was one.
+bool take_loaded_change(LoadedChange change);
+
+// Repetitions.c. Returns false if the statement still has to run.
+bool handle_repetition(const Command *command, Node *statement);
+
 #pragma GCC visibility pop
 #endif
