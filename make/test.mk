@@ -74,7 +74,7 @@ test-regions: SUITE := $(REGION_SUITES)
 test-durability: SUITE := DurabilityTests\.
 test-sockets: SUITE := ($(SOCKET_TARGETS))Tests\.
 
-test-pure: build-tests ## the Swift tests that need no real time: units, scenarios, project rules
+test-pure: build-tests ## the Swift tests that need no real time: units and scenarios
 	$(SWIFT_TESTS) --skip '^(Process|Cluster|Durability|$(SOCKET_TARGETS))Tests\.' \
 	    $(if $(CASE),--filter '$(CASE)')
 
@@ -124,10 +124,10 @@ test-postgres: setup-tools $(BUILT_PROGRAM) postgres ## test the PostgreSQL exte
 
 # Style
 
-lint: setup-tools ## run the linters of all languages, without a build
+lint: setup-tools ## check the project rules and the style of all languages, without a build
 	@LINT_CFLAGS='$(POSTGRES_CFLAGS) -I $(GLUE)/include' make/lint
 
-tidy: lint build-tests ## check the style and the project rules
+tidy: lint build-tests ## the same, and compare the metrics with their documents and alerts
 	$(SWIFT_TESTS) --filter '^TidyTests\.'
 
 fix: setup ## correct the style with swift-format

@@ -1,5 +1,4 @@
-// The repository as the rules see it: every text file that a person wrote, with its path from the
-// top.
+// The tracked files of the repository.
 import Foundation
 import ProcessSupport
 import Testing
@@ -19,23 +18,5 @@ enum SourceTree {
 
     static func text(_ path: String) throws -> String {
         try String(contentsOf: root.appending(path: path), encoding: .utf8)
-    }
-
-    static let swift: [SourceText] = sources { $0.hasSuffix(".swift") }
-
-    static let written: [SourceText] = sources { path in
-        let endings = [
-            ".swift", ".h", ".c", ".cpp", ".modulemap", ".go", ".ts", ".py", ".sh", ".sql", ".mk",
-        ]
-        return endings.contains { path.hasSuffix($0) } || path.hasPrefix(".ci/")
-            || path.hasPrefix("make/") || path == "Makefile"
-    }
-
-    private static func sources(where wanted: (String) -> Bool) -> [SourceText] {
-        paths.filter(wanted).map { path in
-            do { return SourceText(path: path, try text(path)) } catch {
-                fatalError("cannot read \(path): \(error)")
-            }
-        }
     }
 }

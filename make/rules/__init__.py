@@ -1,0 +1,1 @@
+"""The rules of the project that need only its text. `make lint` runs them."""
