@@ -332,3 +332,13 @@ let package = Package(
     ],
     cxxLanguageStandard: .cxx17
 )
+
+// A plain `swift test` is the quick check. It leaves out the targets that need processes, sockets,
+// tools, or an optimised simulator. The Makefile sets the variable, and runs those in stages.
+if Context.environment["MARTLET_ALL_TESTS"] != "1" {
+    let staged = [
+        "ProcessTests", "ClusterTests", "DurabilityTests", "HTTPTests", "RuntimeTests",
+        "RocksStorageTests", "InjectionTests", "LoadGeneratorTests", "SimulationTests", "TidyTests",
+    ]
+    package.targets.removeAll { staged.contains($0.name) }
+}

@@ -7,6 +7,8 @@
 SERVICE_STAGES := test-cluster test-regions test-sockets test-program test-durability \
     test-operations test-contract test-access test-watch test-placement test-released \
     test-transactions test-backup test-endurance
+# Those of them that `make test` runs: about two minutes of real nodes, with kills and restores.
+QUICK_STAGES := test-watch test-transactions test-backup test-endurance
 TOOL_STAGES := test-python test-postgres test-clients
 # The page comes later: Chromium aborts its requests whenever a test adds a network interface.
 ALL_STAGES := '$(TOOL_STAGES) $(SERVICE_STAGES)' 'test-page test-exchanges'
@@ -16,10 +18,10 @@ STAGES := python3 make/stages.py '$(MAKE) --no-print-directory \
 .PHONY: test test-all ci setup-test setup-tools build-tests test-pure test-exchanges test-stalls \
     $(SERVICE_STAGES) $(TOOL_STAGES) test-page lint tidy fix openapi
 
-test: setup-test ## test the service, and list the failures at the end
-	@$(STAGES) --first build-tests test-pure '$(SERVICE_STAGES)' test-exchanges
+test: setup-test ## the pure tests, and about two minutes with real nodes
+	@$(STAGES) --first build-tests test-pure '$(QUICK_STAGES)' test-exchanges
 
-test-all: setup-tools ## the same, and the generated clients, the page, Python, Spark and SQL
+test-all: setup-tools ## all tests of the service, the clients, the page, Python, Spark and SQL
 	@$(STAGES) --first build-tests test-pure $(ALL_STAGES)
 
 ci: setup-tools ## the linters, test-all, and fixed worlds of the simulator

@@ -25,7 +25,7 @@ import Testing
     }
 
     /// Needs the Python of `make test`, which has a YAML parser.
-    @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: Self.python.path)))
+    @Test(.needsTools)
     func theCopyInJSONIsTheSameDocument() throws {
         var check = Program("make/openapi-json", "--check").in(Self.root)
         check.executable = Self.python

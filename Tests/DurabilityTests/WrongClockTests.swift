@@ -7,7 +7,7 @@ import Testing
 /// The wall clock of the nodes that a test starts.
 private struct WallClock {
     private static let library = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
-    // `make test` installs the library; a bare `swift test` may be without it.
+    // `make test` installs the library; a run without make may lack it.
     static let canBeSet = FileManager.default.fileExists(atPath: library)
 
     let file: URL

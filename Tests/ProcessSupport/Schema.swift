@@ -17,7 +17,9 @@ package enum Schema: String, CaseIterable, Sendable {
     }
 
     /// What the compiler writes from the text of a record. It must know every field.
+    /// Without tools the record stays as it is, so a test checks only the project's own coding.
     package func rewritten(_ bytes: Bytes, as message: String) throws -> Bytes {
+        guard Tool.isWanted else { return bytes }
         let text = try text(of: bytes, as: message)
         // Unknown fields, and those of another wire type, are printed by their numbers.
         try #require(!text.contains(/(?m)^\s*\d/), "\(text)")

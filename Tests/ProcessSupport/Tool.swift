@@ -3,7 +3,15 @@
 package import Foundation
 package import Testing
 
+extension Trait where Self == ConditionTrait {
+    /// For a test that starts a program, in a target that a plain `swift test` runs.
+    package static var needsTools: Self { .enabled(if: Tool.isWanted, "make test runs it") }
+}
+
 package enum Tool {
+    /// False in a plain `swift test`, which needs only the libraries of the build.
+    static let isWanted = ProcessInfo.processInfo.environment["MARTLET_ALL_TESTS"] == "1"
+
     package static let root = URL(filePath: #filePath).deletingLastPathComponent()
         .deletingLastPathComponent().deletingLastPathComponent()
 

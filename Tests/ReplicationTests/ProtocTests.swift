@@ -6,7 +6,7 @@ import Raft
 import Replication
 import Testing
 
-@Suite struct ProtocTests {
+@Suite(.needsTools) struct ProtocTests {
     @Test(arguments: RecordForm.all.map(\.name))
     func theSchemaReadsAndWritesTheSameBytes(name: String) throws {
         let form = RecordForm.all.first { $0.name == name }!

@@ -2,7 +2,7 @@
 //
 // Lines at the margin are commands and remarks; an empty line begins a scenario with a cluster of
 // its own (`Simulation.Scenario` has the syntax). No scenario violates a property.
-// `REWRITE_SCENARIOS=1 swift test --filter ClusterScenarioTests` rewrites the results for review.
+// `REWRITE_SCENARIOS=1 make test-pure CASE=ClusterScenarioTests` rewrites the results for review.
 import Foundation
 import Simulation
 import Testing

@@ -25,7 +25,7 @@ import Testing
         }
     }
 
-    @Test func promtoolFindsNothingToSay() throws {
+    @Test(.needsTools) func promtoolFindsNothingToSay() throws {
         var scrape = Scrape()
         for metric in Metric.all {
             let labels = metric.labels.map { "some \($0) {}\\\"\n" }

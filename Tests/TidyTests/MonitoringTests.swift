@@ -50,7 +50,7 @@ import Testing
 
     static let schemaChecker = SourceTree.root.appending(path: ".venv/bin/check-jsonschema")
 
-    // `make test` installs the checker; a bare `swift test` may be without it.
+    // `make test` installs the checker; a run without make may lack it.
     @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: schemaChecker.path)))
     func theComposeFileKeepsToItsSchema() throws {
         let check = [Self.schemaChecker.path, "--builtin-schema", "vendor.compose-spec"]
