@@ -130,6 +130,7 @@ package struct RecoverySteps {
         var time = try TimeRecord(data.get(.raw, TimeRecord.key, tier: .disk)) ?? TimeRecord()
         time.bound = plan.present
         batch.put(.raw, TimeRecord.key, time.encoded)
+        batch.put(.raw, VersionPauses.key, VersionPauses(before: plan.present).encoded)
         batch.put(.raw, SafePoint.key, SafePoint.encode(Timestamp(plan.present)))
         batch.delete(.raw, DeletionRecord.key(of: .first))
     }

@@ -76,6 +76,8 @@ struct RecoveryStepsTests {
         let safePoint = try SafePoint.read(view.get(.raw, SafePoint.key, tier: .disk))
         #expect(time?.bound.milliseconds == 5_001)
         #expect(safePoint == Timestamp(rawValue: newest.rawValue + 1))
+        let pauses = try VersionPauses(view.get(.raw, VersionPauses.key, tier: .disk))
+        #expect(pauses == VersionPauses(before: plan.present))
         let registry = try RegionRegistry(view.get(.raw, RegionRegistry.key, tier: .disk))
         #expect(registry.lastRegion == GroupID(40))
         #expect(try ClusterState.stored(in: view) == plan.state)
