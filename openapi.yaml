@@ -1187,7 +1187,8 @@ paths:
         All its writes take effect at one `version`. If something that it has read has changed, the
         response is 409 `txn_conflict`. After 504 `outcome_unknown`, or without a response, send
         the request again to any node: a commit takes effect once. A transaction without writes and
-        locks leaves no record, so its repeated commit may get 410 `txn_expired`.
+        locks leaves no record, so its repeated commit may get 410 `txn_expired`. A second commit
+        with another body gets 409 `txn_ended`, and writes nothing.
       parameters:
         - { $ref: '#/components/parameters/TxnId' }
         - { $ref: '#/components/parameters/LockWaitSeconds' }

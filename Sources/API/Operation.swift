@@ -75,6 +75,8 @@ package struct AnswerFormat: Hashable, Sendable {
     package var receivedAt: WallTime?
     /// See `TransactionIdentity.Subject.cluster`.
     package var cluster: UInt32 = 0
+    /// The open transaction that the cursors of the response continue.
+    @Rare package var transaction: OpenID?
 
     package init(_ lane: Lane) { self.lane = lane }
 }

@@ -38,7 +38,7 @@ extension Command {
         case .commitStep(.prewrite(let part)): part.work.level
         case .commitStep, .rangeDeletion: .regions
         case .feed, .restore: .services
-        case .open: .health
+        case .open(let step): step.level
         }
     }
 

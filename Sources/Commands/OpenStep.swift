@@ -8,10 +8,14 @@ package import Transactions
 package enum OpenStep: Hashable, Sendable {
     /// Goes to the coordinator, and not to a region.
     case call(OpenCall)
-    /// Extends the lease at a leader, which reports `absent` if it has fewer locks in the range.
-    case renew(OpenID, KeyRange, count: Int)
+    /// Extends leases within a range. The leader reports `absent` if transactions have lost locks,
+    /// and names them.
+    case renew(KeyRange, [LeaseRenewal])
     /// Releases these locks, or without any all that the region of the range has.
     case release(OpenID, KeyRange, [Key])
+    /// Makes or renews a reservation, for one lease.
+    case reserve(RangeReservation)
+    case unreserve(OpenID, KeyRange)
     /// Asks the leader of the key whom the transaction waits for.
     case findBlocker(KeyUse)
     /// Stands for a commit that only another thread may cut into parts. It is never sent.
@@ -20,8 +24,38 @@ package enum OpenStep: Hashable, Sendable {
     var extent: KeyRange? {
         switch self {
         case .call, .planned: nil
-        case .renew(_, let range, _), .release(_, let range, _): range
+        case .renew(let range, _): range
+        case .release, .reserve, .unreserve: changedKeys
         case .findBlocker(let waiter): KeyRange(only: waiter.key)
+        }
+    }
+
+    /// The range in which it changes locks or reservations.
+    package var changedKeys: KeyRange? {
+        switch self {
+        case .release(_, let range, _), .unreserve(_, let range): range
+        case .reserve(let reservation): reservation.range
+        case .call, .planned, .renew, .findBlocker: nil
+        }
+    }
+
+    /// The same step for a piece of its `changedKeys`.
+    package func restricted(to piece: KeyRange) -> OpenStep {
+        switch self {
+        case .release(let id, _, let keys): .release(id, piece, keys)
+        case .reserve(let whole):
+            .reserve(RangeReservation(piece, by: whole.owner, cutoff: whole.cutoff))
+        case .unreserve(let id, _): .unreserve(id, piece)
+        case .call, .planned, .renew, .findBlocker: self
+        }
+    }
+
+    var level: ProgramLevel {
+        switch self {
+        case .call(let call): call.kind == .search ? .zones : .health
+        case .renew(_, let renewals): renewals.count > 1 ? .zones : .health
+        case .reserve, .unreserve: .zones
+        case .release, .findBlocker, .planned: .health
         }
     }
 }
@@ -35,6 +69,8 @@ package struct OpenCall: Hashable, Sendable {
         case findWait
         /// Takes the locks that stop an ordinary transaction, and answers with its outcome.
         case adopt
+        /// Makes it search for a deadlock soon, because an older transaction waits for it.
+        case search
     }
 
     package var kind: Kind
@@ -55,6 +91,11 @@ package struct OpenCall: Hashable, Sendable {
     /// An unlock is none. History: (1) it is delayed, (2) the client repeats it, and locks and
     /// reads the key again, (3) the first one arrives, and the commit does not check that read.
     package var isRead: Bool { kind == .step && !work.isWrite && unlocks.isEmpty }
+
+    /// Identifies the body of a commit. A commit without one repeats any other.
+    package var body: Fingerprint? {
+        kind == .commit && work != Transaction(then: []) ? work.fingerprintAsBody : nil
+    }
 }
 
 /// The outcome of every `OpenStep`.
@@ -78,12 +119,20 @@ package struct OpenReport: Hashable, Sendable {
     package var conflicts: [Conflict] = []
     /// The cycle of a deadlock, the lock that is in the way, or the answer to a search.
     package var uses: [KeyUse] = []
+    /// Identifies the body with which it has committed. Only the coordinator knows it.
+    package var body: Fingerprint?
 
     package init(_ status: Status, uses: [KeyUse] = []) {
         (self.status, self.uses) = (status, uses)
     }
 
     package init(_ refusal: Refusal) { (status, outcomes) = (.refused, [.refused(refusal)]) }
+
+    /// What a later call is told of this end. History without the comparison: (1) a transaction
+    /// commits, (2) a second commit has other writes, (3) they are reported as committed.
+    package func answering(_ call: OpenCall) -> OpenReport {
+        status == .committed && call.body ?? body != body ? OpenReport(.committing) : self
+    }
 
     /// How a commit has ended.
     package init(_ outcome: TransactionOutcome) {
@@ -99,6 +148,24 @@ extension Command {
     package var call: OpenCall? { if case .open(.call(let call)) = self { call } else { nil } }
 
     package var hold: KeyHold? { if case .transaction(let work) = self { work.hold } else { nil } }
+
+    /// The hold of a transaction or of a prewrite.
+    package var holdOfWork: KeyHold? {
+        if case .commitStep(.prewrite(let part)) = self { part.work.hold } else { hold }
+    }
+
+    /// The transaction or the prewrite with another hold.
+    package func with(_ hold: KeyHold) -> Command {
+        switch self {
+        case .transaction(var work):
+            work.hold = hold
+            return .transaction(work)
+        case .commitStep(.prewrite(var part)):
+            part.work.hold = hold
+            return .commitStep(.prewrite(part))
+        case .raw, .commitStep, .feed, .rangeDeletion, .restore, .open: return self
+        }
+    }
 }
 
 extension Outcome {

@@ -1,5 +1,5 @@
 /// Why a command was not carried out, and what its sender may do then.
-internal import Base
+package import Base
 package import Raft
 package import Replication
 package import Storage
@@ -14,6 +14,11 @@ package enum Refusal: Error, Hashable, Sendable {
         case peerRequests = "requests of other stores"
         case largeAnswers = "large answers"
         case largeTransactions = "large transactions"
+        case commits = "commits in two phases"
+        case commitLocks = "keys that commits have locked in this region"
+        case rangeDeletes = "range deletes across regions"
+        case keyLocks = "keys that open transactions have locked in this region"
+        case lockWaits = "requests that wait for locks"
 
         /// The label in metrics, which never changes, because dashboards and alerts use it.
         package var label: String {
@@ -22,9 +27,13 @@ package enum Refusal: Error, Hashable, Sendable {
             case .readerQueue: "reader_queue"
             case .peerRequests: "peer_requests"
             case .largeAnswers: "large_answers"
-            case .largeTransactions: "large_transactions"
+            case .largeTransactions, .commits, .commitLocks, .rangeDeletes, .keyLocks, .lockWaits:
+                "large_transactions"
             }
         }
+
+        /// Whether only the end of other transactions makes room.
+        package var isHeldByTransactions: Bool { label == Self.largeTransactions.label }
     }
 
     /// The disk has too little free space for writes. Deletes and reads continue.
@@ -33,6 +42,9 @@ package enum Refusal: Error, Hashable, Sendable {
     case overloaded(resource: Resource)
     /// There is no leader here that can accept the command. Nothing was written.
     case noLeader
+    /// A leader has given up the queue of a lock, and the command has to find its place at the next
+    /// one. Earlier programs read it as `noLeader`.
+    case dismissed
     /// The data of this replica may be older than the read allows, or has not reached the required
     /// version. The text contains the details.
     case replicaTooStale(String)
@@ -48,6 +60,8 @@ package enum Refusal: Error, Hashable, Sendable {
     /// The request has waited for this lock until its timeout. Earlier programs read it as
     /// `deadlineExceeded`.
     case locked(LockID)
+    /// The same for the lock of an open transaction on this key.
+    case keyLocked(Key)
     /// The range has more keys than one request may delete.
     case rangeTooLarge
     /// A read in a batch whose response has already reached its maximum size.
@@ -71,10 +85,10 @@ package enum Refusal: Error, Hashable, Sendable {
     /// by a newer map of the regions.
     package var letsSendAgain: Bool {
         switch self {
-        case .noLeader, .staleRoute: true
+        case .noLeader, .dismissed, .staleRoute: true
         case .diskFull, .overloaded, .replicaTooStale, .notFollower, .versionUnknown,
             .versionExpired, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown,
-            .storageFailed, .notUnderstood, .rangeClosed, .locked, .restoring:
+            .storageFailed, .notUnderstood, .rangeClosed, .locked, .keyLocked, .restoring:
             false
         }
     }
@@ -84,7 +98,7 @@ package enum Refusal: Error, Hashable, Sendable {
         switch self {
         case .diskFull, .overloaded, .noLeader, .replicaTooStale, .notFollower, .versionUnknown,
             .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown, .storageFailed,
-            .locked:
+            .locked, .keyLocked, .dismissed:
             .first
         case .notUnderstood, .versionExpired, .staleRoute, .rangeClosed: .regions
         case .restoring: .services

@@ -3,6 +3,10 @@
 /// A transaction waits for one key at most, so the search follows a single chain. It asks a leader
 /// whom a transaction waits for, and then that holder's coordinator where it waits. It ends at a
 /// younger transaction, so only one member of a cycle finds it.
+///
+/// A cycle closes when one of its members begins to wait. That one searches soon, and has the
+/// younger transaction search at which it ends. So long waits need only rare searches, for the
+/// case that a message was lost.
 package import Base
 package import Commands
 package import Transactions
@@ -17,12 +21,18 @@ package struct DeadlockSearch: Sendable {
 
     /// Most waits end before the first search.
     private static let firstPause = Duration.milliseconds(20)
-    private static let laterPause = Duration.milliseconds(200)
+    /// Later pauses double. A thousand waiters then send about 600 messages a second.
+    private static let laterPauses = Duration.milliseconds(200)...Duration.milliseconds(3_200)
 
     /// The transaction, and the first key that it has asked for.
     private let origin: KeyUse
     private let hasLocks: Bool
     private var chain: [KeyUse] = []
+    private var pause = Self.laterPauses.lowerBound
+    /// The younger transaction at which the last search has ended, and which knows of that.
+    private var alerted: OpenID?
+    /// Whether another search has ended here since the last one of this transaction began.
+    private var isUrgent = false
     /// When the next search begins; in the far future while one runs.
     package private(set) var deadline: Instant
 
@@ -35,7 +45,14 @@ package struct DeadlockSearch: Sendable {
         deadline = now + Self.firstPause
     }
 
+    /// The search of an older transaction has ended at this one.
+    package mutating func alert(at now: Instant) {
+        isUrgent = true
+        if deadline < .distantFuture { deadline = min(deadline, now + Self.firstPause) }
+    }
+
     package mutating func begin() -> OpenStep {
+        if exchange(&isUrgent, with: false) { alerted = nil }
         (chain, deadline) = ([], .distantFuture)
         return .findBlocker(origin)
     }
@@ -48,8 +65,12 @@ package struct DeadlockSearch: Sendable {
             if found.id < origin.id, !chain.contains(where: { $0.id == found.id }) {
                 return .ask(.call(OpenCall(.findWait, found.id)))
             }
+            if origin.id < found.id, exchange(&alerted, with: found.id) != found.id {
+                return .ask(.call(OpenCall(.search, found.id)))
+            }
         }
-        deadline = now + Self.laterPause
+        deadline = now + (isUrgent ? Self.firstPause : pause)
+        pause = min(pause * 2, Self.laterPauses.upperBound)
         return .pause
     }
 }

@@ -154,8 +154,10 @@ package struct StepRun: Sendable {
                 guard isLost || call.wait > .zero else { continue }
                 failure = OpenReport(
                     isLost ? .conflict : .lockTimeout, uses: [KeyUse(call.id, key)])
-            } else if var results = success(of: outcome)?.results[...] {
+            } else if let taken = success(of: outcome) {
+                var results = taken.results[...]
                 for var lock in commands[place].hold?.keys ?? [] {
+                    lock.since = taken.version
                     if keysToRead.contains(lock.key), let result = results.popFirst() {
                         values[lock.key] = result
                         lock.seen =
@@ -229,7 +231,7 @@ package struct StepRun: Sendable {
             if !buffer.mayRead(1, limits) { failure = OpenReport(.tooLarge) }
             rangeRead = .scan(MergedScan(scan))
         case (.scan(let scan), .scan(let merged)?):
-            if let next = merged.next { return [.scan(next)] }
+            if let next = merged.next(beside: buffer) { return [.scan(next)] }
             buffer.noteRead(scan.keys(before: merged.page.rest))
             add(.page(merged.page), at: buffer.snapshot)
         case (.count, .count(let count, let rest)?):
@@ -265,7 +267,7 @@ package struct StepRun: Sendable {
                 add(result, at: buffer.snapshot)
             case (_, .page(let page), .scan(var merged)?):
                 rangeRead = nil
-                merged.add(page, and: buffer)
+                merged.add(page, and: &buffer)
                 rangeRead = .scan(merged)
             case (.scan(let scan), .page(let page), _):
                 buffer.noteRead(scan.keys(before: page.rest))

@@ -141,6 +141,9 @@ package struct RegionRequest: Sendable {
     package var rule: ReadRule?
     /// The region that has the commands' keys, as the requester knows it.
     package var route: RegionRoute
+    /// Set for several versioned writes from an earlier program. It cannot continue a run of which
+    /// locks have stopped a part, so these writes wait at the leader without a ticket.
+    package var lacksTickets = false
 
     package init(
         number: Number, deadline: Instant, commands: [Command], rule: ReadRule? = nil,

@@ -189,7 +189,8 @@ package struct Transaction: Hashable, Sendable {
 
     /// Whether it only writes, and whatever was there does not matter.
     package var isBlind: Bool {
-        comparisons.isEmpty && readSet == nil && identity == nil && hold == nil
+        comparisons.isEmpty && readSet == nil && identity == nil
+            && (hold == nil || hold?.purpose == .wait)
             && then.allSatisfy { operation in
                 switch operation {
                 case .put(_, _, _, let returnPrevious), .delete(_, let returnPrevious):

@@ -54,6 +54,9 @@ package struct TransactionIdentity: Hashable, Sendable {
     package var fingerprint: Fingerprint?
     /// Set for a question, unless its id is of the earlier form, which has only anchor and name.
     package var subject: Subject?
+    /// Identifies the body of the commit of an open transaction, whose fingerprint covers only its
+    /// id.
+    package var body: Fingerprint?
 
     package init(
         anchor: Key, name: Bytes, fingerprint: Fingerprint? = nil, subject: Subject? = nil

@@ -3,6 +3,7 @@ import Base
 import Commands
 import Node
 import Peers
+import ProcessSupport
 import Replication
 import Testing
 import Transactions
@@ -29,7 +30,8 @@ import Transactions
         take.hold = KeyHold(
             .take, [LockedKey(key), LockedKey(key, seen: .zero)], by: id, wait: .seconds(1))
         let commands: [Command] = [
-            .open(.call(call)), .open(.renew(id, KeyRange(only: key), count: 2)),
+            .open(.call(call)),
+            .open(.renew(KeyRange(only: key), [LeaseRenewal(id, KeyRange(only: key), count: 2)])),
             .transaction(take),
             .open(.release(id, KeyRange(only: key), [key])), .open(.findBlocker(KeyUse(id, key))),
         ]
@@ -39,6 +41,28 @@ import Transactions
             if case .request(let again) = read.body { again.commands } else { [] }
         #expect(again == commands)
         #expect(commands.allSatisfy { $0.level == .health })
+    }
+
+    @Test func theStepsOfLevelNineMatchTheSchema() throws {
+        let range = KeyRange(only: key)
+        var lock = LockedKey(key)
+        lock.since = Timestamp(rawValue: 7)
+        var commit = Transaction(then: [], identity: id.identity)
+        commit.identity?.body = Fingerprint(high: 1, low: 2)
+        let steps: [OpenStep] = [
+            .renew(range, [0, 2].map { LeaseRenewal(id, range, count: $0) }),
+            .reserve(RangeReservation(range, by: id, cutoff: WallTime(milliseconds: 3))),
+            .unreserve(id, range), .call(OpenCall(.search, id)),
+        ]
+        #expect(steps.allSatisfy { Command.open($0).level == .zones })
+        let holds = [KeyHold(.commit, [LockedKey(key), lock], by: id), KeyHold(.wait, [], by: id)]
+        let commands = steps.map(Command.open) + holds.map(Command.transaction(commit).with)
+        let request = RegionRequest(number: 1, deadline: Samples.now, commands: commands)
+        let bytes = PeerEnvelope(core: 0, body: .request(request)).encoded()
+        let read = try PeerEnvelope.read(Schema.peers.rewritten(bytes, as: "PeerEnvelope"))
+        let again: [Command] =
+            if case .request(let again) = read.body { again.commands } else { [] }
+        #expect(again == commands)
     }
 
     @Test func outcomesComeBack() throws {
@@ -51,12 +75,15 @@ import Transactions
         (holder.firstKey, holder.blocker) = (key, KeyUse(id, key))
         var listing = InspectionReport()
         listing.holders = [holder]
-        let outcomes: [Outcome] = [
-            .open(report), .open(OpenReport(.open)),
+        var outcomes: [Outcome] = [
+            .open(report), .refused(.keyLocked(key)), .refused(.dismissed),
+            .open(OpenReport(.open)),
             .transaction(TransactionOutcome(version: .zero, results: [.inspected(listing)])),
         ]
+        outcomes += Refusal.Resource.allCases.map { .refused(.overloaded(resource: $0)) }
         let reply = RegionReply(number: 1, outcomes: outcomes)
-        let read = try PeerEnvelope.read(PeerEnvelope(core: 0, body: .reply(reply)).encoded())
+        let bytes = PeerEnvelope(core: 0, body: .reply(reply)).encoded()
+        let read = try PeerEnvelope.read(Schema.peers.rewritten(bytes, as: "PeerEnvelope"))
         let again: [Outcome] = if case .reply(let again) = read.body { again.outcomes } else { [] }
         #expect(again == outcomes)
     }

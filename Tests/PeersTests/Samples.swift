@@ -106,7 +106,12 @@ enum Samples {
             .notFollower(elsewhere: nil), .notFollower(elsewhere: StoreID(7)),
             .versionUnknown(at: 3),
             .outcomeUnknown("why"), .storageFailed(""),
-        ] + Refusal.Resource.allCases.map { .overloaded(resource: $0) }
+        ] + releasedResources.map { .overloaded(resource: $0) }
+
+    /// The later ones share the last label. `OpenRecordTests` has them.
+    private static let releasedResources: [Refusal.Resource] = [
+        .unsyncedWrites, .readerQueue, .peerRequests, .largeAnswers, .largeTransactions,
+    ]
 
     static let heartbeat = PeerMessage(
         group: GroupID(1),

@@ -3,8 +3,11 @@
 import Base
 import ProcessSupport
 import Raft
+import Raw
 import Replication
+import Storage
 import Testing
+import Transactions
 
 @Suite(.needsTools) struct ProtocTests {
     @Test(arguments: RecordForm.all.map(\.name))
@@ -17,6 +20,20 @@ import Testing
             #expect(again == bytes)
             #expect(try form.rewritten(again) == bytes)
         }
+    }
+
+    @Test func aHandoverOfLocksMatchesTheSchema() throws {
+        let ids = (1...3).map { OpenID(anchor: Key([1]), store: $0) }
+        let waiters = ids.map { LockHandover.Waiter($0, isTaker: $0.store > 1, wait: .seconds(2)) }
+        let handover = LockHandover(
+            lines: [
+                .init(Key([1]), holder: ids[2], since: .zero), .init(Key([2]), waiters: waiters),
+            ],
+            reservations: [RangeReservation(.all, by: ids[0], cutoff: WallTime(milliseconds: 4))])
+        let plain = try #require(
+            try RawRecord.value(of: handover.encoded, at: WallTime(milliseconds: 0)))
+        #expect(try Schema.records.rewritten(plain.value, as: "LockHandover") == plain.value)
+        #expect(try LockHandover(.found(handover.encoded)) == handover)
     }
 
     @Test func theTextSaysWhatWasMeant() throws {

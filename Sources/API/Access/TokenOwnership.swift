@@ -56,6 +56,7 @@ extension Outcome {
     /// The outcome without the locks of other transactions, whose keys only operators may see.
     package var withoutLocks: Outcome {
         if case .refused(.locked) = self { return .refused(.deadlineExceeded) }
+        if case .refused(.keyLocked) = self { return .refused(.deadlineExceeded) }
         guard case .transaction(var outcome) = self,
             case .inspected(var report)? = outcome.results.first
         else { return self }

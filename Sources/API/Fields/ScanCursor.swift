@@ -23,12 +23,15 @@ package struct ScanCursor: Hashable, Sendable {
     package var version: Timestamp?
     /// Whether the pages go to any replica, and not to the leader.
     package var isOfReplicas = false
+    /// The open transaction in which the scan has begun, and in which it continues. History without
+    /// it: (1) a client sends the cursor alone, (2) its commit does not check that page.
+    package var transaction: OpenID?
 
     // Frozen, because clients keep cursors across upgrades. Byte 0 is the format version. Then
     // follow flags, `origin.start`, [`origin.end`], position, [delimiter], prefix count, [version],
-    // and a checksum of four bytes. The position is the bound that has moved. It is stored as the
-    // number of bytes that it shares with `origin.start`, and the remaining bytes, so that a cursor
-    // with a long prefix is not longer than a key.
+    // [anchor and name of the transaction], and a checksum of four bytes. The position is the bound
+    // that has moved. It is stored as the number of bytes that it shares with `origin.start`, and
+    // the remaining bytes, so that a cursor with a long prefix is not longer than a key.
     private static let formatVersion: UInt8 = 1
 
     private struct Flags: OptionSet {
@@ -81,6 +84,10 @@ package struct ScanCursor: Hashable, Sendable {
         if let delimiter { record.appendPrefixed(delimiter) }
         record.appendVarint(UInt64(prefixCount))
         if let version { record.appendUInt64(version.rawValue) }
+        if let transaction, version != nil {
+            record.appendPrefixed(transaction.anchor.bytes)
+            record.appendPrefixed(transaction.name)
+        }
         Self.appendChecksum(to: &record)
         return Base64.encodeForURL(record)
     }
@@ -139,6 +146,13 @@ package struct ScanCursor: Hashable, Sendable {
         self.prefixCount = Int(prefixCount)
         if flags.contains(.hasVersion) {
             version = Timestamp(rawValue: try cursor.readUInt64("a version"))
+        }
+        if version != nil, cursor.remaining > 0 {
+            let anchor = Key(try cursor.readPrefixed("the key of a transaction"))
+            transaction = OpenID(anchor: anchor, name: try cursor.readPrefixed("a transaction"))
+            guard transaction?.store ?? 0 > 0, anchor.bytes.count <= Limits.keyBytes else {
+                throw DecodeError(expected: "an open transaction", offset: cursor.offset)
+            }
         }
         try cursor.expectEnd()
     }

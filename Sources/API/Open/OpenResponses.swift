@@ -54,6 +54,7 @@ extension OpenCall {
         switch outcome {
         case .open(let report) where report.status != .absent: return report
         case .transaction(let recorded):
+            guard recorded.failure != .nameReused else { return OpenReport(.committing) }
             if let problem = Problem(recorded.failure, of: id.question) { throw problem }
             return OpenReport(recorded)
         case .refused(let refusal) where kind == .step && !outcome.isUnknown: throw Problem(refusal)
@@ -80,8 +81,16 @@ extension Problem {
         switch (report.status, call.kind) {
         case (.open, _), (_, .status), (.committed, .commit): return nil
         case (.committed, _):
-            self.init(.transactionEnded, "The transaction has committed. Begin a new one.")
+            self.init(
+                .transactionEnded,
+                "The transaction has committed, so do not repeat its work. This request has had no "
+                    + "effect.")
         case (_, .rollback): return nil
+        case (.committing, .commit):
+            self.init(
+                .transactionEnded,
+                "The transaction has committed with another body, so do not repeat its work. This "
+                    + "request has written nothing. GET /v1/txns/{txn_id} shows the version.")
         case (.committing, _):
             self.init(
                 .transactionEnded,
@@ -89,8 +98,9 @@ extension Problem {
         case (.rolledBack, _):
             self.init(
                 .transactionEnded,
-                "Its client or an operator has rolled the transaction back. Nothing was written. "
-                    + "Begin a new one.")
+                "The transaction was rolled back: by its client, by an operator, or because a "
+                    + "write failed after the commit was sent. Nothing was written. Begin again."
+            )
             needsNewTransaction = true
         case (.expired, _), (.absent, _):
             self.init(.transactionExpired, ProblemCode.transactionExpired.advice)
@@ -104,7 +114,7 @@ extension Problem {
                 (report.uses.isEmpty
                     ? "A key that this transaction has read has changed or expired, or a "
                         + "comparison is false. Reads with lock=true keep other writers away."
-                    : "The lock of a key was lost with its leader, and another transaction has it.")
+                    : "A failure has interrupted a lock, and another transaction may have had it.")
                 + " Nothing was written. Begin again."
         case (.lockTimeout, _): self = .lockTimeout(of: report.uses.first?.key)
         case (.noRoom, _): self = .noRoomForOpen

@@ -42,7 +42,8 @@ extension CommandRequest {
     }
 
     mutating func becomeStep(_ request: Request, _ query: Fields) throws(Problem) {
-        guard let text = try query.text(.transaction, { Bytes($0) }) else {
+        guard let text = try query.text(.transaction, { Bytes($0) }) ?? cursor?.transaction?.text
+        else {
             throw query.mistake(
                 .invalidArgument, query.names.contains(.lock) ? .lock : .wait,
                 "Needs txn, the txn_id of an open transaction. POST /v1/txns begins one.")
@@ -53,6 +54,11 @@ extension CommandRequest {
             throw .mistake(.invalidArgument, at: name.rawValue, Fields.notInStep)
         }
         let id = try OpenID(text[...], at: FieldName.transaction.text)
+        guard cursor?.transaction ?? id == id else {
+            throw query.mistake(
+                .cursorMismatch, .cursor,
+                "Belongs to another transaction. Begin the scan again in this one.")
+        }
         var call = commands[0].call ?? OpenCall(.step, id)
         if let transaction { call.work.then = transaction.then }
         if try query.flag(.lock) == true {

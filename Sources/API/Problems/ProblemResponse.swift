@@ -31,7 +31,7 @@ extension Problem {
                 .overloaded,
                 "The node is overloaded (\(resource.rawValue)). Nothing was done; repeat the "
                     + "request after Retry-After.")
-        case .noLeader:
+        case .noLeader, .dismissed:
             self.init(
                 .noLeader,
                 "There is no leader for this key at the moment. Nothing was done; repeat the "
@@ -62,6 +62,7 @@ extension Problem {
                 .deadlineExceeded,
                 "The request timeout passed before the request was executed. Nothing was written.")
         case .locked(let lock): self = .timeout(at: lock)
+        case .keyLocked(let key): self = .timeout(atKey: key)
         case .restoring: self = .restoring
         case .rangeTooLarge: self = .rangeTooLarge
         case .answerTooLarge:

@@ -146,6 +146,17 @@ extension Problem {
         }
     }
 
+    /// A request that is refused before it has looked for its record knows only its own fate.
+    mutating func warnOfEarlierAttempts() {
+        guard
+            [.deadlineExceeded, .noLeader, .overloaded, .storeOutdated, .restoring, .internal]
+                .contains(code)
+        else { return }
+        detail +=
+            " That is true of this attempt only: an earlier one may have taken effect. Keep the "
+            + "Idempotency-Key when you repeat the request."
+    }
+
     /// The problem with its keys in the encoding that the request has asked for.
     func encoded(as answer: AnswerFormat) -> Problem {
         var problem = self

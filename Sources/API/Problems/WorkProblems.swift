@@ -15,16 +15,21 @@ extension Problem {
             + "parts: a part can end at the last key of a scan with keys_only.",
         limit: Limits.keysPerRangeDelete)
 
+    private static func shown(_ key: Key) -> String {
+        String(
+            decoding: PercentCoding.encode(Bytes(key.bytes.prefix(keyBytesShown))), as: UTF8.self)
+    }
+
+    static func timeout(atKey key: Key) -> Problem {
+        Problem(
+            .deadlineExceeded,
+            "An open transaction has kept the key \"\(shown(key))\" until the request's timeout. "
+                + "Nothing was written. GET /v1/locks shows it. Repeat the request, or give it "
+                + "a longer Request-Timeout.")
+    }
+
     static func timeout(at lock: LockID) -> Problem {
-        let shown = PercentCoding.encode(Bytes(lock.anchor.bytes.prefix(keyBytesShown)))
-        let key = String(decoding: shown, as: UTF8.self)
-        guard lock.start != .zero else {
-            return Problem(
-                .deadlineExceeded,
-                "An open transaction has kept the key \"\(key)\" until the request's timeout. "
-                    + "Nothing was written. GET /v1/locks shows it. Repeat the request, or give it "
-                    + "a longer Request-Timeout.")
-        }
+        let key = shown(lock.anchor)
         return Problem(
             .deadlineExceeded,
             "The request waited until its timeout for the lock that begins at the key \"\(key)\", "

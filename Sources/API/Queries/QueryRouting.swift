@@ -179,6 +179,11 @@ extension Fields {
                 .cursorMismatch, .cursor,
                 "Only a query of rows has pages. Send its next_cursor with the same query.")
         }
+        guard cursor.transaction == nil else {
+            throw mistake(
+                .cursorMismatch, .cursor,
+                "Belongs to an open transaction, which a query would leave. Send it to /v1/scan.")
+        }
         let at = try timestamp(.at)
         if let at, let pinned = cursor.version, at != pinned {
             throw mistake(

@@ -76,7 +76,7 @@ extension CommandRequest {
         return rule
     }
 
-    private var cursor: ScanCursor? {
+    var cursor: ScanCursor? {
         switch answer.lane {
         case .versioned(.page(let cursor)), .versioned(.lines(let cursor)),
             .versioned(.stream(let cursor)):

@@ -65,6 +65,9 @@ private func respond(
         if case .refused(.replicaTooStale(let reason)) = decided, request.rule == nil {
             problem = .noLeaderNorReplica(reason)
         }
+        if case .refused = decided, request.transaction?.identity?.fingerprint != nil {
+            problem.warnOfEarlierAttempts()
+        }
         return Response(problem.encoded(as: request.answer), requestID: requestID)
     }
     if answer == .outcome {
@@ -164,7 +167,7 @@ private func linesResponse(
     }
     if let rest = page.rest {
         json.beginObject()
-        json.member("next_cursor", cursor.continued(at: rest, version: outcome.version).text)
+        json.member("next_cursor", writer.next(after: cursor, at: rest))
         json.endObject()
         json.endLine()
     }

@@ -46,7 +46,9 @@ extension Router {
             case .locks: try inspection(of: nil, fields)
             case .storedVersions: try inspection(of: fields.key(), fields)
             }
-        if isStep { try made.becomeStep(request, fields) }
+        if isStep || route == .scan && made.cursor?.transaction != nil {
+            try made.becomeStep(request, fields)
+        }
         made.answer.alteredVersions = preconditions.ifMatch?.alteredVersions ?? []
         try made.identify(by: request, orByAliasOn: route)
         made.answer.isPretty = try fields.flag(.pretty) ?? false

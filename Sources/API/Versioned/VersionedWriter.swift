@@ -161,8 +161,15 @@ struct VersionedWriter {
             json.endArray()
         }
         if let rest = page.rest {
-            json.member("next_cursor", cursor.continued(at: rest, version: version).text)
+            json.member("next_cursor", next(after: cursor, at: rest))
         }
+    }
+
+    /// The cursor of the next page.
+    func next(after cursor: ScanCursor, at rest: KeyRange) -> Bytes {
+        var next = cursor.continued(at: rest, version: version)
+        next.transaction = answer.transaction ?? cursor.transaction
+        return next.text
     }
 }
 

@@ -56,6 +56,8 @@ package struct Gateway {
     var resolvers = LockResolvers()
     var deletions = Coordinators<CrossRegionDeletion>()
     var open: OpenTransactions
+    var lockWaits: LockWaits
+    var lostStores = LostStores()
     var backups = HostedBackups()
     var oracleCalls: OracleCalls
 
@@ -88,6 +90,7 @@ package struct Gateway {
         rules = GatewayRules(mutations: mutations)
         names = RequestNames(generator: &generator)
         open = OpenTransactions(sharing: openBudget, generator: generator)
+        lockWaits = LockWaits(cores: cores)
         turn = TurnBudget(weightLimit: turnWeightLimit)
         routing = RoutingTable(store: info.store, core: address.core, cores: cores)
         self.commitLimits = commitLimits
@@ -123,7 +126,7 @@ package struct Gateway {
     private var coordinatorsDeadline: Instant {
         min(
             min(commits.nextDeadline, deletions.nextDeadline),
-            min(deliveries.nextDeadline, open.nextDeadline))
+            min(deliveries.nextDeadline, min(open.nextDeadline, lockWaits.deadline)))
     }
 
     /// Whether every request has its answer.
@@ -161,7 +164,9 @@ package struct Gateway {
             feedDeferredStreams(at: now, into: &effects)
         case .turnEnded: turn.endTurn()
         case .peerLost(let store): lost(store, at: now, into: &effects)
-        case .levels(let levels): routing.learn(levels)
+        case .levels(let levels):
+            routing.learn(levels)
+            lostStores.forget(connectedIn: levels)
         case .scraped(let token, let scrape): scraped(token, scrape, at: now, into: &effects)
         case .failpoints(let token, let states):
             failpoints(token, states, at: now, into: &effects)
@@ -219,9 +224,7 @@ package struct Gateway {
         for handle in deletions.takeDue(at: now.instant) {
             stepDeletion(handle, .deadlineReached, at: now, into: &effects)
         }
-        for handle in open.takeDue(at: now.instant) {
-            stepOpen(handle, .deadlineReached, at: now, into: &effects)
-        }
+        continueDueOpen(at: now, into: &effects)
         for handle in commits.takeDue(at: now.instant) {
             stepCommit(handle, .deadlineReached, at: now, into: &effects)
         }
@@ -237,7 +240,8 @@ package struct Gateway {
         let routed = router.route(request, generatedID: names.next())
         let context = ExchangeContext(
             exchange: exchange, method: request.method, route: routed.route,
-            requestID: routed.requestID, startedAt: now.instant)
+            requestID: routed.requestID, startedAt: now.instant, bodyBytes: request.body?.count ?? 0
+        )
         var sender = request.sender
         if routed.route == .token, request.headers.isForwarded { sender.isLoopback = false }
         let permitted = admit(
@@ -341,6 +345,12 @@ package struct Gateway {
             return finishCall(exchange, at: now, into: &effects)
         }
         requests.forget(exchange.context.exchange)
+        var outcomes = exchange.answer ?? exchange.batch.outcomes
+        if !lockWaits.isIdle, let problem = leaveLockWaits(exchange, &outcomes, at: now),
+            !exchange.isCancelled, !exchange.request.isStreamed
+        {
+            return refuse(exchange.context, problem, at: now, into: &effects)
+        }
         guard !exchange.isCancelled else {
             effects.append(.released(exchange.context.exchange))
             return
@@ -349,7 +359,6 @@ package struct Gateway {
         guard !exchange.request.isStreamed else {
             return finishPage(exchange, at: now, into: &effects)
         }
-        var outcomes = exchange.answer ?? exchange.batch.outcomes
         conceal(&outcomes, from: exchange.context)
         let byteCount = outcomes.reduce(0) { $0 + $1.byteCount }
         if byteCount >= Limits.sharedAnswerBytes, exchange.answer == nil {

@@ -337,4 +337,12 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case lostStepIsRefusal
     /// A watch cannot pass a commit that is larger than one request.
     case eventsHoldOneRequest
+    /// A commit leaves no trace of a lock whose key it has not written.
+    case unwrittenLocksLeaveNoTrace
+    /// A transfer, a split or a merge drops the locks of open transactions.
+    case changesDropLocks
+    /// Such a change keeps the holders, and forgets the order of the waiters.
+    case changesDropQueues
+    /// New transactions lock keys in a range for which a write waits.
+    case rangeWritesReserveNothing
 }

@@ -1,6 +1,7 @@
 /// The rules of open transactions that a known bug breaks, each named after the correct rule.
 internal import Base
 internal import Commands
+internal import Replication
 internal import Transactions
 
 extension RegionRules {
@@ -14,8 +15,26 @@ extension RegionRules {
 
     /// A write waits at the leader only if its transaction has no other locks.
     func waitsWithoutCoordinator(_ command: Command) -> Bool {
-        guard command.work?.hold == nil else { return mutations.has(.keyLocksStopReads) }
+        guard command.holdOfWork?.purpose ?? .wait == .wait else {
+            return mutations.has(.keyLocksStopReads)
+        }
         return command.kind == .transaction || mutations.has(.prewritesWaitForKeyLocks)
+    }
+
+    /// A holder whose lock was interrupted goes on only if no other holder has committed.
+    var checksLostLocks: Bool { !mutations.has(.lockedReadsAreTrusted) }
+    /// A commit leaves a trace of the locks whose keys it does not write.
+    var tracesLocks: Bool { !mutations.has(.unwrittenLocksLeaveNoTrace) }
+    /// Young transactions wait behind a commit that waits for a range.
+    var reservesRanges: Bool { !mutations.has(.rangeWritesReserveNothing) }
+
+    /// The next leader gets all holders, and all waiters in their order.
+    func handedOver(_ handover: consuming LockHandover) -> LockHandover {
+        if mutations.has(.changesDropLocks) { return LockHandover() }
+        if mutations.has(.changesDropQueues) {
+            for place in handover.lines.indices { handover.lines[place].waiters = [] }
+        }
+        return handover
     }
 }
 
@@ -45,5 +64,7 @@ extension Mutation {
     package static let ofOpenTransactions: [Mutation] = [
         .lockHidesEarlierRead, .lockedReadsAreTrusted, .commitNeedsNoLocks,
         .prewritesWaitForKeyLocks, .keyLocksStopReads, .lostStepIsRefusal, .eventsHoldOneRequest,
+        .unwrittenLocksLeaveNoTrace, .changesDropLocks, .changesDropQueues,
+        .rangeWritesReserveNothing,
     ]
 }

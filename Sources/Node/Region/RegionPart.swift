@@ -31,6 +31,7 @@ extension Region {
         visit(Cleanup.self)
         visit(Admission.self)
         visit(KeyLocks.self)
+        visit(HandoverState.self)
         visit(RangeIntent.self)
         visit(SplitRequest.self)
     }

@@ -1,6 +1,8 @@
 /// Leak detection for tests and the simulator: an idle shard must hold no resources.
-internal import Base
+package import Base
 internal import DequeModule
+package import Raft
+package import Replication
 internal import Storage
 
 extension Shard {
@@ -35,6 +37,18 @@ extension Shard {
             return "reads that wait for the data"
         }
         return region.changes.isIdle ? region.admission.heldResource : "a change of the group"
+    }
+
+    /// The locks of open transactions in each region that this shard leads.
+    package func keyLocks(at now: Instant) -> [(
+        region: RegionDescriptor, term: Term, locks: LockHandover
+    )] {
+        table.regions.filter(\.hasLeadership).map {
+            (
+                $0.descriptor, $0.term,
+                $0.admission.keyLocks.handover(of: .all, at: now, on: state.work)
+            )
+        }
     }
 
     /// Whether a region changes its members or its leader, perhaps by its own decision.

@@ -39,6 +39,7 @@ extension Shard {
         scrape.add(.writesWaiting, UInt64(state.work.latches.queuedCount))
         scrape.add(.readErrors, state.counters.readErrors)
         for resource in Refusal.Resource.allCases {
+            // Resources with the same label add up.
             scrape.add(.overloaded, state.counters.overloads[resource] ?? 0, [resource.label])
         }
     }

@@ -6,8 +6,11 @@ internal import Transactions
 
 enum OpenStepRecord {
     private enum Kind: UInt64 {
-        case call, renew, release, findBlocker
+        case call, renew, release, findBlocker, renewSeveral, reserve, unreserve
     }
+
+    /// The purposes by their numbers. `wait` is a `pass` with a flag, which earlier programs skip.
+    private static let purposes: [KeyHold.Purpose] = [.take, .commit, .pass]
 
     static func append(_ step: OpenStep, _ number: UInt32, to bytes: inout Bytes) {
         bytes.appendMessage(number) { bytes in
@@ -19,11 +22,20 @@ enum OpenStepRecord {
                 bytes.appendField(5, packed: call.lockingReads.sorted().map { UInt64($0) })
                 bytes.appendField(6, varint: call.wait.wholeNanoseconds)
                 bytes.appendField(10, packed: call.unlocks.sorted().map { UInt64($0) })
-            case .renew(let id, let range, let count):
+            case .renew(_, let renewals) where renewals.count == 1:
                 bytes.appendField(1, varint: Kind.renew.rawValue)
+                append(renewals[0], to: &bytes)
+            case .renew(let range, let renewals):
+                bytes.appendField(1, varint: Kind.renewSeveral.rawValue)
+                bytes.appendField(7, range: range)
+                for renewal in renewals { bytes.appendMessage(11) { append(renewal, to: &$0) } }
+            case .reserve(let reservation):
+                bytes.appendField(1, varint: Kind.reserve.rawValue)
+                bytes.appendField(12, reservation: reservation)
+            case .unreserve(let id, let range):
+                bytes.appendField(1, varint: Kind.unreserve.rawValue)
                 bytes.appendField(2, use: KeyUse(id, .least))
                 bytes.appendField(7, range: range)
-                bytes.appendField(8, varint: UInt64(count))
             case .release(let id, let range, let keys):
                 bytes.appendField(1, varint: Kind.release.rawValue)
                 bytes.appendField(2, use: KeyUse(id, .least))
@@ -37,10 +49,32 @@ enum OpenStepRecord {
         }
     }
 
+    private static func append(_ renewal: LeaseRenewal, to bytes: inout Bytes) {
+        bytes.appendField(2, use: KeyUse(renewal.id, .least))
+        bytes.appendField(7, range: renewal.range)
+        bytes.appendField(8, varint: UInt64(renewal.count))
+    }
+
+    private static func renewal(_ reader: WireReader) throws(DecodeError) -> LeaseRenewal {
+        var reader = reader
+        var (id, range, count): (OpenID?, KeyRange, Int) = (nil, .all, 0)
+        while let field = try reader.next() {
+            switch field.number {
+            case 2: id = try reader.use(field).id
+            case 7: range = try reader.range(field)
+            case 8: count = try reader.count(field)
+            default: try reader.skip(field)
+            }
+        }
+        return LeaseRenewal(
+            try RestoreStepRecord.required(id, at: reader.offset), range, count: count)
+    }
+
     static func read(_ reader: WireReader) throws(DecodeError) -> OpenStep {
         var reader = reader
         var (kind, callKind): (UInt64, UInt64) = (0, 0)
         var use: KeyUse?
+        var (renewals, reservation): ([LeaseRenewal], RangeReservation?) = ([], nil)
         var (work, wait, range, count) = (Transaction(then: []), Duration.zero, KeyRange.all, 0)
         var (places, unlocks, keys): ([UInt64], [UInt64], [Key]) = ([], [], [])
         while let field = try reader.next() {
@@ -55,6 +89,8 @@ enum OpenStepRecord {
             case 8: count = try reader.count(field)
             case 9: keys.append(Key(try reader.copied(field)))
             case 10: try reader.numbers(field, into: &unlocks)
+            case 11: renewals.append(try renewal(reader.message(field)))
+            case 12: reservation = try reader.reservation(field)
             default: try reader.skip(field)
             }
         }
@@ -65,7 +101,12 @@ enum OpenStepRecord {
             call.lockingReads = Set(places.map { Int(clamping: $0) })
             call.unlocks = Set(unlocks.map { Int(clamping: $0) })
             return .call(call)
-        case (.renew, let use?, _) where !range.isEmpty: return .renew(use.id, range, count: count)
+        case (.renew, let use?, _) where !range.isEmpty:
+            return .renew(range, [LeaseRenewal(use.id, range, count: count)])
+        case (.renewSeveral, _, _) where !range.isEmpty: return .renew(range, renewals)
+        case (.reserve, _, _):
+            return .reserve(try RestoreStepRecord.required(reservation, at: reader.offset))
+        case (.unreserve, let use?, _) where !range.isEmpty: return .unreserve(use.id, range)
         case (.release, let use?, _) where !range.isEmpty: return .release(use.id, range, keys)
         case (.findBlocker, let use?, _): return .findBlocker(use)
         default:
@@ -109,11 +150,16 @@ enum OpenStepRecord {
 
     static func append(_ hold: KeyHold, _ number: UInt32, to bytes: inout Bytes) {
         bytes.appendMessage(number) { bytes in
-            bytes.appendField(1, varint: hold.purpose.rawValue)
+            let purpose = purposes.firstIndex(of: hold.purpose == .wait ? .pass : hold.purpose)
+            bytes.appendField(1, varint: UInt64(purpose ?? 0))
             bytes.appendField(2, use: KeyUse(hold.holder, .least))
             for lock in hold.keys { bytes.appendField(3, optionalBytes: lock.key.bytes) }
             bytes.appendField(4, packed: hold.keys.map(\.seen.rawValue))
             bytes.appendField(5, varint: hold.wait.wholeNanoseconds)
+            if hold.keys.contains(where: { $0.since != nil }) {
+                bytes.appendField(6, packed: hold.keys.map { $0.since?.rawValue ?? 0 })
+            }
+            bytes.appendField(7, bool: hold.purpose == .wait)
         }
     }
 
@@ -121,21 +167,27 @@ enum OpenStepRecord {
         var reader = reader
         var (purpose, holder): (KeyHold.Purpose?, OpenID?) = (.take, nil)
         var (keys, seen, wait): ([Key], [UInt64], Duration) = ([], [], .zero)
+        var (since, isTicket): ([UInt64], Bool) = ([], false)
         while let field = try reader.next() {
             switch field.number {
-            case 1: purpose = KeyHold.Purpose(rawValue: try reader.varint(field))
+            case 1: purpose = purposes.dropFirst(try reader.count(field)).first
             case 2: holder = try reader.use(field).id
             case 3: keys.append(Key(try reader.copied(field)))
             case 4: try reader.numbers(field, into: &seen)
             case 5: wait = try reader.wait(field)
+            case 6: try reader.numbers(field, into: &since)
+            case 7: isTicket = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
         guard let purpose, let holder, keys.count == seen.count else {
             throw DecodeError(expected: "a holder and its locks", offset: reader.offset)
         }
-        let locks = zip(keys, seen).map { LockedKey($0, seen: Timestamp(rawValue: $1)) }
-        return KeyHold(purpose, locks, by: holder, wait: wait)
+        var locks = zip(keys, seen).map { LockedKey($0, seen: Timestamp(rawValue: $1)) }
+        for (place, version) in zip(locks.indices, since) where version != 0 {
+            locks[place].since = Timestamp(rawValue: version)
+        }
+        return KeyHold(isTicket ? .wait : purpose, locks, by: holder, wait: wait)
     }
 }
 

@@ -107,6 +107,7 @@ package struct PeerEnvelope: Sendable {
                 }
                 if let rule = request.rule { ReadRuleRecord.append(rule, 4, to: &bytes) }
                 RegionRecord.append(request.route, 5, to: &bytes)
+                bytes.appendField(62, bool: request.isRunOfVersionedWrites)
             }
         case .reply(let reply):
             bytes.appendMessage(6) { bytes in
@@ -172,6 +173,7 @@ package struct PeerEnvelope: Sendable {
         var commands: [Command] = []
         var rule: ReadRule?
         var route = RegionRoute.first
+        var givesTickets = false
         while let field = try reader.next() {
             switch field.number {
             case 1: number = try reader.varint(field)
@@ -179,6 +181,7 @@ package struct PeerEnvelope: Sendable {
             case 3: commands.append(try PeerCommandRecord.read(reader.message(field)))
             case 4: rule = try ReadRuleRecord.read(reader.message(field))
             case 5: route = try RegionRecord.read(reader.message(field)).route
+            case 62: givesTickets = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
@@ -190,9 +193,11 @@ package struct PeerEnvelope: Sendable {
             throw DecodeError(expected: "a request of reads or of writes", offset: start)
         }
         let longest = Limits.requestTimeoutMax.wholeNanoseconds
-        return RegionRequest(
+        var request = RegionRequest(
             number: number, deadline: now + .nanoseconds(Int64(min(left, longest))),
             commands: commands, rule: rule, route: route)
+        request.lacksTickets = !givesTickets && request.isRunOfVersionedWrites
+        return request
     }
 
     private static func reply(_ reader: WireReader) throws(DecodeError) -> RegionReply {
@@ -208,6 +213,12 @@ package struct PeerEnvelope: Sendable {
             }
         }
         return reply
+    }
+}
+
+extension RegionRequest {
+    fileprivate var isRunOfVersionedWrites: Bool {
+        commands.count > 1 && commands[0].kind == .transaction && commands[0].isWrite
     }
 }
 

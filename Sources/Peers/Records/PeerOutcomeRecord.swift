@@ -116,13 +116,22 @@ enum PeerOutcomeRecord {
         case .overloaded(let resource):
             bytes.appendField(11, varint: 1)
             bytes.appendField(12, bytes: Bytes(resource.label.utf8))
+            if resource.isHeldByTransactions, resource != .largeTransactions {
+                bytes.appendField(62, bytes: Bytes(resource.rawValue.utf8))
+            }
         case .rangeClosed: bytes.appendField(11, varint: 15)
         case .restoring: bytes.appendField(11, varint: 60)
         case .noLeader: bytes.appendField(11, varint: 2)
+        case .dismissed:
+            bytes.appendField(11, varint: 2)
+            bytes.appendField(63, bool: true)
         case .deadlineExceeded: bytes.appendField(11, varint: 3)
         case .locked(let lock):
             bytes.appendField(11, varint: 3)
             bytes.appendField(31, lock: lock)
+        case .keyLocked(let key):
+            bytes.appendField(11, varint: 3)
+            bytes.appendField(31, lock: LockID(start: .zero, part: 0, anchor: key))
         case .rangeTooLarge: bytes.appendField(11, varint: 4)
         case .answerTooLarge: bytes.appendField(11, varint: 5)
         case .outcomeUnknown(let reason):
@@ -180,6 +189,8 @@ enum PeerOutcomeRecord {
         var restore: RestoreOutcome?
         var open: OpenReport?
         var lock: LockID?
+        var isDismissed = false
+        var resource: Refusal.Resource?
         var regions: [RegionDescriptor] = []
         var shortage = SpaceShortage(free: 0, needed: 0, refusesDeletes: false)
     }
@@ -220,6 +231,8 @@ enum PeerOutcomeRecord {
             case 61 where !isInReport:
                 fields.open = try OpenStepRecord.report(reader.message(field))
             case 60: fields.restore = try RestoreOutcomeRecord.read(reader.message(field))
+            case 62: fields.resource = Refusal.Resource(rawValue: try reader.text(field))
+            case 63: fields.isDismissed = try reader.bool(field)
             case 31: fields.lock = try reader.lock(field)
             case 40: fields.feed = try FeedOutcomeRecord.read(reader.message(field))
             default: try reader.skip(field)
@@ -279,13 +292,16 @@ enum PeerOutcomeRecord {
         switch fields.refusal {
         case 0: return .diskFull(fields.shortage)
         case 1:
-            let resource = Refusal.Resource.allCases.first { $0.label == fields.text }
+            let resource =
+                fields.resource ?? Refusal.Resource.allCases.first { $0.label == fields.text }
             guard let resource else {
                 throw DecodeError(expected: "a resource of a known name", offset: offset)
             }
             return .overloaded(resource: resource)
-        case 2: return .noLeader
-        case 3: return fields.lock.map { .locked($0) } ?? .deadlineExceeded
+        case 2: return fields.isDismissed ? .dismissed : .noLeader
+        case 3:
+            guard let lock = fields.lock else { return .deadlineExceeded }
+            return lock.start == .zero ? .keyLocked(lock.anchor) : .locked(lock)
         case 4: return .rangeTooLarge
         case 5: return .answerTooLarge
         case 6: return .outcomeUnknown(fields.text)

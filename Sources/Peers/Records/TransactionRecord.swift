@@ -34,6 +34,7 @@ enum TransactionRecord {
                     bytes.appendField(4, tag: subject.fingerprint)
                     bytes.appendField(5, varint: subject.receivedAt.milliseconds)
                 }
+                if let body = identity.body { bytes.appendField(6, tag: body) }
             }
         }
     }
@@ -185,6 +186,7 @@ enum TransactionRecord {
             case 3: identity.fingerprint = try reader.tag(field)
             case 4: asked = try reader.tag(field)
             case 5: receivedAt.milliseconds = try reader.varint(field)
+            case 6: identity.body = try reader.tag(field)
             default: try reader.skip(field)
             }
         }

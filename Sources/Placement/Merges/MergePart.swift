@@ -25,7 +25,7 @@ package struct MergePart: Hashable, Sendable {
         else { return nil }
         let records = [
             TimeRecord.key(of: group), group.records.safePoint, DeletionRecord.key(of: group),
-            RestoreRecord.key(of: group),
+            RestoreRecord.key(of: group), LockHandover.key(of: group),
         ]
         let spans = RegionDescriptor.spansOfKeys(in: region.range)
         var content = WriteBatch()

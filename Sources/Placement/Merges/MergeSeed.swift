@@ -3,7 +3,8 @@
 ///
 /// This is the complete list of what the new region inherits:
 ///
-///     keys, versions, outcomes   all; no source has a lock, an intent or closed keys
+///     keys, versions, outcomes   all; no source has a prewrite, an intent or closed keys
+///     key locks                  all, with their queues
 ///     epoch                      above those of all sources, so that maps replace them
 ///     log position               above those of all sources, so raw versions keep rising
 ///     recorded time              the latest, so expired values stay expired
@@ -59,6 +60,7 @@ package struct MergeSeed: Hashable, Sendable {
         try addTime(rules, to: &batch)
         try addMarks(to: &batch)
         try addRestores(to: &batch)
+        try addKeyLocks(to: &batch)
         if !region.versionedRange.isEmpty { try addVersionRecords(rules, to: &batch) }
         return batch
     }
@@ -73,6 +75,7 @@ package struct MergeSeed: Hashable, Sendable {
             let time = try TimeRecord(found) ?? TimeRecord()
             joined.expired = max(joined.expired, time.expired)
             joined.lastExpiry = max(joined.lastExpiry, time.lastExpiry)
+            joined.heldUntil = max(joined.heldUntil, time.heldUntil)
         }
         batch.put(.raw, TimeRecord.key(of: group), joined.encoded)
     }
@@ -98,6 +101,16 @@ package struct MergeSeed: Hashable, Sendable {
         if joined != RestoreRecord() {
             batch.put(.raw, RestoreRecord.key(of: group), joined.encoded)
         }
+    }
+
+    private func addKeyLocks(to batch: inout WriteBatch) throws(StorageError) {
+        var joined = LockHandover()
+        for found in records(LockHandover.key(of:)) {
+            guard let handover = try LockHandover(found) else { continue }
+            joined.lines += handover.lines
+            joined.reservations += handover.reservations
+        }
+        if !joined.isEmpty { batch.put(.raw, LockHandover.key(of: group), joined.encoded) }
     }
 
     private func addVersionRecords(

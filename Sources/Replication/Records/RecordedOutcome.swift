@@ -25,6 +25,7 @@ package enum RecordedOutcome {
         RecordVersion.append(to: &bytes)
         if let fingerprint = identity.fingerprint { bytes.appendField(2, tag: fingerprint) }
         TransactionOutcomeRecord.append(outcome, 3, to: &bytes)
+        if let body = identity.body, outcome.isCommitted { bytes.appendField(4, tag: body) }
         return RawRecord.encode(bytes, expiresAt: nil)
     }
 
@@ -68,12 +69,14 @@ package enum RecordedOutcome {
         var reader = WireReader(plain?.value ?? [])
         var version = RecordVersion(of: "a recorded outcome")
         var fingerprint: Fingerprint?
+        var body: Fingerprint?
         var outcome = TransactionOutcome(version: .zero, results: [])
         while let field = try reader.next() {
             switch field.number {
             case 1: try version.read(field, &reader)
             case 2: fingerprint = try reader.tag(field)
             case 3: outcome = try TransactionOutcomeRecord.read(reader.message(field))
+            case 4: body = try reader.tag(field)
             default: try reader.skip(field)
             }
         }
@@ -87,7 +90,9 @@ package enum RecordedOutcome {
             // The name was used again, perhaps after the request's own record had been deleted.
             return TransactionOutcome(failure: .forgotten)
         }
-        if isOther { return TransactionOutcome(failure: .nameReused) }
+        if isOther || body != nil && identity.body ?? body != body {
+            return TransactionOutcome(failure: .nameReused)
+        }
         outcome.isReplayed = identity.fingerprint != nil && fingerprint != nil
         return outcome
     }

@@ -23,6 +23,9 @@ package struct TimeRecord: Hashable, Sendable {
     /// In region 1: every later commit of every region is in the `ChangeIndex`. An earlier program,
     /// which writes no index, drops the field before it issues a timestamp.
     package var indexedFrom: Timestamp?
+    /// A transaction that has committed may have held a key of the region up to this version,
+    /// without writing it. See `KeyHold`.
+    package var heldUntil = Timestamp.zero
 
     package init() {}
 
@@ -60,6 +63,7 @@ package struct TimeRecord: Hashable, Sendable {
         bytes.appendField(4, varint: lastExpiry.milliseconds)
         bytes.appendField(5, varint: bound.milliseconds)
         bytes.appendField(40, optionalVarint: indexedFrom?.rawValue)
+        bytes.appendField(41, varint: heldUntil.rawValue)
         return RawRecord.encode(bytes, expiresAt: nil)
     }
 
@@ -75,6 +79,7 @@ package struct TimeRecord: Hashable, Sendable {
             case 4: lastExpiry.milliseconds = try reader.varint(field)
             case 5: bound.milliseconds = try reader.varint(field)
             case 40: indexedFrom = Timestamp(rawValue: try reader.varint(field))
+            case 41: heldUntil = Timestamp(rawValue: try reader.varint(field))
             default: try reader.skip(field)
             }
         }

@@ -47,6 +47,7 @@ package struct WorldKind: Sendable {
         worlds("--nodes 3 --seconds 4 --open 5", 8),
         worlds("--nodes 3 --seconds 4 --open 5 --watchers 2 --backups \(splits)", 3),
         worlds("--stores 4 --seconds 4 --open 5 --merges \(splits)", 4),
+        worlds("--stores 4 --seconds 4 --open 5 --merges --calm \(splits)", 3),
         worlds("--nodes 1 --steady", 45),
         worlds("--nodes 3 --steady", 15),
         scenarios("", 300),

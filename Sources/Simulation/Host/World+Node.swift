@@ -124,6 +124,7 @@ extension World {
         let output = core.turn(taking: count, at: node.clock.now(at: world)) { unit, content in
             trace.note(world, node: node.id, .unit(unit, core: core.index), content)
             observeSteps(content, node)
+            if case .event(.received(let envelope)) = content { observeReleases(in: envelope) }
             if case .event(.received(let envelope)) = content, case .caughtUp = envelope.body {
                 node.hasCaughtUp = true
             }
@@ -131,6 +132,7 @@ extension World {
         }
         leave(output, core, node)
         checkReplicas(of: core, node, touched: output.touched)
+        checkKeptLocks(of: core, node)
         if !node.isListening, node.cores.allSatisfy({ $0.units.shard.takesRequests }),
             nodes.count > 1 || node.replicas.allSatisfy({ $0.status?.isServing != false })
         {

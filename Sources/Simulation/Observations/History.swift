@@ -187,6 +187,7 @@ package enum CheckerName: String, CaseIterable, Hashable, Sendable {
     case regionCoverage, singleServer, rangeDeletes, programLevels
     case monotonicProgress, commitment, resends, determinism
     case serializability, timestamps, versionCleanup, isolation, exactlyOnce, lockLifetime
+    case exclusiveHolders, keptLocks
     case access
     case progress, cleanupProgress, retention
     case placement, destruction, claims, availability, expectation, health, lineage

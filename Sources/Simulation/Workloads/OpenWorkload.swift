@@ -6,7 +6,7 @@ internal import Transactions
 struct OpenShape: Sendable {
     var clients = 0
     var limits = OpenLimits()
-    /// Whether only the splits at its start disturb the world.
+    /// Whether only planned changes disturb the world: transfers, splits, merges and moves.
     var isFaultless = false
 
     var summary: String {
@@ -23,8 +23,14 @@ extension Shape {
             (calm.commits.keysPerPart, calm.watches) = (commits.keysPerPart, watches)
             (calm.clients, calm.thinkMicroseconds, calm.coldOfTen) = (1, 100_000, coldOfTen)
             (calm.electionMilliseconds, calm.open.isFaultless) = (150, true)
+            calm.splits.everyMilliseconds = splits.everyMilliseconds
+            if calm.nodes > 1 {
+                calm.faults = [(.transfer, generator.pick([200, 500, 1_000]))]
+                calm.splits.leaderTenure = splits.leaderTenure
+            }
             self = calm
         }
+        if placement?.isCalm == true { open.isFaultless = true }
         (open.clients, open.limits.renewal) = (clients, commits.lockTimeToLive / 4)
         guard generator.chance(1, in: 2) else { return }
         (open.limits.locks, open.limits.keys) = (generator.pick(2...4), generator.pick(3...6))

@@ -3,12 +3,19 @@
 /// Locks only order clients. The result is correct because each key that was read under a lock must
 /// still have the same version, whatever has become of the lock. History otherwise: (1) A locks `k`
 /// and reads 100, (2) the leader changes, and B locks `k` and commits 90, (3) A commits 90.
+///
+/// After a failure has interrupted a lock, its holder goes on only if no other holder can have
+/// committed meanwhile. One that has written the key has left a version. Any other has left a trace
+/// in its region (`TimeRecord.heldUntil`), which does not name the key.
 package import Base
 
 package struct LockedKey: Hashable, Sendable {
     package var key: Key
     /// The version that the holder has read: `zero` for a missing key, `newest` if it has not read.
     package var seen: Timestamp
+    /// The version at which a leader has last confirmed the lock; nil before the first time, and
+    /// from an earlier program.
+    package var since: Timestamp?
 
     package init(_ key: Key, seen: Timestamp = .newest) { (self.key, self.seen) = (key, seen) }
 
@@ -17,8 +24,7 @@ package struct LockedKey: Hashable, Sendable {
 
 // A class, so that it adds one word to the transactions that have none.
 package final class KeyHold: Hashable, Sendable {
-    /// Frozen: stores exchange the numbers.
-    package enum Purpose: UInt64, Sendable {
+    package enum Purpose: Sendable {
         /// Takes the locks in their order, and then reads.
         case take
         /// Commits unless another transaction has one of the locks. Of its other keys, only the
@@ -26,6 +32,8 @@ package final class KeyHold: Hashable, Sendable {
         case commit
         /// An ordinary transaction, which the locks of this holder do not stop.
         case pass
+        /// An ordinary write that may wait in a queue. The holder is its ticket, and has no locks.
+        case wait
     }
 
     package let holder: OpenID
@@ -33,14 +41,25 @@ package final class KeyHold: Hashable, Sendable {
     package let keys: [LockedKey]
     /// How long `take` waits for other holders.
     package let wait: Duration
+    /// The keys whose locks were interrupted. The leader sets them for its rule; they are not sent.
+    let lost: [LockedKey]
 
-    package init(_ purpose: Purpose, _ keys: [LockedKey], by holder: OpenID, wait: Duration = .zero)
-    {
-        (self.purpose, self.keys, self.holder, self.wait) = (purpose, keys, holder, wait)
+    package init(
+        _ purpose: Purpose, _ keys: [LockedKey], by holder: OpenID, wait: Duration = .zero,
+        lost: [LockedKey] = []
+    ) {
+        (self.purpose, self.keys, self.holder) = (purpose, keys, holder)
+        (self.wait, self.lost) = (wait, lost)
+    }
+
+    package func interrupted(at lost: [LockedKey]) -> KeyHold {
+        KeyHold(purpose, keys, by: holder, wait: wait, lost: lost)
     }
 
     package static func == (a: KeyHold, b: KeyHold) -> Bool {
-        (a.holder, a.purpose, a.keys, a.wait) == (b.holder, b.purpose, b.keys, b.wait)
+        (a.holder, a.purpose, a.keys, a.wait, a.lost) == (
+            b.holder, b.purpose, b.keys, b.wait, b.lost
+        )
     }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(holder) }
@@ -54,14 +73,44 @@ package struct KeyUse: Hashable, Sendable {
     package init(_ id: OpenID, _ key: Key) { (self.id, self.key) = (id, key) }
 }
 
+/// Extends the lease of a transaction, which expects to have this many locks in the range.
+package struct LeaseRenewal: Hashable, Sendable {
+    package var id: OpenID
+    package var range: KeyRange
+    package var count: Int
+
+    package init(_ id: OpenID, _ range: KeyRange, count: Int) {
+        (self.id, self.range, self.count) = (id, range, count)
+    }
+}
+
+extension Transaction {
+    /// The keys and ranges that either branch may write.
+    package var writtenFootprint: Footprint {
+        Transaction(then: (then + otherwise).filter(\.isWrite)).footprint
+    }
+
+    /// Whether it commits with the lock of a key that gets no new version.
+    package var commitsUnwrittenLock: Bool {
+        guard let hold, hold.purpose == .commit, !hold.keys.isEmpty else { return false }
+        let written = KeySet(Footprint(keys: writtenFootprint.keys))
+        return hold.keys.contains { !written.contains($0.key) }
+    }
+}
+
 extension Evaluation {
     mutating func refuseChanges(of hold: KeyHold) throws(Interruption) {
+        for lock in hold.lost {
+            try refuseConflicts(in: .init(keys: [lock.key]), since: lock.since ?? .newest)
+        }
         let read = hold.keys.filter(\.isRead)
         let comparisons = read.map {
             Transaction.Comparison($0.key, $0.seen == .zero ? .absent : .anyVersion(of: [$0.seen]))
         }
         guard let mismatch = try firstMismatch(of: comparisons) else { return }
         let (lock, actual) = (read[mismatch.index], mismatch.actual)
+        // Only the history tells an expiry from a delete.
+        if actual == nil { try refuseConflicts(in: .init(keys: [lock.key]), since: lock.seen) }
         let conflict = Conflict(lock.key, actual == nil ? .delete : .put, at: actual ?? lock.seen)
         throw .ruling(.conflicting([conflict]))
     }

@@ -10,7 +10,7 @@ extension Limits {
     package static let keyWaitSeconds: UInt64 = 20
     /// The longest such wait in seconds, which leaves room for the timeout of the request.
     package static let keyWaitSecondsMax: UInt64 = 300
-    /// Number of keys that one transaction locks. All are taken again after an election.
+    /// Number of keys that one transaction locks. All are taken again after a failure.
     package static let openLocks = 10_000
     /// Number of keys that it writes, and of keys and ranges that it reads. The commit locks them
     /// all, within `lockedKeys`.
@@ -19,6 +19,9 @@ extension Limits {
     package static let openBytes = 64 << 20
     /// Bytes of all open transactions of a node: three of the largest. A token gets half.
     package static let openBytesPerNode = 256 << 20
+    /// Bytes of the requests that wait for locks at a node, in equal shares for its cores. They
+    /// leave room for the holders within `requestBytes`, and within the memory of their token.
+    package static let lockWaitBytes = 96 << 20
     /// Bytes that a key takes in tables and allocations, beside its content.
     package static let bytesPerOpenKey = 192
     /// The same for a transaction or a request.

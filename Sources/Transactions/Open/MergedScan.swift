@@ -15,22 +15,25 @@ package struct MergedScan: Sendable {
     package var page: VersionedPage { builder.page }
 
     /// The next page of the snapshot that it needs; nil if its own is complete.
-    package var next: Transaction.Scan? {
+    package func next(beside own: borrowing OpenBuffer) -> Transaction.Scan? {
         guard let rest = builder.rest else { return nil }
         var scan = builder.scan
-        (scan.range, scan.delimiter, scan.limit) = (rest, nil, max(scan.limit, Self.entriesMin))
+        scan.range = own.overwritten.trimming(rest, reverse: scan.reverse)
+        (scan.delimiter, scan.limit) = (nil, max(scan.limit, Self.entriesMin))
         return scan
     }
 
-    package mutating func add(_ stored: VersionedPage, and own: borrowing OpenBuffer) {
-        guard let covered = next?.keys(before: stored.rest) else { return }
+    package mutating func add(_ stored: VersionedPage, and own: inout OpenBuffer) {
+        guard let wanted = builder.rest else { return }
+        let covered = builder.scan.keys(before: stored.rest).intersection(wanted)
         let isReverse = builder.scan.reverse
         var entries = stored.entries.map { (key: Key(Bytes(stored.arena[$0.key])), entry: $0) }[...]
+        let keys = entries.map(\.key)
+        own.noteOverwritten(among: isReverse ? keys.reversed() : keys, of: covered)
         while let rest = builder.rest {
             entries = entries.drop { !rest.contains($0.key) }
-            let written = own.writtenKeys(
-                in: rest.intersection(covered), reverse: isReverse, limit: 1)
-            let candidates = written + entries.prefix(1).map(\.key)
+            let put = own.firstPut(in: rest.intersection(covered), reverse: isReverse)
+            let candidates = [put, entries.first?.key].compactMap(\.self)
             guard let key = isReverse ? candidates.max() : candidates.min() else {
                 return builder.skip(to: stored.rest)
             }
@@ -59,6 +62,27 @@ package struct MergedScan: Sendable {
                 builder.add(
                     key, VersionReader.Entry(value: $0, version: version, expiresAt: expiresAt))
             }
+        }
+    }
+}
+
+extension OpenBuffer {
+    /// - Parameter stored: the keys of the snapshot in the range, ascending, except those that are
+    ///   known to be overwritten.
+    fileprivate mutating func noteOverwritten(among stored: [Key], of range: KeyRange) {
+        var (start, count) = (range.start, 0)
+        for key in stored {
+            guard writes[key] == nil else {
+                count += 1
+                continue
+            }
+            if count >= OverwrittenRanges.keysMin {
+                overwritten.insert(KeyRange(start: start, end: key))
+            }
+            (start, count) = (key.successor, 0)
+        }
+        if count >= OverwrittenRanges.keysMin {
+            overwritten.insert(KeyRange(start: start, end: range.end))
         }
     }
 }

@@ -14,8 +14,10 @@ package struct OpenBuffer: Sendable {
     }
 
     package private(set) var writes: [Key: Write] = [:]
-    /// The keys of `writes`, without values.
-    private var order = SortedMap()
+    /// The keys of the puts and of the deletes, apart, so that a scan never steps over deletes.
+    private var puts = SortedMap()
+    private var deletes = SortedMap()
+    var overwritten = OverwrittenRanges()
     private var writtenBytes = 0
 
     /// The version of all reads without a lock, from the first one on.
@@ -52,13 +54,33 @@ package struct OpenBuffer: Sendable {
         }
         let old = exchange(&writes[key], with: write)
         writtenBytes += size(write) - size(old)
-        if write == nil { order.remove(key) } else if old == nil { order.put(key, []) }
+        if let old {
+            if old.value == nil { deletes.remove(key) } else { puts.remove(key) }
+        }
+        if let write {
+            if write.value == nil { deletes.put(key, []) } else { puts.put(key, []) }
+        } else {
+            overwritten = OverwrittenRanges()
+        }
         return old
     }
 
     package func writtenKeys(in range: KeyRange, reverse: Bool = false, limit: Int) -> [Key] {
+        let put = Self.keys(of: puts, in: range, reverse: reverse, limit: limit)
+        let deleted = Self.keys(of: deletes, in: range, reverse: reverse, limit: limit)
+        guard !put.isEmpty, !deleted.isEmpty else { return put + deleted }
+        return Array((put + deleted).sorted { reverse ? $1 < $0 : $0 < $1 }.prefix(limit))
+    }
+
+    func firstPut(in range: KeyRange, reverse: Bool) -> Key? {
+        Self.keys(of: puts, in: range, reverse: reverse, limit: 1).first
+    }
+
+    private static func keys(of map: SortedMap, in range: KeyRange, reverse: Bool, limit: Int)
+        -> [Key]
+    {
         var keys: [Key] = []
-        order.forEach(in: range, reverse: reverse) { entry in
+        map.forEach(in: range, reverse: reverse) { entry in
             keys.append(entry.key)
             return keys.count < limit
         }
@@ -90,8 +112,10 @@ package struct OpenBuffer: Sendable {
     }
 
     package mutating func forgetLocks(_ keys: Set<Key>) {
-        for key in keys where lock(of: key) != nil { otherKeyBytes -= key.bytes.count }
-        locks.removeAll { keys.contains($0.key) }
+        for key in keys.sorted(by: >) where lock(of: key) != nil {
+            otherKeyBytes -= key.bytes.count
+            locks.remove(at: locks.partitionPoint { $0.key < key })
+        }
     }
 
     // MARK: The commit

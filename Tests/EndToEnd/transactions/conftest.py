@@ -16,7 +16,7 @@ def shared_cluster(tmp_path_factory):
 
 @pytest.fixture
 def cluster(shared_cluster):
-    """It has no keys and no locks. Its leaders are spread, or a transfer might drop a lock."""
+    """It has no keys and no locks. Its leaders are spread."""
     shared_cluster.spread_leaders()
     for txn_id in holders(shared_cluster):
         shared_cluster[0].send("POST", f"/v1/txns/{txn_id}/rollback")

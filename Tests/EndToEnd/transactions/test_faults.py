@@ -10,6 +10,7 @@ import pytest
 from harness import until, voters
 from open_txns import (
     BORDERS,
+    IDLE_SECONDS,
     Txn,
     background,
     change_leader,
@@ -39,7 +40,7 @@ def merge(cluster, key):
 
 
 def changes_of(cluster):
-    """Each of them drops the lock of k."""
+    """Each of them gives k another leader or another region."""
     return [
         lambda: change_leader(cluster, "k"),
         lambda: cluster.split("j", "kv"),
@@ -47,7 +48,7 @@ def changes_of(cluster):
     ]
 
 
-def test_locks_are_taken_again_after_a_transfer_a_split_and_a_merge(cluster):
+def test_locks_outlast_a_transfer_a_split_and_a_merge(cluster):
     """tikv#7980 and tikv#19487"""
     txn = Txn(cluster, lock("i"), put("k"))
     for change in changes_of(cluster):
@@ -57,22 +58,48 @@ def test_locks_are_taken_again_after_a_transfer_a_split_and_a_merge(cluster):
     assert ok(Txn(cluster).batch(lock("i"), lock("k"), wait=0)).json()["failed"] == 0
 
 
-def test_a_waiter_follows_its_key_and_two_holders_never_both_commit(cluster):
+def test_planned_changes_keep_the_holder_and_the_order_of_its_waiters(cluster):
     """cockroach#88995 and yugabyte-db#14210"""
+    leaving, *staying = cluster
 
-    def try_with(change):
-        holder, waiter = Txn(cluster, lock("k"), put("a")), Txn(cluster, put("z"))
-        step = holder.blocks(waiter.batch, lock("k"))
+    def increment(node):
+        return node.send("POST", "/v1/increment?timeout_ms=300000", {"key": "k"}).json()["value"]
+
+    def increment_with_a_lock(node):
+        begin = {"ops": [lock("k")], "ttl_seconds": IDLE_SECONDS}
+        begun = ok(node.send("POST", "/v1/txns?wait_seconds=200", begin)).json()
+        value = str(int(begun["results"][0]["entry"]["value"]) + 1)
+        ok(node.send("POST", f"/v1/txns/{begun['txn_id']}/commit", {"ops": [put("k", value)]}))
+        return value
+
+    def stop_the_leader():
+        cluster.transfer_leader(cluster.region_of("k", "kv")["region_id"], leaving.id)
+        leaving.stop()
+
+    holder = Txn(cluster, put("k", 0), node=staying[0])
+    kinds = [increment_with_a_lock, increment, increment, increment_with_a_lock] * 3
+    waiters = [holder.blocks(kind, random.choice(staying)) for kind in kinds]
+    for change in [*changes_of(cluster), lambda: cluster.split("l", "kv"), stop_the_leader]:
         change()
-        until(lambda: step.done() or holder.listed.get("waiter_count"), "one of them has the key")
-        was_lost = step.done()
-        assert holder.commit().code in ({"txn_conflict"} if was_lost else {None, "txn_conflict"})
-        ok(step.result())
-        ok(waiter.commit())
-
-    for change in changes_of(cluster):
-        try_with(change)
+        holder.await_listed(key_count=1, waiter_count=len(kinds))
+    ok(holder.commit())
+    assert [int(waiter.result()) for waiter in waiters] == list(range(1, len(kinds) + 1))
     until(lambda: not holders(cluster), "no lock is left")
+
+
+def test_a_stopping_node_answers_the_requests_that_wait_for_locks(cluster):
+    holder, other = Txn(cluster, lock("k"), node=cluster[0]), Txn(cluster, node=cluster[1])
+    requests = [
+        ("PUT", "/v1/kv/k?timeout_ms=300000", "1"),
+        ("PUT", f"/v1/kv/k?txn={other.id}&wait_seconds=200", "1"),
+        ("POST", "/v1/txn?timeout_ms=300000", {"then": [put("a"), put("k")]}),
+    ]
+    waiters = [holder.blocks(cluster[2].send, *request) for request in requests]
+    cluster[2].stop()
+    assert [waiter.result().code for waiter in waiters] == ["not_ready"] * 3
+    ok(holder.commit())
+    ok(other.commit())
+    assert not stored(cluster)
 
 
 @pytest.mark.long
@@ -99,6 +126,7 @@ def test_outcomes_outlive_their_coordinator(cluster):
         assert [cluster.succeed("POST", f"/v1/txns/{txn.id}/commit") for txn in done] == ends
         assert cluster.succeed("GET", f"/v1/txns/{lost.id}")["state"] == "not_committed"
         problem(lost.commit(), 410, "txn_expired")
+        problem(done[0].commit({"ops": [put("other")]}), 409, "txn_ended")
         store(cluster, k=2)
     assert stored(cluster) == {"a": "2", "b": "1", "k": "2", "z": "1"}
 

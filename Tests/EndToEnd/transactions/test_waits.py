@@ -1,6 +1,7 @@
 """Queues, deadlocks, and clients that leave. A docstring names the report that a test follows."""
 
 import pytest
+from harness import patience
 from open_txns import IDLE_SECONDS, Txn, background, holders, lock, ok, problem, put, store, stored
 
 
@@ -202,3 +203,58 @@ def test_a_lock_stays_if_the_step_of_its_unlock_fails_or_reads_it_again(cluster)
     ok(txn.batch(unlock("k"), lock("k")))
     problem(other.lock("k", wait=0), 409, "lock_timeout")
     assert "?txn=" in cluster[0].send("POST", "/v1/batch", {"ops": [unlock("k")]}).text
+
+
+@pytest.mark.parametrize("is_step", [False, True])
+def test_large_waiters_leave_memory_for_the_holder(cluster, is_step):
+    node, value = cluster[0], "x" * (4 << 20)
+    holder = Txn(cluster, lock("k"), node=node)
+    txns = [Txn(cluster, node=node) for _ in range(20)]
+    queries = [f"txn={txn.id}&wait_seconds=200" if is_step else "timeout_ms=200000" for txn in txns]
+    puts = []
+    for query in queries:
+        puts.append(background(node.send, "PUT", f"/v1/kv/k?{query}", value))
+        cluster.until(
+            lambda: sum(each.done() for each in puts) + holder.listed["waiter_count"] == len(puts),
+            "the put waits or is refused",
+        )
+    refused = cluster.until(lambda: [each.result() for each in puts if each.done()], "a refusal")
+    assert all("wait for locks" in problem(each, 429, "overloaded")["detail"] for each in refused)
+    ok(node.send("PUT", f"/v1/kv/k?txn={holder.id}", value))
+    ok(node.send("PUT", f"/v1/kv/free?txn={holder.id}", value))
+    for txn in [*txns, holder]:
+        ok(txn.rollback())
+    assert {each.result().status for each in puts} == {429, 409 if is_step else 200}
+
+
+def test_a_commit_behind_a_failed_step_writes_nothing(cluster):
+    holder, txn = Txn(cluster, lock("k")), Txn(cluster, put("a"))
+    step = holder.blocks(txn.put, "k", wait=int(patience(2)))
+    assert problem(txn.commit(), 409, "txn_ended")["retry"] == "new_transaction"
+    problem(step.result(), 409, "lock_timeout")
+    assert not stored(cluster)
+
+
+def test_a_commit_that_times_out_frees_what_it_has_taken(cluster):
+    Txn(cluster, lock("k"))
+    txn = Txn(cluster)
+    body = {"ops": [{"op": "delete_range", "all": True}]}
+    problem(txn.commit(body, wait_seconds=1), 409, "lock_timeout")
+    assert ok(Txn(cluster).batch(lock("a"), lock("z"), wait=0)).json()["failed"] == 0
+
+
+def test_ordinary_writes_do_not_count_as_open_transactions(cluster):
+    def count():
+        return cluster[0].metric("martlet_open_txns_ended_total", 'result="rolled_back"')
+
+    holder, before = Txn(cluster, lock("k")), count()
+    cluster[0].send("POST", "/v1/txn?timeout_ms=500", {"then": [put("a"), put("k")]})
+    holder.await_listed(waiter_count=0)
+    assert count() == before
+
+
+def test_a_locked_key_that_expires_is_reported_so(cluster):
+    ok(cluster[0].send("PUT", f"/v1/kv/k?ttl_seconds={int(patience(2))}", "1"))
+    txn = Txn(cluster, lock("k"), put("a"))
+    cluster.until(lambda: not stored(cluster), "the key has expired")
+    assert problem(txn.commit(), 409, "txn_conflict")["conflicts"][0]["change"] == "expire"

@@ -24,7 +24,7 @@ extension Gateway {
                 TwoPhaseCommit(plan), of: exchange, until: deadline, isQueued: isLarge)
         else {
             counters.commits.overloads += 1
-            let refusal = Refusal.overloaded(resource: .largeTransactions)
+            let refusal = Refusal.overloaded(resource: .commits)
             return answerCommit(exchange, .refused(refusal), at: now, into: &effects)
         }
         requests[exchange]?.worker = .commit(handle)
@@ -85,7 +85,9 @@ extension Gateway {
         if case .refused(.staleRoute) = outcome {
             return send(run, of: handle, at: now, into: &effects)
         }
-        if outcome.heldKey != nil { return adopt(handle, after: outcome, at: now, into: &effects) }
+        if outcome.heldKey != nil {
+            return waitForLocks(handle, after: [outcome], inParts: true, at: now, into: &effects)
+        }
         counters.commits.count(outcome)
         if case .refused = outcome { requests[handle]?.reads.forgetServed() }
         proceed(handle, coordinated: outcome, at: now, into: &effects)

@@ -13,7 +13,7 @@ extension Gateway {
         let deletion = CrossRegionDeletion(range)
         guard let (handle, _) = deletions.admit(deletion, of: exchange, until: deadline) else {
             counters.commits.overloads += 1
-            let refusal = Refusal.overloaded(resource: .largeTransactions)
+            let refusal = Refusal.overloaded(resource: .rangeDeletes)
             return proceed(exchange, coordinated: .refused(refusal), at: now, into: &effects)
         }
         requests[exchange]?.worker = .deletion(handle)

@@ -21,9 +21,21 @@ extension Gateway {
     mutating func prepare(
         _ call: OpenCall, in request: inout CommandRequest, _ context: ExchangeContext, at now: Now
     ) -> Problem? {
-        guard call.kind == .begin else {
-            return call.objection(to: context.caller, in: info.cluster)
-        }
+        var call = call
+        let problem =
+            call.kind == .begin
+            ? begin(&call, context, at: now) : call.objection(to: context.caller, in: info.cluster)
+        guard problem == nil else { return problem }
+        lockWaits.limit(&call, of: .client(context.exchange), byteCount: context.bodyBytes)
+        request.commands = [.open(.call(call))]
+        // An earlier program would refuse a cursor that names its transaction.
+        if !routing.levels.hasStore(below: .zones) { request.answer.transaction = call.id }
+        return nil
+    }
+
+    private mutating func begin(_ call: inout OpenCall, _ context: ExchangeContext, at now: Now)
+        -> Problem?
+    {
         if let store = routing.levels.store(below: .health) {
             return Problem(Refusal.notUnderstood(.outdated(store)))
         }
@@ -34,42 +46,24 @@ extension Gateway {
         // History: (1) a node that has just started dates an id in 1970, (2) it fails, (3) the
         // outcome is reported as forgotten.
         guard time.isKnown else { return Problem(Refusal.noLeader) }
-        guard let begun = begin(call, context, at: now) else { return .noRoomForOpen }
-        request.commands = [begun]
-        return nil
+        call.id = newOpenID(at: call.id.anchor, context, at: now)
+        return addCoordinator(for: call, context, at: now) ? nil : .noRoomForOpen
     }
 
-    private mutating func begin(_ call: OpenCall, _ context: ExchangeContext, at now: Now)
-        -> Command?
-    {
-        var call = call
-        call.id = OpenID(
-            anchor: call.id.anchor, startedAt: time.earliest(at: now), store: info.store.number,
+    mutating func newOpenID(at anchor: Key, _ context: ExchangeContext, at now: Now) -> OpenID {
+        OpenID(
+            anchor: anchor, startedAt: time.earliest(at: now), store: info.store.number,
             core: address.core, cluster: info.cluster.clusterMark,
             owner: context.caller?.ownerNumber ?? 0, random: open.generator.next())
-        let isAdded = open.add(
-            OpenTransaction(call, limits: commitLimits.open, at: now.instant), of: context.caller,
-            endingWith: call.endsWithConnection ? context.exchange : nil, callBytes: call.byteCount)
-        return isAdded ? .open(.call(call)) : nil
     }
 
-    /// Gives a coordinator to an ordinary transaction that locks have stopped. It then collects
-    /// them like an open one, and its deadlocks are found.
-    mutating func adopt(
-        _ handle: CommandExchange.Handle, after held: Outcome, at now: Now,
-        into effects: inout Effects
-    ) {
-        guard let exchange = requests[handle], exchange.patience != .open,
-            case .transaction(let work)? = exchange.run.first
-        else { return proceed(handle, with: [held], at: now, into: &effects) }
-        var call = OpenCall(.adopt, OpenID(anchor: work.anchor))
-        (call.work, call.wait) = (work, Limits.requestTimeoutMax)
-        guard !exchange.isExpired, let begun = begin(call, exchange.context, at: now) else {
-            let refusal: Refusal =
-                exchange.isExpired ? .deadlineExceeded : .overloaded(resource: .largeTransactions)
-            return proceed(handle, with: [.refused(refusal)], at: now, into: &effects)
-        }
-        send([begun], of: handle, at: now, into: &effects)
+    /// Returns false if there is no room.
+    mutating func addCoordinator(for call: OpenCall, _ context: ExchangeContext, at now: Now)
+        -> Bool
+    {
+        open.add(
+            OpenTransaction(call, limits: commitLimits.open, at: now.instant), of: context.caller,
+            endingWith: call.endsWithConnection ? context.exchange : nil, callBytes: call.byteCount)
     }
 
     /// Asks the record of the outcome, if the coordinator is gone or has forgotten the transaction.
@@ -80,7 +74,9 @@ extension Gateway {
         guard call.kind != .adopt, outcome.letsSendAgain || outcome.report?.status == .absent,
             requests[handle]?.isExpired == false
         else { return false }
-        send([.transaction(call.id.question)], of: handle, at: now, into: &effects)
+        var question = call.id.question
+        question.identity?.body = call.body
+        send([.transaction(question)], of: handle, at: now, into: &effects)
         return true
     }
 
@@ -91,11 +87,11 @@ extension Gateway {
         into effects: inout Effects
     ) {
         let caller = RequestName(requester, request.number)
-        guard let call = request.commands[0].call else {
+        guard var call = request.commands[0].call else {
             return invariant(false, "a gateway receives only the calls of open transactions")
         }
         guard let handle = open.handles[call.id] else {
-            let end = Outcome.open(open.ends[call.id] ?? OpenReport(.absent))
+            let end = Outcome.open(open.ends[call.id]?.answering(call) ?? OpenReport(.absent))
             return reply(
                 to: caller, call.kind == .adopt ? .refused(.deadlineExceeded) : end, into: &effects)
         }
@@ -106,6 +102,7 @@ extension Gateway {
             return reply(to: caller, .open(OpenReport(.noRoom)), into: &effects)
         }
         open.callers[caller] = handle
+        if requester != address { lockWaits.limit(&call, of: .call(caller), byteCount: byteCount) }
         let accepted = OpenTransaction.Call(
             caller: caller, content: call, deadline: request.deadline,
             byteCount: byteCount + Limits.bytesPerOpenCall)
@@ -122,15 +119,40 @@ extension Gateway {
         to caller: RequestName, _ outcome: Outcome, into effects: inout Effects
     ) {
         open.callers[caller] = nil
+        let outcome = lockWaits.leave(.call(caller), with: outcome)
         let reply = RegionReply(number: caller.number, outcomes: [outcome])
         effects.append(.send(Envelope(from: address, to: caller.requester, body: .reply(reply))))
+    }
+
+    /// Continues the transactions whose time has come, and sends their renewals.
+    mutating func continueDueOpen(at now: Now, into effects: inout Effects) {
+        for handle in open.takeDue(at: now.instant) {
+            stepOpen(handle, .deadlineReached, at: now, into: &effects)
+        }
+        for step in open.renewals.takeSteps(by: routing) {
+            send(.open(step), for: .leases, until: now.instant + Limits.keyLease, into: &effects)
+        }
+        if lockWaits.deadline <= now.instant { endLockWaits(at: now, into: &effects) }
+    }
+
+    /// Tells the transactions that have lost locks. An earlier program gets one, and names none.
+    mutating func follow(
+        _ renewals: [LeaseRenewal], after outcome: Outcome, at now: Now, into effects: inout Effects
+    ) {
+        guard let report = outcome.report, report.status == .absent else { return }
+        for one in renewals
+        where renewals.count == 1 || report.uses.contains(KeyUse(one.id, one.range.start)) {
+            guard let handle = open.handles[one.id] else { continue }
+            stepOpen(handle, .lostLocks(in: one.range), at: now, into: &effects)
+        }
     }
 
     mutating func stepOpen(
         _ handle: OpenTransactions.Handle, _ event: OpenTransaction.Event, at now: Now,
         into effects: inout Effects
     ) {
-        var turn = OpenTransaction.Turn(now: now, regions: routing.regions)
+        var turn = OpenTransaction.Turn(
+            now: now, date: time.earliest(at: now), regions: routing.regions)
         open.hosted[handle]?.work.step(event, &turn)
         for action in turn.actions {
             switch action {
@@ -141,6 +163,7 @@ extension Gateway {
                     at: now.instant)
                 parcel.route = routing.regions.route(of: commands[0])
                 deliveries.send(parcel, by: routing, into: &effects)
+            case .renew(let renewal): open.renewals.add(renewal)
             case .withdraw(let errand):
                 deliveries.withdrawAll(of: .open(handle.number, errand), into: &effects)
             case .read(let read, let deadline):
@@ -238,6 +261,7 @@ extension Gateway {
     }
 
     mutating func stopOpen(at now: Now, into effects: inout Effects) {
+        lockWaits.deadline = now.instant + Self.openGrace
         limitOpen(until: now.instant + Self.openGrace, at: now, into: &effects) { _ in true }
     }
 

@@ -8,10 +8,14 @@ internal import Transactions
 struct CommitDraft: Sendable {
     var buffer: OpenBuffer
     var call: OpenCall
+    /// Identifies the body of a commit; nil for an adopted transaction.
+    var body: Fingerprint?
 
     func transaction(by rules: GatewayRules) -> Transaction {
         guard call.kind == .adopt else {
-            return rules.checkingAllReads(buffer.commit(of: call.id, with: call.work))
+            var commit = buffer.commit(of: call.id, with: call.work)
+            commit.identity?.body = body
+            return rules.checkingAllReads(commit)
         }
         var adopted = call.work
         adopted.hold = KeyHold(.pass, [], by: call.id)

@@ -7,7 +7,7 @@ internal import Transactions
 
 /// Why the coordinator of an open transaction has sent commands.
 package enum OpenErrand: Hashable, Sendable {
-    case lock, renew, retake, search, release
+    case lock, reserve, retake, search, release
 }
 
 extension OpenTransaction {
@@ -38,32 +38,61 @@ extension OpenTransaction {
             send([.open(step)], .search, &turn)
         }
         guard renewalAt <= now else { return }
-        renewalAt = now + limits.renewal
+        renewalAt = LeaseRenewals.moment(after: now, every: limits.renewal)
         if let snapshot = buffer.snapshot, !exchange(&keepsHistory, with: true) {
             turn.actions.append(.keepHistory(snapshot))
         }
         var locks = buffer.locks[...]
         while let piece = locks.takePiece(by: turn.regions) {
-            send([.open(.renew(id, piece.range, count: piece.count))], .renew, &turn)
+            turn.actions.append(.renew(LeaseRenewal(id, piece.range, count: piece.count)))
         }
-        if let key = run?.awaited.first?.key {
-            send([.open(.renew(id, KeyRange(only: key), count: 0))], .renew, &turn)
+        // The leaders may have granted some of the keys that it has asked for.
+        var awaited = run?.awaited ?? []
+        while let piece = awaited.takePiece(by: turn.regions) {
+            turn.actions.append(.renew(LeaseRenewal(id, piece.range, count: 0)))
+        }
+        reserve(&turn)
+    }
+
+    mutating func retake(in range: KeyRange, _ turn: inout Turn) {
+        // A commit checks its keys itself, and may have changed them already.
+        guard !isCommitting else { return }
+        var lost = buffer.locks.filter { range.contains($0.key) }[...]
+        while let piece = lost.takePiece(by: turn.regions, limit: StepRun.keysAtOnce) {
+            var take = Transaction(then: [])
+            take.hold = KeyHold(.take, Array(piece), by: id)
+            send([.transaction(take)], .retake, &turn)
         }
     }
 
-    mutating func release(_ locks: [LockedKey], isEnd: Bool, _ turn: inout Turn) {
-        var locks = locks.sorted { $0.key < $1.key }[...]
+    mutating func release(_ keys: [Key], isEnd: Bool, _ turn: inout Turn) {
+        var locks = keys.sorted().map { LockedKey($0) }[...]
         while let piece = locks.takePiece(by: turn.regions) {
             send([.open(.release(id, piece.range, isEnd ? [] : piece.map(\.key)))], .release, &turn)
         }
     }
 
-    /// Cuts a release whose region has split. The parent would keep its locks for a whole lease.
-    mutating func releaseAgain(_ command: Command, _ turn: inout Turn) {
-        guard case .open(.release(_, var rest, let keys)) = command else { return }
+    mutating func reserve(_ turn: inout Turn) {
+        let now = Now(instant: turn.now.instant, wall: turn.date)
+        for reservation in commitLocks?.reservations(of: id, at: now) ?? [] {
+            sendInPieces(.reserve(reservation), .reserve, &turn)
+        }
+    }
+
+    /// Ends the reservations of a commit, and returns the locks that it has taken.
+    mutating func endCommitLocks(_ turn: inout Turn) -> [Key] {
+        guard var ended = commitLocks.take() else { return [] }
+        withdraw(.reserve, &turn)
+        for range in ended.ranges { sendInPieces(.unreserve(id, range), .release, &turn) }
+        return ended.giveUp(in: &buffer)
+    }
+
+    /// Sends a step that changes locks to each region of its range.
+    mutating func sendInPieces(_ step: OpenStep, _ errand: OpenErrand, _ turn: inout Turn) {
+        guard var rest = step.changedKeys else { return }
         while !rest.isEmpty {
             let piece = turn.regions.firstPiece(of: rest, in: .versioned)
-            send([.open(.release(id, piece, keys))], .release, &turn)
+            send([.open(step.restricted(to: piece))], errand, &turn)
             guard let end = piece.end else { return }
             rest.start = end
         }
@@ -81,19 +110,16 @@ extension OpenTransaction {
             case .cycle(let chain)?: fail(OpenReport(.deadlock, uses: chain), &turn)
             case .pause?, nil: break
             }
-        case (.renew, .open(.renew(_, let range, _)), .open(let report)?):
-            // A commit checks its keys itself, and may have changed them already.
-            guard report.status == .absent, !isCommitting else { return }
-            var lost = buffer.locks.filter { range.contains($0.key) }[...]
-            while let piece = lost.takePiece(by: turn.regions, limit: StepRun.keysAtOnce) {
-                var take = Transaction(then: [])
-                take.hold = KeyHold(.take, Array(piece), by: id)
-                send([.transaction(take)], .retake, &turn)
-            }
         case (.retake, _, .commitStep(.held(let key))?):
             fail(OpenReport(.conflict, uses: [KeyUse(id, key)]), &turn)
         case (.retake, _, .transaction(let found)?) where !found.isCommitted:
             fail(OpenReport(found), &turn)
+        case (.retake, _, .transaction(let found)?):
+            for taken in command.hold?.keys ?? [] {
+                guard var lock = buffer.lock(of: taken.key) else { continue }
+                lock.since = max(lock.since ?? .zero, found.version)
+                buffer.note(lock)
+            }
         default: break
         }
     }

@@ -27,6 +27,8 @@ struct OpenTransaction: Sendable {
         /// The outcomes are nil if the keys span regions by now.
         case answered(OpenErrand, [Command], [Outcome]?)
         case ran(Outcome)
+        /// A renewal has found fewer locks than expected.
+        case lostLocks(in: KeyRange)
         case deadlineReached
         /// It expires at this time at the latest.
         case limited(until: Instant)
@@ -36,6 +38,7 @@ struct OpenTransaction: Sendable {
         case reply(RequestName, Outcome)
         case send([Command], OpenErrand, until: Instant)
         case withdraw(OpenErrand)
+        case renew(LeaseRenewal)
         /// Carry out a read or a commit like a request, and report with `ran`.
         case read(Transaction, until: Instant)
         case commit(CommitDraft, until: Instant)
@@ -46,6 +49,8 @@ struct OpenTransaction: Sendable {
     /// What one event is handled with, and what follows from it.
     struct Turn {
         let now: Now
+        /// The time by which a transaction that began now would be dated.
+        let date: WallTime
         let regions: RegionMap
         var actions: [Action] = []
     }
@@ -57,12 +62,16 @@ struct OpenTransaction: Sendable {
 
     let id: OpenID
     let limits: OpenLimits
+    /// Whether it is an ordinary transaction, which only collects the locks that have stopped it.
+    let isAdopted: Bool
     private let idleSeconds: UInt64
     var buffer = OpenBuffer()
 
     private var current: Call?
     /// nil while `current` is a commit that was sent.
     private(set) var run: StepRun?
+    /// Whether the run continues when the last release is answered.
+    private var awaitsReleases = false
     private var queue: [Call] = []
     private var queuedBytes = 0
     private var idleEnd: Instant
@@ -71,6 +80,11 @@ struct OpenTransaction: Sendable {
     private(set) var end: OpenReport?
     private var lastReplies: [(caller: RequestName, outcome: Outcome)] = []
 
+    /// Identifies the body of the last commit that was sent.
+    private var body: Fingerprint?
+
+    /// Set while locks of other transactions hold up the commit.
+    var commitLocks: CommitLocks?
     var search: DeadlockSearch?
     var renewalAt: Instant
     var errandCounts: [OpenErrand: Int] = [:]
@@ -80,7 +94,8 @@ struct OpenTransaction: Sendable {
         (id, self.limits, idleSeconds) = (begin.id, limits, begin.idleSeconds)
         idleEnd = now + .seconds(idleSeconds)
         lifeEnd = now + .seconds(Limits.openSecondsMax)
-        renewalAt = now + limits.renewal
+        renewalAt = LeaseRenewals.moment(after: now, every: limits.renewal)
+        isAdopted = begin.kind == .adopt
     }
 
     var isCommitting: Bool { current != nil && run == nil }
@@ -108,7 +123,10 @@ struct OpenTransaction: Sendable {
             }
         case .answered(let errand, let commands, let outcomes):
             errandCounts[errand]? -= 1
-            if outcomes == nil { releaseAgain(commands[0], &turn) }
+            // The region has split. The parent would keep its locks for a whole lease.
+            if outcomes == nil, case .open(let step) = commands[0] {
+                sendInPieces(step, errand, &turn)
+            }
             guard end == nil else { break }
             guard errand == .lock else {
                 follow(outcomes?.first, of: commands[0], errand, &turn)
@@ -121,11 +139,13 @@ struct OpenTransaction: Sendable {
         case .ran(let outcome):
             run?.receive(read: outcome, in: &buffer)
             advance(&turn)
+        case .lostLocks(let range): retake(in: range, &turn)
         case .limited(let end): lifeEnd = min(lifeEnd, end)
         case .deadlineReached where end != nil: break
         case .deadlineReached where expiry <= turn.now.instant: finish(OpenReport(.expired), &turn)
         case .deadlineReached: keepLocks(&turn)
         }
+        if awaitsReleases, errandCounts[.release, default: 0] == 0 { advance(&turn) }
         while current == nil, !queue.isEmpty { beginNext(&turn) }
         if errandCounts[.release, default: 0] == 0 {
             turn.actions += exchange(&lastReplies, with: []).map(Action.reply)
@@ -139,12 +159,15 @@ struct OpenTransaction: Sendable {
         if call.content.kind == .rollback, end == nil, !isCommitting {
             finish(OpenReport(.rolledBack), &turn)
         }
-        if let end { return reply(to: call, end, &turn) }
+        if let end { return reply(to: call, end.answering(call.content), &turn) }
         switch call.content.kind {
         case .keepalive, .status:
             if call.content.kind == .keepalive {
                 idleEnd = turn.now.instant + .seconds(idleSeconds)
             }
+            reply(to: call, OpenReport(.open), &turn)
+        case .search:
+            search?.alert(at: turn.now.instant)
             reply(to: call, OpenReport(.open), &turn)
         case .findWait:
             let wait = run?.awaited.first.map { [KeyUse(id, $0.key)] }
@@ -175,6 +198,7 @@ struct OpenTransaction: Sendable {
             queuedBytes -= call.byteCount
             turn.actions.append(
                 .reply(caller, call.isStep ? .open(.init(.deadlineExceeded)) : Self.unknown))
+            if call.isWritingStep { rollBackIfCommitWaits(&turn) }
         } else if current?.caller == caller {
             guard isCommitting else { return fail(OpenReport(.deadlineExceeded), &turn) }
             current?.caller = nil
@@ -201,6 +225,9 @@ struct OpenTransaction: Sendable {
         guard let call = current else { return }
         let now = turn.now.instant
         guard now < call.deadline else { return fail(OpenReport(.deadlineExceeded), &turn) }
+        // A release that had to look for its leader could arrive after a new lock of its key.
+        awaitsReleases = errandCounts[.release, default: 0] > 0
+        guard !awaitsReleases else { return }
         switch run?.next(in: &buffer, by: turn.regions, at: now) {
         case .lock(let commands)?:
             search = run.flatMap {
@@ -212,7 +239,7 @@ struct OpenTransaction: Sendable {
         case .end(let report)? where report.status == .open:
             if let unlocked = run.take()?.unlock(in: &buffer), !unlocked.isEmpty {
                 withdraw(.retake, &turn)
-                release(unlocked, isEnd: false, &turn)
+                release(unlocked.map(\.key), isEnd: false, &turn)
             }
             if call.isStep { complete(report, &turn) } else { commit(&turn) }
         case .end(let report)?: fail(report, &turn)
@@ -222,7 +249,17 @@ struct OpenTransaction: Sendable {
 
     private mutating func complete(_ report: OpenReport, _ turn: inout Turn) {
         idleEnd = turn.now.instant + .seconds(idleSeconds)
-        if let call = current.take() { reply(to: call, report, &turn) }
+        guard let call = current.take() else { return }
+        reply(to: call, report, &turn)
+        let isIncomplete = report.status != .open || report.outcomes.contains { $0.heldKey != nil }
+        if call.isWritingStep, isIncomplete { rollBackIfCommitWaits(&turn) }
+    }
+
+    /// A write has failed. History otherwise: (1) a client sends a put and its commit together, (2)
+    /// the put gets no lock, (3) the commit writes the rest.
+    private mutating func rollBackIfCommitWaits(_ turn: inout Turn) {
+        guard end == nil, queue.contains(where: { $0.content.kind == .commit }) else { return }
+        finish(OpenReport(.rolledBack), &turn)
     }
 
     /// Ends the current call without an effect.
@@ -230,26 +267,26 @@ struct OpenTransaction: Sendable {
         let kind = current?.content.kind
         if kind == .adopt, report.status == .deadlock || report.status == .conflict {
             // It has read nothing yet, and keeps its age.
-            let taken = stopRun(&turn)
-            release(taken + buffer.locks, isEnd: false, &turn)
-            buffer = OpenBuffer()
+            _ = stopRun(&turn)
+            release(commitLocks?.giveUp(in: &buffer) ?? [], isEnd: false, &turn)
             return commit(&turn)
         }
         // The client of a failed `begin` has no id with which it could roll back.
         guard kind != .begin, kind != .adopt, report.status != .conflict, report.status != .deadlock
         else { return finish(report, &turn) }
-        release(stopRun(&turn), isEnd: false, &turn)
+        release(stopRun(&turn) + endCommitLocks(&turn), isEnd: false, &turn)
         complete(report, &turn)
     }
 
     /// Returns the locks of the run.
-    private mutating func stopRun(_ turn: inout Turn) -> [LockedKey] {
+    private mutating func stopRun(_ turn: inout Turn) -> [Key] {
         guard let stopped = run.take() else { return [] }
+        awaitsReleases = false
         stopSearch(&turn)
         withdraw(.lock, &turn)
         withdraw(.retake, &turn)
         turn.actions.append(.stopRead)
-        return stopped.takeBack(in: &buffer)
+        return stopped.takeBack(in: &buffer).map(\.key)
     }
 
     // MARK: The end
@@ -264,6 +301,7 @@ struct OpenTransaction: Sendable {
             guard buffer.fits(limits, with: body.then) else {
                 return fail(OpenReport(.tooLarge), &turn)
             }
+            self.body = body.fingerprintAsBody
             // Reads of one snapshot need no check.
             if buffer.writes.isEmpty, buffer.locks.isEmpty, body == Transaction(then: []) {
                 var report = OpenReport(.committed)
@@ -273,19 +311,23 @@ struct OpenTransaction: Sendable {
         }
         withdraw(.retake, &turn)
         turn.actions.append(
-            .commit(CommitDraft(buffer: buffer, call: call.content), until: call.deadline))
+            .commit(
+                CommitDraft(buffer: buffer, call: call.content, body: self.body),
+                until: call.deadline))
     }
 
     private mutating func conclude(_ outcome: Outcome, _ turn: inout Turn) {
         guard let call = current else { return }
-        let isAdopted = call.content.kind == .adopt
         switch outcome {
         case .commitStep(.held(let key)) where isAdopted || buffer.lock(of: key) == nil:
-            // In ascending order it has no deadlock with clients that keep this order too.
-            let higher = isAdopted ? buffer.locks.filter { $0.key > key } : []
-            let keys = [key] + higher.map(\.key)
+            if commitLocks == nil {
+                commitLocks = CommitLocks(of: call.content.work, in: buffer, limits: limits)
+                reserve(&turn)
+            }
+            guard let (higher, keys) = commitLocks?.nextRound(after: key, in: &buffer) else {
+                return
+            }
             release(higher, isEnd: false, &turn)
-            buffer.forgetLocks(Set(keys))
             run = StepRun(locking: keys, for: id, until: call.waitEnd(at: turn.now))
             advance(&turn)
         case .commitStep(.held(let key)):
@@ -302,16 +344,18 @@ struct OpenTransaction: Sendable {
     }
 
     private mutating func finish(_ report: OpenReport, _ turn: inout Turn) {
-        for errand in [OpenErrand.renew, .retake] { withdraw(errand, &turn) }
-        let taken = stopRun(&turn)
-        release(taken + buffer.locks, isEnd: true, &turn)
+        withdraw(.retake, &turn)
+        let taken = stopRun(&turn) + endCommitLocks(&turn)
+        release(taken + buffer.locks.map(\.key), isEnd: true, &turn)
         (end, buffer) = (report, OpenBuffer())
+        end?.body = body
         if let call = current.take() { reply(to: call, report, &turn) }
     }
 }
 
 extension OpenTransaction.Call {
     fileprivate var isStep: Bool { content.kind == .begin || content.kind == .step }
+    fileprivate var isWritingStep: Bool { isStep && content.work.isWrite }
 
     /// The wait ends in time for an answer that names the lock.
     fileprivate func waitEnd(at now: Now) -> Instant {
@@ -323,7 +367,7 @@ extension OpenTransaction.Call {
 extension OpenReport {
     /// The failure of an ordinary transaction that has not got its locks.
     fileprivate var ofAdopted: Outcome {
-        let lock = uses.first.map { Refusal.locked(LockID(start: .zero, part: 0, anchor: $0.key)) }
+        let lock = uses.first.map { Refusal.keyLocked($0.key) }
         return outcomes.first ?? .refused(lock ?? .deadlineExceeded)
     }
 }

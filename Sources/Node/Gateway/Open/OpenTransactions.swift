@@ -61,6 +61,7 @@ struct OpenTransactions: Sendable {
     private var byteCount = 0
     private let sharing: OpenBudget.Sharing?
     var generator: SeededGenerator
+    var renewals = LeaseRenewals()
 
     init(sharing: OpenBudget.Sharing?, generator: SeededGenerator) {
         (self.sharing, self.generator) = (sharing, generator)
@@ -109,7 +110,7 @@ struct OpenTransactions: Sendable {
         guard one.work.isDone, let end = one.work.end else { return }
         hosted.remove(handle)
         handles[one.work.id] = nil
-        guard end.status != .absent else { return }
+        guard end.status != .absent, !one.work.isAdopted else { return }
         // The others are those whose first step has failed.
         endCounts[
             Self.labels.contains { $0.key == end.status } ? end.status : .rolledBack, default: 0] +=

@@ -14,12 +14,15 @@ package struct ExchangeContext: Sendable {
     let route: Route
     let requestID: Bytes
     let startedAt: Instant
+    let bodyBytes: Int
     /// The token of the request; nil if it needs none.
     package var caller: Token?
 
     package init(
-        exchange: ExchangeID, method: Method, route: Route, requestID: Bytes, startedAt: Instant
+        exchange: ExchangeID, method: Method, route: Route, requestID: Bytes, startedAt: Instant,
+        bodyBytes: Int = 0
     ) {
+        self.bodyBytes = bodyBytes
         self.exchange = exchange
         self.method = method
         self.route = route

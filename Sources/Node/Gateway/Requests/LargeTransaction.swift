@@ -52,7 +52,8 @@ extension Gateway {
         let routed = parsed.routed
         let context = ExchangeContext(
             exchange: exchange, method: parsed.method, route: routed.route,
-            requestID: routed.requestID, startedAt: parsed.arrival.instant)
+            requestID: routed.requestID, startedAt: parsed.arrival.instant,
+            bodyBytes: parsed.bodyBytes)
         let permitted = admit(
             routed, context, from: parsed.sender, bodyBytes: parsed.bodyBytes, at: now,
             into: &effects)

@@ -203,7 +203,9 @@ package struct Deliveries: Sendable {
                 hasRefusal && reply.outcomes.allSatisfy(\.isRefused) ? .refused : .answered, handle)
         }
         guard hasRefusal else { return end(handle, with: reply.outcomes, reply.stamp) }
-        return follow(reply.outcomes, reply.stamp, of: handle, &routing, at: now, into: &effects)
+        var outcomes = reply.outcomes
+        parcels[handle]?.noteDismissals(in: &outcomes)
+        return follow(outcomes, reply.stamp, of: handle, &routing, at: now, into: &effects)
     }
 
     private mutating func follow(
@@ -289,6 +291,25 @@ package struct Deliveries: Sendable {
         parcels[handle]?.isExpired = true
         tellToGiveUp(handle, into: &effects)
         return lose(handle, by: &routing, at: now, into: &effects)
+    }
+
+    /// The parcels of clients that may wait for the locks of open transactions.
+    var waitingForLocks: [Parcel.Handle] {
+        parcels.handles { parcel in
+            let first = parcel.commands[0]
+            return parcel.patience == .client
+                && (first.hold != nil || first.call?.wait ?? .zero > .zero)
+        }
+    }
+
+    /// Like `expire`, but it waits for the reply of another store, so that the outcome is known.
+    mutating func recall(_ handle: Parcel.Handle, into effects: inout Effects) -> Report? {
+        guard parcels[handle]?.target != nil else {
+            return end(handle, refusing: .deadlineExceeded)
+        }
+        giveUp(handle)
+        tellToGiveUp(handle, into: &effects)
+        return nil
     }
 
     /// Makes the next reply final.

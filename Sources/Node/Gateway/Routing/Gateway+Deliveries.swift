@@ -30,6 +30,9 @@ extension Gateway {
         guard var parcel = requests[handle]?.pack(run, as: handle, at: now.instant) else { return }
         if run.count > 1 { turn.spend(weight: BatchCoordinator.weight(of: run)) }
         parcel.route = route
+        if let id = run[0].call?.id, let since = lostStores.loss(ofCoordinator: id) {
+            parcel.beginWait(at: since)
+        }
         if !run[0].isWrite {
             parcel.rule = requests[handle]?.reads.rule(in: route.region, by: routing.regions)
         }
@@ -104,6 +107,7 @@ extension Gateway {
     }
 
     mutating func lost(_ store: StoreID, at now: Now, into effects: inout Effects) {
+        lostStores.note(store, at: Now(instant: now.instant, wall: time.earliest(at: now)))
         for handle in deliveries.inFlight(to: store) {
             let report = deliveries.lose(handle, by: &routing, at: now.instant, into: &effects)
             pass(report, at: now, into: &effects)
@@ -135,6 +139,8 @@ extension Gateway {
             let event = OpenTransaction.Event.answered(
                 errand, report.parcel.commands, report.outcomes)
             stepOpen(.init(number: number), event, at: now, into: &effects)
+        case (.leases, .open(.renew(_, let renewals))):
+            follow(renewals, after: outcome, at: now, into: &effects)
         case (.leaders, _): finishOracleCalls(with: outcome, at: now, into: &effects)
         default: invariant(false, "a step is of the same kind as its owner")
         }
@@ -164,8 +170,8 @@ extension Gateway {
         if outcomes.first?.isBlocked == true {
             return repeatBlocked(handle, at: now, into: &effects)
         }
-        if outcomes.first?.heldKey != nil {
-            return adopt(handle, after: outcomes[0], at: now, into: &effects)
+        if outcomes.contains(where: { $0.heldKey != nil }) {
+            return waitForLocks(handle, after: outcomes, at: now, into: &effects)
         }
         if let call = run[0].call,
             asksRecord(of: call, after: outcomes[0], handle, at: now, into: &effects)
@@ -178,7 +184,7 @@ extension Gateway {
             (1..<outcomes.count).contains(outcomes.count(where: \.letsSendAgain)),
             !report.parcel.isExpired, let rest = requests[handle]?.batch.rest(after: outcomes)
         {
-            return hold(rest, of: handle, at: now, into: &effects)
+            return hold(withTicket(rest, of: handle), of: handle, at: now, into: &effects)
         }
         let isInDoubt = report.isInDoubt || run[0].kind == .open && outcomes[0].isUnknown
         // A write that may still be applied must not be overtaken by later commands of its request.

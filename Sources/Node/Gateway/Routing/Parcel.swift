@@ -24,6 +24,8 @@ package struct Parcel: Sendable {
         case feed(ChangeFeed.GroupNumber)
         /// The number of the handle of an open transaction.
         case open(UInt64, OpenErrand)
+        /// The renewals of several open transactions.
+        case leases
     }
 
     package enum Patience: Hashable, Sendable {
@@ -41,7 +43,7 @@ package struct Parcel: Sendable {
         func repeats(_ command: Command, after refusal: Refusal) -> Bool {
             switch (self, refusal) {
             // A transaction that waits for room in the lock table would keep its own locks there.
-            case (.step, .overloaded(let resource)): resource != .largeTransactions
+            case (.step, .overloaded(let resource)): !resource.isHeldByTransactions
             case (.step, .outcomeUnknown): command.isRepeatableStep
             case (.job, .overloaded), (.job, .outcomeUnknown): true
             // A store that has just joined is a member before its node has started.
@@ -157,9 +159,26 @@ package struct Parcel: Sendable {
         return waits(after: refusal, by: routing, at: now) ? .pause(Limits.leaderRetry) : .end
     }
 
+    mutating func beginWait(at start: Instant) { attempts.waitsSince = start }
+
+    /// Begins the wait for a leader anew after a wait for a lock, which then counts as `noLeader`.
+    /// History otherwise: (1) a transfer dismisses a waiter, (2) it waits four seconds at the next
+    /// leader, (3) a second transfer ends it as if there had been no leader for all that time.
+    mutating func noteDismissals(in outcomes: inout [Outcome]) {
+        for place in outcomes.indices where outcomes[place].refusal == .dismissed {
+            (outcomes[place], attempts.waitsSince) = (.refused(.noLeader), nil)
+        }
+        // After a split or a freeze, the waiters learn the new range instead.
+        if commands[0].hold != nil, case .staleRoute(let regions)? = outcomes[0].refusal,
+            let epoch = regions.map(\.route.epoch).max(), epoch > route.epoch
+        {
+            attempts.waitsSince = nil
+        }
+    }
+
     mutating func waits(after refusal: Refusal, by routing: RoutingTable, at now: Instant) -> Bool {
-        // A wait for a lock may see several elections.
-        if case .open(_, .lock) = owner,
+        // A leader that fails, or runs an earlier program, dismisses no waiter.
+        if commands[0].hold != nil,
             attempts.waitsSince.map({ $0 + Limits.leaderWait * 2 < now }) == true
         {
             attempts.waitsSince = nil

@@ -121,7 +121,7 @@ package struct Admission: Sendable {
         // A prepare comes here again after it has waited for a delete within the region.
         endDeletionStep(write, on: &work)
         switch deletions.enter(write, isPrepare: step.action.isPrepare, among: work.writes) {
-        case .none: return .refused(.overloaded(resource: .largeTransactions))
+        case .none: return .refused(.overloaded(resource: .rangeDeletes))
         case .queued: return .waits(.turn)
         case .first:
             guard step.action.isPrepare else { return .begins }
@@ -142,7 +142,6 @@ package struct Admission: Sendable {
             return wait(write, ticket, for: blocker, at: now, on: &work)
         }
         gate.start(ticket)
-        if let hold = transaction.hold, hold.purpose == .take { keyLocks.close(hold) }
         // The outcome record is latched too, so that a duplicate request waits for the first.
         let keys = gate.isWide(ticket) ? [] : gate.keys(of: ticket) + transaction.names
         let slots = Set(keys.lazy.map { [latches = work.latches] in latches.slot(ofVersioned: $0) })
@@ -204,7 +203,7 @@ package struct Admission: Sendable {
             if splitBorder.map(claim.spans(border:)) == true {
                 return .answered(.refused(.noLeader))
             }
-            guard !locks.isFull else { return .refused(.overloaded(resource: .largeTransactions)) }
+            guard !locks.isFull else { return .refused(.overloaded(resource: .commitLocks)) }
             locks.claim(claim, for: write, isAsync: prewrite.isAsync)
             work.admitAgain(gate.claim(ticket))
         }
@@ -262,11 +261,15 @@ package struct Admission: Sendable {
 
     /// A request stops waiting for a lock shortly before its timeout. The gateway could name no
     /// lock, and would not even know that nothing was written if it is on another store.
-    mutating func endOfLockWait(before deadline: Instant, at now: Instant) -> Instant {
+    static func endOfWait(before deadline: Instant, at now: Instant) -> Instant {
         guard deadline < .distantFuture else { return .distantFuture }
         let left = deadline.nanoseconds - min(deadline.nanoseconds, now.nanoseconds)
         let notice = min(Limits.lockTimeoutNotice.wholeNanoseconds, left / 4)
-        let end = Instant(nanoseconds: deadline.nanoseconds - notice)
+        return Instant(nanoseconds: deadline.nanoseconds - notice)
+    }
+
+    mutating func endOfLockWait(before deadline: Instant, at now: Instant) -> Instant {
+        let end = Self.endOfWait(before: deadline, at: now)
         expectTimeout(at: end)
         return end
     }
@@ -295,12 +298,7 @@ package struct Admission: Sendable {
         case .rangeDeletion: endDeletionStep(write, on: &work)
         case .commitStep(let step):
             if let id = step.lock { work.admitAgain(locks.remove(id, claimant: write)) }
-        case .transaction(let transaction):
-            keyLocks.leave(write)
-            guard let hold = transaction.hold, hold.purpose != .take, task.state == .atDisk else {
-                break
-            }
-            work.admitAgain(keyLocks.release(hold.holder))
+        case .transaction: keyLocks.leave(write, on: &work)
         case .raw, .feed, .open: break
         }
     }
@@ -335,12 +333,14 @@ package struct Admission: Sendable {
 
     /// Replaces all locks, at the start and at the end of a leadership.
     package mutating func setLocks(_ stored: [PartLock], at now: Instant, on work: inout CoreWork) {
-        work.admitAgain(locks.reset(to: stored, at: now) + keyLocks.keep(inside: nil))
+        work.admitAgain(locks.reset(to: stored, at: now))
+        keyLocks.keep(inside: nil, on: &work)
     }
 
     /// Forgets the locks that a split has given away. Their waiters go to the child.
     mutating func keepLocks(inside keys: KeyRange, on work: inout CoreWork) {
-        work.admitAgain(locks.removeAll(outside: keys) + keyLocks.keep(inside: keys))
+        work.admitAgain(locks.removeAll(outside: keys))
+        keyLocks.keep(inside: keys, on: &work)
     }
 
     /// The commit or the rollback of that part is applied.

@@ -27,6 +27,7 @@ extension Region {
             let write = shard.writes.insert(
                 WriteTask(command, at: place, in: slot, until: request.deadline))
             shard.requests[handle]?.commands[index] = .writing(write)
+            if request.lacksTickets { shard.writes[write]?.waitsWithoutTicket = true }
             if !letsWait(write, command, at: now) { admit(write, command, at: now, on: &shard) }
         }
     }
@@ -84,7 +85,7 @@ extension Region {
             if isCutAtFormerBorder(step) { return .answered(.rangeDeletion(.busy)) }
             let known = leadership?.intent.answer(step, at: now.instant)
             return known.map { .answered(.rangeDeletion($0)) }
-        case .open(let step): return .answered(.open(answer(step, at: now, on: &shard)))
+        case .open(let step): return .answered(answer(step, at: now, on: &shard))
         case .transaction, .commitStep:
             guard !admission.keyLocks.isEmpty || command.hold != nil else { return nil }
             return turnAtKeyLocks(write, command, at: now, on: &shard)
@@ -127,7 +128,11 @@ extension Region {
         _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now, on shard: inout ShardState
     ) {
         guard let place = shard.writes[write]?.place else { return }
-        complete(place, outcome, on: &shard)
+        if admission.keyLocks.isEmpty {
+            complete(place, outcome, on: &shard)
+        } else {
+            complete(place, leaveKeyLocks(write, with: outcome, at: now, on: &shard), on: &shard)
+        }
         admission.leave(write, on: &shard.work)
         countReadyRanges(at: now, on: &shard)
     }

@@ -21,6 +21,9 @@ struct Leadership: Sendable {
     var finishes: WaitingFinishes
     var split: SplitRequest?
     var drain = MergeDrain()
+    var handover = HandoverState.absent
+    /// The keys whose locks a split in progress gives away.
+    var keysOfChild: KeyRange?
     /// In region 1, the last registry that this leader has proposed.
     var registry: RegionRegistry?
     /// In region 1, all pauses up to the beginning of this leader.

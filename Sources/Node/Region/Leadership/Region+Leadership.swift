@@ -53,6 +53,7 @@ extension Region {
                     patience: min(Limits.finishPatience, settings.lockTimeToLive / 4)))
             if let closing = succession.closing(in: term) { new.closing = closing }
             if isOracle { try new.loadPauses(at: now, on: shard) }
+            new.handover = try inheritLocks(at: now, on: shard)
             replaceLeadership(by: new)
             time.beginLeading(after: record)
         } catch {

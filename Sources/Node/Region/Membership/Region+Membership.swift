@@ -56,6 +56,9 @@ extension Region {
         case .describe(let next):
             stepReplica(.propose(GroupChanges.proposal, next.command), at: now, on: &shard)
         case .transfer(let target, _):
+            if let obstacle = handOverAllLocks(at: now, on: &shard) {
+                return finishChange(obstacle, at: now, on: &shard)
+            }
             stepReplica(.transferLeadership(to: target), at: now, on: &shard)
         }
     }
@@ -65,6 +68,7 @@ extension Region {
     ) {
         guard let (id, isDrained) = changes.finish(result) else { return }
         range.endSplit()
+        endHandover(at: now, on: &shard)
         if isDrained { setDrained(true, at: now, on: &shard) }
         shard.report(id, result)
     }

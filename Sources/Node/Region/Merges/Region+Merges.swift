@@ -28,6 +28,9 @@ extension Region {
             }
             // The director repeats its order.
             guard isWritingNothing(on: shard) else { return }
+            guard handOverAllLocks(at: now, on: &shard) == nil else {
+                return shard.tellDirectory(.merge(.answer(route, .inUse)))
+            }
             range.beginFreeze()
             begin(nil, .describe(descriptor.frozen(in: term)), at: now, on: &shard)
         case .thaw where descriptor.isFrozen && changes.isIdle:
@@ -43,7 +46,6 @@ extension Region {
         guard lastingObstacle == nil,
             leadership?.drain.begin(step, pause: pause, at: now.instant) == true
         else { return false }
-        shard.work.admitAgain(admission.keyLocks.keep(inside: nil))
         guard isDrained(on: shard) else { return true }
         leadership?.drain.waiting = nil
         return false
@@ -81,10 +83,13 @@ extension Region {
     }
 
     /// A write that waits for a reader thread must not continue after a thaw, without its claims.
+    /// Those in the queues of `KeyLocks` hold nothing, and are dismissed with the freeze.
     private func isWritingNothing(on shard: ShardState) -> Bool {
         let writes = shard.writes
         return !hasNext && proposals.countInFlight == 0 && status.isSettled
-            && !writes.handles.contains { writes[$0]?.region == slot }
+            && !writes.handles.contains {
+                writes[$0]?.region == slot && !admission.keyLocks.isQueued($0)
+            }
     }
 
     // MARK: Ranges that were cut by a map from before a merge

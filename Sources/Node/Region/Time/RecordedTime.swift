@@ -47,6 +47,11 @@ package struct RecordedTime: Hashable, Sendable {
         isDue = true
     }
 
+    /// A commit with the lock of a key that it does not write is in the next entry.
+    mutating func noteHolder(until version: Timestamp) {
+        (next.heldUntil, isDue) = (max(next.heldUntil, version), true)
+    }
+
     /// Whether some value expires after the recorded time.
     package var isBehind: Bool { next.expired < next.lastExpiry }
 

@@ -74,6 +74,7 @@ extension Region {
             // What has expired for the prewrite must have expired at the commit timestamp, even if
             // another leader issues that.
             recordBound(for: time.issuePresent(at: now.wall))
+            traceLocks(of: prewrite.work, at: nil)
         }
         proposals.add { $0.append(decision.batch) }
         noteFinish(decision)

@@ -29,9 +29,17 @@ extension Region {
             let refusal = Refusal.versionUnknown(at: time.last.rawValue)
             return refuseWhenConfirmed(write, refusal, at: now, on: &shard)
         }
-        switch task.command {
+        var command = task.command
+        if let hold = command.holdOfWork {
+            guard let checked = checkingLostLocks(hold, of: write, task, at: now, on: &shard) else {
+                return
+            }
+            command = checked
+        }
+        switch command {
         case .commitStep(let step): decide(step, write, at: now, on: &shard)
         case .transaction(var transaction):
+            if task.heldKey != nil { transaction = transaction.searchForRecord }
             transaction.readSet = rules.checkedReads(of: transaction, above: safePoint)
             let wall =
                 wall ?? (transaction.isExpiry ? time.ofCommit(at: now) : decisionTime(at: now))
@@ -120,6 +128,9 @@ extension Region {
         if let refusal = refusalAfterWait(of: task, goesOnAlone: goesOnAlone, shard) {
             return abandon(write, refusal, at: now, on: &shard)
         }
+        if let key = task.heldKey, case .decided = ruling {
+            return answer(write, .commitStep(.held(key)), at: now, on: &shard)
+        }
         if case .conflicting = ruling { shard.counters.conflicts += 1 }
         switch task.attempt.step(after: ruling, isNamed: task.command.isNamed, isOracle: isOracle) {
         case .askForTime: awaitTimestamp(for: .decide(write), at: now, on: &shard)
@@ -155,6 +166,9 @@ extension Region {
         case .version(let version)? where writes:
             store(decision, as: version, of: write, task.command, at: now, on: &shard)
         case .version(let version)?:
+            if let hold = task.command.hold, !admission.keyLocks.confirm(hold, at: version) {
+                return abandon(write, .noLeader, at: now, on: &shard)
+            }
             let outcome = Outcome.transaction(decision.outcome(at: version))
             answerWhenRecorded(version, write, outcome, at: now, on: &shard)
         case .outdated(let wall, let isStarved)?:
@@ -201,6 +215,9 @@ extension Region {
             }
             leadership?.cleanup.noteOutcome()
         }
+        if command.hold != nil, outcome.isCommitted, let work = command.work {
+            traceLocks(of: work, at: version)
+        }
         recordBound(for: version)
         joinNext(write, .transaction(outcome), at: now, on: &shard)
     }
@@ -240,6 +257,13 @@ extension Command {
 }
 
 extension Transaction {
+    /// Finds the same record as the request, and writes no key.
+    fileprivate var searchForRecord: Transaction {
+        Transaction(
+            comparisons: identity.map { [Comparison($0.anchor, .present)] } ?? [], then: [],
+            identity: identity)
+    }
+
     /// Whether its decision is short enough for an event loop. The check of a range reads all of
     /// it.
     fileprivate var isDecidedInline: Bool {

@@ -22,6 +22,8 @@ package struct WriteTask: Sendable {
     /// The deadline of its request.
     let deadline: Instant
     var state = State.waiting
+    /// See `RegionRequest.lacksTickets`.
+    var waitsWithoutTicket = false
     var pass = Admission.Pass()
     /// Used only by versioned writes.
     var attempt = TransactionAttempt()
@@ -29,6 +31,9 @@ package struct WriteTask: Sendable {
     var read: PendingRead.Handle?
     /// The term in which that read, or the leadership confirmation, began.
     var term: Term = 0
+    /// Set if a lock has stopped a request with an `Idempotency-Key`. It then only looks for its
+    /// record, so that a repetition gets the outcome of the original without a wait.
+    var heldKey: Key?
     /// The answer, once decided.
     var outcome: Outcome?
 

@@ -28,7 +28,9 @@ struct OpenSession {
     private var operations: [VersionedRequest.Operation] = []
     private var results: [VersionedResult] = []
     private var numbers: [Key: Int64] = [:]
-    private var committingSince: Instant?
+    private(set) var committingSince: Instant?
+    /// When it has learned of each lock that a read has taken.
+    private(set) var locks: [Key: Instant] = [:]
     private var replies: [(reply: VersionedReply, at: Instant)] = []
 
     init(_ name: String, _ plan: [OpenRequest]) { (self.name, self.plan) = (name, plan) }
@@ -60,7 +62,7 @@ struct OpenSession {
         guard let response else { return (.unknown, "connection broken") }
         let object = try Members(of: response)
         if request.kind == .begin, response.status == 201 { id = object.text("txn_id") }
-        if let found = object.arrays["results"] { return try receive(found, of: request) }
+        if let found = object.arrays["results"] { return try receive(found, of: request, at: now) }
         let word = object.text("code") ?? object.text("state") ?? ""
         if word == "committed" || word == "not_committed" || Self.endings.contains(word) {
             let told = object.text("version").flatMap { UInt64($0) }
@@ -83,7 +85,7 @@ struct OpenSession {
         }
     }
 
-    private mutating func receive(_ found: [Members], of request: OpenRequest)
+    private mutating func receive(_ found: [Members], of request: OpenRequest, at now: Instant)
         throws(UnreadableResponse) -> (Effect, String)
     {
         guard found.count == request.operations.count else {
@@ -97,6 +99,7 @@ struct OpenSession {
                 shown.append(code)
                 continue
             }
+            if request.isLocking, case .get(let key) = operation { locks[key] = locks[key] ?? now }
             let dated = object.dated(Self.ownVersion)
             let result = operation.isWrite ? .written : try VersionedResult(dated, of: operation)
             if request.kind != .batch { note(operation, result) }

@@ -1,7 +1,9 @@
 /// Connects the clients of open transactions to the nodes. Each request goes to any node and core.
 internal import API
 internal import Base
+internal import Commands
 internal import Node
+internal import Transactions
 
 struct OpenClients {
     /// Clients of backups have lower slots.
@@ -10,8 +12,8 @@ struct OpenClients {
     struct Client {
         var session: OpenSession
         var connection: (exchange: ExchangeID, place: CorePlace)?
-        /// Set if it locks all its reads: the number of leaders so far, at its beginning.
-        var leaderCount: Int?
+        /// Whether it locks all its reads, so that only a failure can cause a conflict.
+        var locksItsReads = false
         /// Set if it is one of many in a scenario, which have no output.
         var planOfCrowd: [OpenRequest]?
     }
@@ -19,6 +21,8 @@ struct OpenClients {
     var workload: OpenWorkload
     /// One for each transaction. In a random world, the end of one begins the next.
     var clients: [Client] = []
+    var holders = ExclusiveHolders()
+    var kept = KeptLocks()
     var requestCount: Int32 = 0
     var crowdEndsAt = Instant.origin
     /// The response to a request that a scenario has written itself.
@@ -43,12 +47,9 @@ extension World {
     private func addOpenClient() {
         var client = OpenClients.Client(
             session: open.workload.draw("t\(open.clients.count)", in: &bank))
-        if client.session.transfer != nil,
-            client.session.plan.contains(where: { $0.isLocking && !$0.isProvisional }),
-            shape.splits.borders.allSatisfy(regions.isBorder), areSplitsDone
-        {
-            client.leaderCount = groups.leaderCount
-        }
+        client.locksItsReads =
+            client.session.transfer != nil
+            && client.session.plan.contains { $0.isLocking && !$0.isProvisional }
         open.clients.append(client)
         let pause = open.workload.generator.next() % (8 * Self.thinkNanoseconds)
         events.schedule(.openActs(open.clients.count - 1), after: pause)
@@ -117,6 +118,13 @@ extension World {
             client.session.plan = []
             violate(.answers, error.reason)
         }
+        if client.session.end == "committed", open.clients[number].session.end == nil,
+            let since = client.session.committingSince,
+            let found = open.holders.add(
+                client.session.name, locks: client.session.locks, committingSince: since)
+        {
+            violate(found.checker, found.message)
+        }
         client.connection = nil
         open.clients[number] = client
         guard client.session.plan.isEmpty else {
@@ -135,12 +143,37 @@ extension World {
         if let transfer = session.transfer, session.end != nil {
             bank.endOpenTransfer(transfer, at: session.version)
         }
-        if shape.open.isFaultless, client.leaderCount == groups.leaderCount,
+        if shape.open.isFaultless, client.locksItsReads,
             let end = session.end, end == "txn_conflict" || end == "txn_expired"
         {
-            violate(.isolation, "\(session.name) has locked its reads, and got \(end)")
+            violate(.keptLocks, "\(session.name) has locked its reads, and got \(end)")
         }
         if events.now < endsAt { addOpenClient() }
+    }
+
+    func observeReleases(in envelope: Envelope) {
+        guard shape.open.isFaultless, case .request(let request) = envelope.body else { return }
+        switch request.commands[0] {
+        case .open(.release(let id, _, let keys)): open.kept.noteLeaving(id, keys: keys)
+        // The write has had its turn with a ticket, and has met another lock.
+        case .open(.call(let call)) where call.kind == .adopt:
+            open.kept.noteLeaving(call.id, keys: [])
+        case .transaction(let work):
+            guard let hold = work.hold, hold.purpose == .commit || hold.purpose == .pass else {
+                return
+            }
+            open.kept.noteLeaving(hold.holder, keys: [])
+        default: break
+        }
+    }
+
+    func checkKeptLocks(of core: SimCore, _ node: SimNode) {
+        guard shape.open.isFaultless else { return }
+        for led in core.units.shard.keyLocks(at: node.clock.now(at: events.now).instant) {
+            if let found = open.kept.observe(led.locks, of: led.region, in: led.term) {
+                violate(found.checker, found.message)
+            }
+        }
     }
 
     /// The locks of a coordinator that has failed end with their lease, by the slowest clock.

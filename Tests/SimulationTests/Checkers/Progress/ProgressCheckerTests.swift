@@ -132,7 +132,7 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         let others: Set<String> = [
             "verbose", "actions", "address", "store_id", "nonce", "space", "from_store_id",
             "to_store_id", "empty", "replicas", "spread_by", "replace_after_seconds",
-            "merge_after_seconds", "move_bytes_per_second", "balance", "safe_to_stop",
+            "merge_after_seconds", "move_bytes_per_second", "balance", "safe_to_stop", "serving",
         ]
         // Only a response can supply a cursor. A simulated client takes only whole responses, and
         // the pages of a stream are the scans that it already sends.

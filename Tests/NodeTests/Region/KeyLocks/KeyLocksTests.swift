@@ -1,0 +1,139 @@
+// The queues, leases and seals of the locks of open transactions, without a region.
+import Base
+import DequeModule
+import Node
+import Replication
+import Testing
+import Transactions
+
+/// Each number stands for a client, its write and its start time. All want the same key.
+private final class Leader {
+    static let key = Key([1])
+    var locks = KeyLocks(lease: .seconds(2))
+    var work = CoreWork()
+    var now = Instant.origin
+
+    static func id(_ client: UInt64) -> OpenID {
+        OpenID(anchor: key, startedAt: WallTime(milliseconds: client))
+    }
+
+    static func hold(_ client: UInt64, since: UInt64? = nil, wait: Duration = .seconds(20))
+        -> KeyHold
+    {
+        var lock = LockedKey(key)
+        lock.since = since.map(Timestamp.init(rawValue:))
+        return KeyHold(.take, [lock], by: id(client), wait: wait)
+    }
+
+    func take(_ client: UInt64, wait: Duration = .seconds(20)) -> KeyLocks.Turn {
+        locks.take(
+            Self.hold(client, wait: wait), for: .init(number: client), until: .distantFuture,
+            at: now, on: &work)
+    }
+
+    func put(_ client: UInt64) -> KeyLocks.Turn {
+        locks.pass(
+            .init(number: client), .init(keys: [Self.key]), of: Self.id(client),
+            until: .distantFuture, on: &work)
+    }
+
+    /// Returns the clients that a change wakes.
+    func woken(by change: (inout KeyLocks, inout CoreWork) -> Void) -> [UInt64] {
+        change(&locks, &work)
+        return exchange(&work.runnable, with: []).compactMap {
+            if case .admit(let write) = $0 { write.number } else { nil }
+        }
+    }
+
+    func end(_ client: UInt64) -> [UInt64] {
+        woken {
+            $0.leave(.init(number: client), on: &$1)
+            $0.release(Self.id(client), on: &$1)
+        }
+    }
+
+    func pass(seconds: Int, renewing clients: [UInt64]) -> [UInt64] {
+        now = now + .seconds(seconds)
+        for client in clients {
+            _ = locks.renew(LeaseRenewal(Self.id(client), .all, count: 0), at: now)
+        }
+        return woken { $0.expire(at: now, on: &$1) }
+    }
+
+    func successor() -> Leader {
+        let next = Leader()
+        next.locks.inherit(locks.handover(of: .all, at: now, on: work), in: .all, at: next.now)
+        #expect(next.take(99) == .dismissed)
+        next.locks.seal(nil, at: next.now, on: &next.work)
+        return next
+    }
+}
+
+@Suite struct KeyLocksTests {
+    private let leader = Leader()
+
+    @Test func ordinaryWritesGoTogetherAndBeforeTheNextHolder() {
+        #expect(leader.take(1) == .passes)
+        #expect([leader.put(2), leader.put(3), leader.take(4)] == [.waits, .waits, .waits])
+        #expect(leader.end(1) == [2, 3])
+        #expect([leader.put(2), leader.put(5)] == [.passes, .waits])
+        #expect([2, 3, 4, 5].map(leader.end) == [[], [4], [5], []])
+        #expect(leader.locks.isEmpty)
+    }
+
+    @Test func theWaitersOfADeadNodeExpireTogether() {
+        #expect([1, 2, 3, 4].map { leader.take($0) } == [.passes, .waits, .waits, .waits])
+        #expect(leader.pass(seconds: 2, renewing: [4]) == [2, 3, 4])
+        #expect([2, 3, 4].map { leader.take($0) } == [.dismissed, .dismissed, .passes])
+    }
+
+    @Test func waitersReturnToTheirPlacesInAnyOrder() {
+        _ = [leader.take(1), leader.take(2), leader.put(3), leader.take(4)]
+        let next = leader.successor()
+        #expect(
+            [next.take(5), next.take(4), next.put(3), next.take(2)].allSatisfy { $0 == .waits })
+        #expect([1, 2, 3, 4].map(next.end) == [[2], [3], [4], [5]])
+    }
+
+    @Test func aWriteThatDoesNotReturnKeepsItsPlaceForOneLease() {
+        _ = [leader.take(1), leader.put(2), leader.take(3)]
+        let next = leader.successor()
+        #expect(next.take(3) == .waits)
+        #expect(next.end(1).isEmpty)
+        #expect(next.pass(seconds: 2, renewing: [3]) == [3])
+    }
+
+    @Test func aWaitDoesNotBeginAnewAtTheNextLeader() {
+        _ = [leader.take(1), leader.take(2)]
+        #expect(leader.pass(seconds: 15, renewing: [1, 2]).isEmpty)
+        let next = leader.successor()
+        #expect(next.take(2) == .waits)
+        #expect(next.pass(seconds: 5, renewing: [1, 2]) == [2])
+        #expect(next.take(2) == .timedOut(Leader.key))
+    }
+
+    @Test func aLockThatWasTakenAgainCountsAsInterrupted() {
+        let told = Leader.hold(1, since: 5)
+        _ = leader.take(1)
+        _ = leader.locks.confirm(told, at: Timestamp(rawValue: 5))
+        #expect(leader.successor().locks.interrupted(of: told).isEmpty)
+        _ = leader.pass(seconds: 2, renewing: [])
+        #expect(leader.take(1) == .passes)
+        _ = leader.locks.confirm(told, at: Timestamp(rawValue: 9))
+        #expect(leader.locks.interrupted(of: told) == told.keys)
+    }
+
+    @Test func aReservationHoldsBackOnlyYoungerTransactions() {
+        let reservation = RangeReservation(
+            .all, by: Leader.id(2), cutoff: WallTime(milliseconds: 2))
+        leader.locks.reserve(reservation, at: leader.now, on: &leader.work)
+        #expect(
+            [leader.take(3), leader.take(4, wait: .zero), leader.put(5)] == [
+                .waits, .held(Leader.key), .passes,
+            ])
+        _ = leader.take(1)
+        #expect(leader.take(1) == .passes)
+        #expect(!leader.end(1).contains(3))
+        #expect(leader.pass(seconds: 2, renewing: [3]) == [3])
+    }
+}

@@ -1,0 +1,37 @@
+// The checkers of the locks of open transactions, each with a history in which it must fail.
+import Base
+import Raft
+import Replication
+import Simulation
+import Testing
+import Transactions
+
+@Suite struct LockCheckerTests {
+    private let key = Key([1])
+
+    @Test(arguments: [(1, true), (3, false)])
+    func twoHoldersMustNotOverlap(start: Int, fails: Bool) {
+        var checker = ExclusiveHolders()
+        #expect(
+            checker.add("A", locks: [key: .origin], committingSince: .origin + .seconds(2)) == nil)
+        let found = checker.add(
+            "B", locks: [key: .origin + .seconds(start)], committingSince: .origin + .seconds(4))
+        #expect((found != nil) == fails)
+    }
+
+    @Test(arguments: [
+        ([1, 2, 3], false), ([1, 3, 2], true), ([2, 1, 3], true), ([1, 2], true), ([2, 3], true),
+    ])
+    func theNextLeaderHasTheSameLine(order: [Int], fails: Bool) {
+        func locks(_ order: [Int]) -> LockHandover {
+            let ids = order.map { OpenID(anchor: key, random: UInt64($0)) }
+            let waiters = ids.dropFirst().map {
+                LockHandover.Waiter($0, isTaker: true, wait: .zero)
+            }
+            return LockHandover(lines: [.init(key, holder: ids[0], waiters: waiters)])
+        }
+        var checker = KeptLocks()
+        #expect(checker.observe(locks([1, 2, 3]), of: .whole, in: 1) == nil)
+        #expect((checker.observe(locks(order), of: .whole, in: 2) != nil) == fails)
+    }
+}
