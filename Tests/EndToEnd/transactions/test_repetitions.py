@@ -56,7 +56,7 @@ def test_a_cursor_is_refused_outside_of_its_transaction(cluster):
     txn = Txn(cluster)
     cursor = cursor_of(txn, "json")
     problem(Txn(cluster).step("GET", "/v1/scan", cursor=cursor), 400, "cursor_mismatch")
-    query = {"cursor": cursor, "columns": [{"name": "_key", "type": "string"}]}
+    query = {"cursor": cursor, "columns": [{"name": "_key", "type": "text"}]}
     problem(txn.send("POST", "/v1/query", query), 400, "cursor_mismatch")
     for option in ("stream=true", "replica=any", "txn="):
         problem(txn.send("GET", f"/v1/scan?cursor={cursor}&{option}"), 400, "invalid_argument")
