@@ -28,11 +28,11 @@ import Testing
     }
 
     private func expectRefusal(
-        _ outcome: Program.Outcome, _ node: Int, _ words: String,
+        _ outcome: Program.Outcome, _ words: String,
         sourceLocation: SourceLocation = #_sourceLocation
     ) {
         #expect(outcome.status == 65, sourceLocation: sourceLocation)
-        let isTold = ["data_corrupt", words, "--join http://127.0.0.1:", "--remove \(node)"]
+        let isTold = ["data_corrupt", words, "--join http://127.0.0.1:", "martlet recover"]
             .allSatisfy(outcome.messages.contains)
         #expect(isTold, "\(outcome.messages)", sourceLocation: sourceLocation)
     }
@@ -50,7 +50,7 @@ import Testing
             try nodes.signal(leader, SIGKILL)
             let folder = nodes.folder.appending(path: "n\(damaged)")
             try zeroLastRecords(8, in: folder)
-            expectRefusal(try serve(nodes, damaged), damaged, "has lost its end")
+            expectRefusal(try serve(nodes, damaged), "has lost its end")
 
             // Follows the advice of the error.
             try FileManager.default.removeItem(at: folder)
