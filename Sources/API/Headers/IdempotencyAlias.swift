@@ -1,23 +1,32 @@
 /// `X-Idempotency-Key`, which release 0.2.0 ignored, and which some clients send with every
 /// request.
 ///
-/// It stands for `Idempotency-Key` only where that field would be accepted, and is ignored
-/// elsewhere. History otherwise: (1) a batch is sent twice, (2) only its first operation has
-/// recorded an outcome, (3) all others take effect twice.
+/// Its form is therefore never a reason for a refusal. It stands for `Idempotency-Key` on writes,
+/// and is ignored where no outcome can be recorded.
+internal import Base
 internal import Commands
 internal import Transactions
 
 extension CommandRequest {
     mutating func identify(by request: Request, orByAliasOn route: VersionedRoute) throws(Problem) {
-        guard request.headers[.xIdempotencyKey] != nil, request.headers[.idempotencyKey] == nil
+        guard let alias = request.headers[.xIdempotencyKey], request.headers[.idempotencyKey] == nil
         else { return try identify(by: request) }
+        // An unset variable leaves an empty name, which different requests would share.
+        guard !alias.isEmpty, !alias.elementsEqual("\"\"".utf8) else { return }
         switch route {
         case .query, .outcome: return
-        // Release 0.3.0 records the whole outcome of a batch with a single write.
-        case .batch where commands.count > 1 || transaction?.isWrite != true: return
+        // Release 0.3.0 protects the first operation of a batch, which may be its only write.
+        case .batch where transaction?.isWrite != true: return
         default:
-            // The only error is a malformed name, with which the request has to work as in 0.2.0.
-            try? identify(by: request)
+            do throws(Problem) {
+                try identify(by: request)
+            } catch {
+                // The only error is a malformed name. Its fingerprint is a valid one. Frozen.
+                let digest = Fingerprint(of: alias)
+                var named = request
+                named.headers.append(.idempotencyKey, Bytes("\(digest.high)-\(digest.low)".utf8))
+                try identify(by: named)
+            }
         }
     }
 }

@@ -26,9 +26,14 @@ def test_a_name_in_a_post_stays_a_member_and_gets_a_hint(node):
     assert page["rows"] == [{"user.name": "ada"}] and "hint" not in page
 
 
-def test_a_malformed_x_idempotency_key_is_ignored(node):
-    for name in "", "order 17", '"open', "x" * 1000:
-        assert node.send("PUT", "/v1/kv/a", b"1", {"X-Idempotency-Key": name}).status == 200
+def test_any_x_idempotency_key_but_an_empty_one_protects_a_write(node):
+    def increment(name):
+        headers = {"X-Idempotency-Key": name}
+        return int(node.succeed("POST", "/v1/increment", {"key": "n"}, headers)["value"])
+
+    names = ["order 17", "order 18", '"open', "x" * 1000]
+    assert [increment(name) for name in names * 2] == [1, 2, 3, 4] * 2
+    assert [increment(name) for name in ["", '""'] * 2] == [5, 6, 7, 8]
 
 
 def test_x_idempotency_key_is_ignored_where_no_outcome_can_be_recorded(node):
@@ -36,7 +41,7 @@ def test_x_idempotency_key_is_ignored_where_no_outcome_can_be_recorded(node):
     batch = {"ops": [{"op": "increment", "key": key} for key in "ab"]}
     for count in 1, 2:
         results = node.succeed("POST", "/v1/batch", batch, headers)["results"]
-        assert [result["value"] for result in results] == [str(count)] * 2
+        assert [result["value"] for result in results] == ["1", str(count)]
         page = node.succeed("POST", "/v1/query", {"select": ["_key"], "limit": count}, headers)
         assert len(page["rows"]) == count
         assert node.succeed("POST", "/v1/increment", {"key": "c"}, headers)["value"] == "1"
