@@ -18,6 +18,7 @@ package struct CSVReader {
             case quotedRows = "rows_in_quotes"
             case bareQuotes = "quotes_kept"
             case keyless = "rows_skipped"
+            case empty = "empty_rows_skipped"
             case total = "total_imported"
         }
 
@@ -129,7 +130,13 @@ package struct CSVReader {
     private mutating func entry(in row: CSVRow) throws(CSVMistake) -> ImportEntry? {
         guard row.line >= header.line else { return nil }
         try checkQuotes(of: row)
-        guard !row.isBlank else { return nil }
+        guard !row.isBlank else {
+            // Only a table without a key can have a row in which every value is missing.
+            if layout.keys?.columns.isEmpty == true, row.line > header.line, row.cells.count > 1 {
+                warn(.empty, "line \(row.line) has only empty cells and is not imported")
+            }
+            return nil
+        }
         var cells = try utf8(
             row.cells.map { header.isPadded && !$0.isQuoted ? $0.trimmed : $0.bytes },
             line: row.line)

@@ -8,6 +8,8 @@ package struct CSVSample {
     let separator: UInt8
     /// The rows that contain text, without a `sep=` line.
     let rows: [CSVRow]
+    /// The input after these rows.
+    private let rest: CSVSplitter
 
     private static let separators = Bytes(",;\t|".utf8)
     /// If several separators fit equally, the one that is rarer within cells wins.
@@ -31,7 +33,7 @@ package struct CSVSample {
             while rows.count < rowsMax, let row = splitter.next() ?? splitter.last() {
                 if !row.isBlank, declared == nil || row.line > 1 { rows.append(row) }
             }
-            return CSVSample(separator: separator, rows: rows)
+            return CSVSample(separator: separator, rows: rows, rest: splitter)
         }
     }
 
@@ -64,6 +66,7 @@ package struct CSVSample {
     package var hasHeader: Bool? {
         guard let first = body.first else { return nil }
         let later = body.dropFirst().filter { $0.cells != first.cells }
+        let wordCount = first.cells.count { Self.columnWords.contains($0.lastWord) }
         var verdict: Bool?
         for (index, cell) in first.cells.enumerated() where !cell.isBlank {
             let below = later.compactMap { $0.cells.dropFirst(index).first }.filter { !$0.isBlank }
@@ -72,7 +75,8 @@ package struct CSVSample {
                 let years = first.cells.count(where: \.isYear)
                 guard cell.isYear, years > 1, !below.contains(where: \.isYear) else { return false }
                 verdict = true
-            } else if Self.columnWords.contains(cell.lastWord) {
+            } else if Self.columnWords.contains(cell.lastWord), index == 0 || wordCount > 1 {
+                // A single such word in a later column may be a value, as in `Paris,city`.
                 verdict = true
             } else if below.contains(cell) {
                 return false
@@ -88,7 +92,8 @@ package struct CSVSample {
         guard separator == 0x09, let width = body.first?.cells.count, width > 1 else {
             return false
         }
-        return body.contains { $0.containsRows(of: width, separator: separator) }
+        let later = sequence(state: rest) { $0.next() ?? $0.last() }
+        return (body + later).contains { $0.containsRows(of: width, separator: separator) }
     }
 
     /// The most frequent value, and of several the greatest.

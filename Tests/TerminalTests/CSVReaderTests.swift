@@ -107,6 +107,24 @@ import Testing
         #expect(outcome.pairs.last == last && outcome.warnings == [kind])
     }
 
+    @Test func numberedRowsWithoutValuesAreReported() throws {
+        let layout = CSVLayout(keys: RowKeys(columns: []))
+        var reader = try CSVReader(start: Bytes("a,b\n\n,\n1,2\n".utf8), layout: layout)
+        #expect(try reader.next()?.line == 4)
+        #expect(reader.warnings.map(\.kind) == [.empty] && reader.warnings[0].count == 1)
+    }
+
+    @Test func theSampleMisleadsNoAdvice() throws {
+        func sample(_ text: String) throws -> CSVSample {
+            try #require(CSVReader.sample(Bytes(text.utf8), layout: CSVLayout()))
+        }
+        #expect(try sample("Paris,city\nKent,county\n").hasHeader == nil)
+        #expect(try sample("user,name,city\nada,Ada,Paris\n").hasHeader == true)
+        let rows = String(repeating: "a\tb\n", count: 200)
+        #expect(try !sample(rows).hasQuotedRows)
+        #expect(try sample(rows + "c\t\"d\ne\tf\"\n").hasQuotedRows)
+    }
+
     @Test func encodings() throws {
         let header = Bytes("key,value\n".utf8)
         let western: Bytes = [0x61, 0x2C, 0xFC, 0x20, 0x80, 0x20, 0x9F, 0x0A]
