@@ -13,6 +13,8 @@ struct FailureCauseTests {
         ("IO error: While open a file for appending: 9.sst: Too many open files", .descriptors),
         ("IO error: While appending to file: 4.log: Disk quota exceeded", .full),
         ("IO error: While fdatasync: 4.log: Input/output error", .device),
+        ("Corruption: Can't access /9.sst: IO error: while stat: Input/output error", .device),
+        ("Corruption: Can't access /9.sst: IO error: Stale file handle", .device),
         ("Corruption: block checksum mismatch", .damage),
     ])
     func theTextDecides(text: String, cause: FailureCause) {

@@ -18,6 +18,7 @@ package enum FailureCause: Hashable, Sendable {
         case _ where says("Permission denied", "Operation not permitted", "Read-only file system"):
             self = .denied
         case _ where says("Too many open files"): self = .descriptors
+        case _ where says("Input/output error", "Stale file handle"): self = .device
         case .corrupt: self = .damage
         case .failed, .unreadable: self = .device
         }

@@ -18,7 +18,9 @@ extension StartChecks {
         + "martlet recover --help"
 
     func startError(_ error: StorageError) -> StartError {
-        let (path, reason, cause) = (settings.dataDirectory, error.reason, FailureCause(error))
+        let (path, cause) = (settings.dataDirectory, FailureCause(error))
+        // RocksDB looks for a missing table under LevelDB's name too, and reports only that one.
+        let reason = error.reason.replacing(".ldb: No such file", with: ".sst: No such file")
         switch cause {
         case .full: return noSpace()
         case .denied:

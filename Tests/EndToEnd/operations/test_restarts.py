@@ -2,6 +2,7 @@
 
 import datetime
 import json
+import os
 import re
 import shlex
 import shutil
@@ -118,6 +119,23 @@ def test_a_missing_table_leaves_time_for_a_backup(new_cluster: NewCluster) -> No
     assert node.get("/v1/stores")["health"] == "degraded"
     cluster.command("backup", node.folder / "backup")
     assert "rescued" in (node.folder / "backup").read_text()
+    node.kill()
+    node.launch()
+    assert ".sst: No such file" in last_message(node)[0]
+
+
+def test_the_advice_for_an_unreadable_file_works(start: Callable[..., Node]) -> None:
+    node = start()
+    node.succeed("PUT", "/v1/kv/a", b"1")
+    node.stop()
+    if os.geteuid() == 0:
+        command = ["setpriv", "--bounding-set=-all", "--inh-caps=-all", *node.command()]
+        node.command = lambda: command
+    (node.data / "db/CURRENT").chmod(0)
+    node.launch()
+    shell(last_message(node, 77)[1].removeprefix("sudo "), node.folder)
+    node.start()
+    assert node.send("GET", "/v1/kv/a").body == b"1"
 
 
 def certify(folder: Path, seconds: int = 90 * 86_400, address: str = "127.0.0.1") -> None:
