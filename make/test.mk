@@ -16,7 +16,7 @@ STAGES := python3 make/stages.py '$(MAKE) --no-print-directory \
     $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build)'
 
 .PHONY: test test-all ci setup-test setup-tools build-tests test-pure test-exchanges test-stalls \
-    $(SERVICE_STAGES) $(TOOL_STAGES) test-page lint tidy fix openapi
+    $(SERVICE_STAGES) $(TOOL_STAGES) test-page test-instructions lint tidy fix openapi
 
 test: setup-test ## the pure tests, and about two minutes with real nodes
 	@$(STAGES) --first build-tests test-pure '$(QUICK_STAGES)' test-exchanges
@@ -25,13 +25,14 @@ test-all: setup-tools ## all tests of the service, the clients, the page, Python
 	@$(STAGES) --first build-tests test-pure $(ALL_STAGES)
 
 ci: setup-tools ## the linters, test-all, and fixed worlds of the simulator
-	@$(STAGES) --first build-tests lint test-pure $(ALL_STAGES) test-stalls sim-fixed
+	@$(STAGES) --first build-tests lint test-pure $(ALL_STAGES) test-stalls test-instructions \
+	    sim-fixed
 
 # Set-up
 
 TEST_PACKAGES := curl nghttp2-client openssl prometheus python3-venv protobuf-compiler nftables \
     dpkg-dev jq libfaketime nginx-light
-TOOL_PACKAGES := default-jdk-headless golang-go nodejs node-typescript eslint shellcheck \
+TOOL_PACKAGES := default-jdk-headless golang-go nodejs node-typescript eslint shellcheck valgrind \
     chromium chromium-driver fonts-dejavu-core $(POSTGRES_PACKAGES)
 SUITES := Tests/EndToEnd
 PYTHON_VENV := .build/python
@@ -104,7 +105,11 @@ test-contract test-endurance test-watch test-access test-backup test-released te
 
 # No request around a limit may cause an election. That needs a machine that does nothing else.
 test-stalls: setup-test $(BUILT_PROGRAM)
-	$(call pytest,.venv,endurance,long)
+	$(call pytest,.venv,endurance,long) --ignore $(SUITES)/endurance/test_instructions.py
+
+test-instructions: setup-test $(BUILT_PROGRAM) ## count the instructions of some requests
+	@make/packages valgrind
+	$(call pytest,.venv,endurance/test_instructions.py,long) --capture=no
 
 test-placement: setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,scaling,not long)
