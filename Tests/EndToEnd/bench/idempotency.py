@@ -1,4 +1,4 @@
-# The transactions of across.py across two regions, without and with an Idempotency-Key.
+# The transactions of across.py on 50 regions, without and with an Idempotency-Key.
 #
 #   make bench bench-docs PARTS=idempotency TABLES=idempotency
 #
@@ -34,14 +34,18 @@ def measure(nodes, lua, kind):
     return figure | {"async": round(100 * share)}
 
 
+def write_scripts(stack, nodes, kind):
+    request = across.request_for(kind, nodes)
+    return {
+        name: load.write_script(stack.enter_context(tempfile.TemporaryDirectory()), request, script)
+        for name, script in ((WITHOUT, ""), (WITH, NEW_KEYS))}
+
+
 def run():
     with contextlib.ExitStack() as stack:
         nodes = across.start(stack, across.MANY)
-        request = across.request_for("across", nodes)
-        scripts = {
-            name: load.write_script(
-                stack.enter_context(tempfile.TemporaryDirectory()), request, script)
-            for name, script in ((WITHOUT, ""), (WITH, NEW_KEYS))}
+        scripts, nearby = (write_scripts(stack, nodes, kind) for kind in ("across", "within"))
+        within = results.alternate("one region", lambda lua: measure(nodes, lua, "within"), nearby)
         rates = results.alternate("rate", lambda lua: measure(nodes, lua, "across"), scripts)
         times = results.alternate("latency", lambda lua: measure(nodes, lua, "latency"), scripts)
 
@@ -49,10 +53,11 @@ def run():
         return [title, *(results.median(figures[name], what) for name in scripts),
                 None if what == "async" else results.ratio(figures[WITH], figures[WITHOUT], what)]
 
-    results.save("idempotency", ["across two regions", *scripts, "with ÷ without"], [
-        row("transactions/s", rates, "rate"),
-        row("median latency of one client, ms", times, "p50"),
-        row("async commits, %", rates, "async")])
+    results.save("idempotency", ["two keys", *scripts, "with ÷ without"], [
+        row("one region: transactions/s", within, "rate"),
+        row("two regions: transactions/s", rates, "rate"),
+        row("two regions: median latency of one client, ms", times, "p50"),
+        row("two regions: async commits, %", rates, "async")])
 
 
 if __name__ == "__main__":
