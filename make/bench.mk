@@ -1,17 +1,31 @@
 # The benchmarks. They need a machine that does nothing else. Tests/EndToEnd/bench/run.py lists the
 # parts and the variables.
 
-.PHONY: bench bench-docs bench-commits bench-regions
+.PHONY: bench bench-fill bench-docs bench-commits bench-regions setup-mongodb
 
-# Only these two parts need the large tools.
+# Debian has no MongoDB, so it comes from conda-forge unless MONGOD has the path of another.
+CONDA_MONGOD := $(CURDIR)/.build/mongodb/bin/mongod
+export MONGOD ?= $(CONDA_MONGOD)
+
+# Only these parts need the large tools.
 BENCH_TOOLS := $(if $(filter queries,$(or $(PARTS),queries)),setup-tools) \
-    $(if $(filter sql,$(or $(PARTS),sql)),postgres)
+    $(if $(filter sql,$(or $(PARTS),sql)),postgres) \
+    $(if $(filter ycsb,$(or $(PARTS),ycsb)),setup-mongodb)
+
+setup-mongodb:
+	-@[ -x '$(MONGOD)' ] || [ '$(MONGOD)' != '$(CONDA_MONGOD)' ] || \
+	    micromamba create --quiet --yes --prefix '$(CURDIR)/.build/mongodb' --override-channels \
+	        --channel conda-forge mongodb=8.0
 
 bench: $(BUILT_PROGRAM) $(BENCH_TOOLS) ## measure all figures of the manual, or only some PARTS
 	-@make/packages python3 wrk etcd-server etcd-client redis-server webdis nghttp2-server \
 	    nghttp2-client g++ libnghttp2-dev curl openssl
 	BENCH_PYTHON=$(PYTHON_VENV)/bin/python BENCH_SANDBOX='env $(SANDBOX)' \
 	    $(SCRIPT)/bench/run.py $(PARTS)
+
+bench-fill: $(BUILT_PROGRAM) setup-mongodb ## write the rows of PARTS=ycsb in advance
+	@make/packages python3 g++
+	$(SCRIPT)/bench/ycsb.py fill
 
 bench-docs: ## write the results of make bench into the manual
 	$(SCRIPT)/bench/publish.py

@@ -5,7 +5,7 @@
 #   make bench-docs                 writes the results into docs/performance.md and README.md
 #
 # ROUNDS and SECONDS set the length of each measurement. ROWS sets the size of the data that is
-# resumed, backed up, queried and copied. BENCH_PORT is the first of 200 ports.
+# resumed, backed up, queried and copied, and that of YCSB. BENCH_PORT is the first of 200 ports.
 import contextlib
 import datetime
 import json
@@ -26,8 +26,9 @@ SUITES = ROOT / "Tests/EndToEnd"
 # The script of each part, and the number of measurements in one of its rounds.
 PARTS = {
     "node": ("bench/bench.py", 14),
+    "ycsb": ("bench/ycsb.py", 40),
     "across": ("bench/across.py", 12),
-    "idempotency": ("bench/idempotency.py", 4),
+    "idempotency": ("bench/idempotency.py", 6),
     "locks": ("bench/locks.py", 7),
     "failover": ("bench/failover.py", 2),
     "tls": ("bench/tls.py", 2),

@@ -1,0 +1,218 @@
+// The load generator of ycsb.py: one thread, and the same operations for Martlet and MongoDB.
+// Each connection sends its next request when it has a response. One wrong response ends the run.
+//
+//   ycsb_load SERVER fill port=N rows=N connections=N
+//   ycsb_load SERVER mix port=N rows=N connections=N seconds=N round=N [update|insert|scan=N]...
+//
+// The shares of a mix are percentages, and the rest are reads. Each run on the same data needs a
+// new round, from 1 on. The result is one line of JSON.
+#include "ycsb_protocols.h"
+
+#include <algorithm>
+#include <arpa/inet.h>
+#include <chrono>
+#include <cstdio>
+#include <functional>
+#include <map>
+#include <netinet/tcp.h>
+#include <optional>
+#include <sys/epoll.h>
+#include <unistd.h>
+#include <utility>
+
+namespace {
+
+constexpr size_t rowsPerFill = 1000;
+constexpr int scanRowsMax = 100;
+// Only a server that hangs is silent for this long.
+constexpr int silenceMilliseconds = 120'000;
+
+struct Operation {
+    std::string request;
+    int rowsWritten = 0;
+    int rowsRead = 0;
+    uint64_t firstId = 0;
+};
+
+// Returns the next operation, or nothing at the end of the run.
+using Source = std::function<std::optional<Operation>()>;
+
+struct Connection {
+    int socket;
+    Operation operation;
+    double sentAt;
+    std::string response;
+};
+
+std::map<std::string, uint64_t> options;
+std::vector<Connection> connections;
+int poller;
+// The highest id of the filled rows. Only a scan that reaches it may return fewer rows.
+uint64_t lastId = 0;
+
+[[noreturn]] void fail(std::string reason) {
+    std::replace_if(reason.begin(), reason.end(), [](uint8_t byte) { return !isprint(byte); }, ' ');
+    fprintf(stderr, "ycsb_load: %.1000s\n", reason.c_str());
+    exit(1);
+}
+
+long checked(long result, const char *call) {
+    if (result < 0) fail(std::string(call) + ": " + strerror(errno));
+    return result;
+}
+
+double now() {
+    using namespace std::chrono;
+    return duration<double>(steady_clock::now().time_since_epoch()).count();
+}
+
+int connectToServer() {
+    sockaddr_in address{AF_INET, htons(options["port"]), {htonl(INADDR_LOOPBACK)}, {}};
+    int link = checked(socket(AF_INET, SOCK_STREAM, 0), "socket"), on = 1;
+    checked(connect(link, reinterpret_cast<sockaddr *>(&address), sizeof address), "connect");
+    checked(setsockopt(link, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on), "setsockopt");
+    return link;
+}
+
+void openConnections() {
+    poller = checked(epoll_create1(0), "epoll_create");
+    connections.resize(options["connections"]);
+    for (auto &connection : connections) {
+        connection.socket = connectToServer();
+        epoll_event event{EPOLLIN, {&connection}};
+        checked(epoll_ctl(poller, EPOLL_CTL_ADD, connection.socket, &event), "epoll_ctl");
+    }
+}
+
+// Checks the first row, the order and the number of the rows.
+bool hasExpectedRows(const std::string &response, const Operation &operation) {
+    const char *at = response.data(), *end = at + response.size();
+    uint64_t previous = 0;
+    int count = 0;
+    while (const void *marker = memmem(at, end - at, idMarker.data(), idMarker.size())) {
+        at = static_cast<const char *>(marker) + idMarker.size();
+        uint64_t id = strtoull(at, nullptr, 10);
+        if (count++ == 0 ? id != operation.firstId : id <= previous) return false;
+        previous = id;
+    }
+    return count == operation.rowsRead || (count < operation.rowsRead && previous >= lastId);
+}
+
+// Returns false if the source has no more operations.
+bool sendNext(Connection &connection, const Source &source) {
+    auto operation = source();
+    if (!operation) return false;
+    connection.operation = std::move(*operation);
+    connection.response.clear();
+    connection.sentAt = now();
+    for (std::string_view rest = connection.operation.request; !rest.empty();) {
+        long sent = send(connection.socket, rest.data(), rest.size(), MSG_NOSIGNAL);
+        rest.remove_prefix(checked(sent, "send"));
+    }
+    return true;
+}
+
+// Returns true when the response is complete.
+bool receive(Connection &connection, const Protocol &protocol) {
+    static char buffer[1 << 16];
+    long size = checked(read(connection.socket, buffer, sizeof buffer), "read");
+    if (size == 0) fail("the server closed a connection");
+    auto &response = connection.response.append(buffer, size);
+    if (!protocol.isComplete(response)) return false;
+    auto &operation = connection.operation;
+    if (!protocol.isSuccess(response, operation.rowsWritten) ||
+        !hasExpectedRows(response, operation)) {
+        fail("wrong response to " + operation.request.substr(0, 120) + ": " + response);
+    }
+    return true;
+}
+
+// Runs all operations of the source, and returns their rate, p99 and number as JSON.
+std::string run(const Protocol &protocol, const Source &source) {
+    std::vector<epoll_event> events(connections.size());
+    int waiting = 0;
+    std::vector<double> latencies;
+    double start = now();
+    for (auto &connection : connections) waiting += sendNext(connection, source);
+    while (waiting > 0) {
+        int ready = epoll_wait(poller, events.data(), events.size(), silenceMilliseconds);
+        if (checked(ready, "epoll_wait") == 0) fail("the server does not respond");
+        for (int index = 0; index < ready; index++) {
+            auto &connection = *static_cast<Connection *>(events[index].data.ptr);
+            if (!receive(connection, protocol)) continue;
+            latencies.push_back(now() - connection.sentAt);
+            waiting -= !sendNext(connection, source);
+        }
+    }
+    double seconds = now() - start;
+    if (latencies.empty()) fail("nothing was sent; give rows, connections and seconds above 0");
+    std::sort(latencies.begin(), latencies.end());
+    size_t count = latencies.size();
+    return R"({"rate":)" + std::to_string(count / seconds) + R"(,"p99":)" +
+           std::to_string(latencies[count * 99 / 100] * 1e3) + R"(,"count":)" +
+           std::to_string(count) + "}";
+}
+
+// Inserts the rows in the order of their keys, which is the fastest for both servers.
+std::string fill(const Protocol &protocol) {
+    std::vector<uint64_t> ids(options["rows"]);
+    for (size_t row = 0; row < ids.size(); row++) ids[row] = scramble(row);
+    std::sort(ids.begin(), ids.end());
+    Random random(0);
+    auto next = ids.begin();
+    return run(protocol, [&]() -> std::optional<Operation> {
+        std::vector<Row> rows;
+        while (next != ids.end() && rows.size() < rowsPerFill) rows.emplace_back(*next++, random);
+        if (rows.empty()) return {};
+        return Operation{protocol.insert(rows), int(rows.size())};
+    });
+}
+
+std::string mix(const Protocol &protocol) {
+    const uint64_t rows = options["rows"], updates = options["update"],
+                   inserts = options["insert"], scans = options["scan"];
+    for (uint64_t row = 0; row < rows; row++) lastId = std::max(lastId, scramble(row));
+    // MongoDB starts a thread for each connection, so the first request of each is not timed.
+    size_t greeted = 0;
+    run(protocol, [&]() -> std::optional<Operation> {
+        if (greeted++ >= connections.size()) return {};
+        return Operation{protocol.read(lastId), 0, 1, lastId};
+    });
+    Random random(options["round"]);
+    uint64_t newRow = rows + (options["round"] << 32);
+    double end = now() + options["seconds"];
+    return run(protocol, [&]() -> std::optional<Operation> {
+        if (now() >= end) return {};
+        uint64_t id = scramble(drawRow(random, rows)), percent = random() % 100;
+        if (percent < updates) return Operation{protocol.update({id, random}), 1};
+        if (percent < updates + inserts) {
+            return Operation{protocol.insert({Row(scramble(newRow++), random)}), 1};
+        }
+        if (percent < updates + inserts + scans) {
+            int limit = 1 + random() % scanRowsMax;
+            return Operation{protocol.scan(id, limit), 0, limit, id};
+        }
+        return Operation{protocol.read(id), 0, 1, id};
+    });
+}
+
+} // namespace
+
+int main(int count, char **words) {
+    for (int index = 3; index < count; index++) {
+        char *sign = strchr(words[index], '=');
+        if (!sign) fail(std::string("write NAME=NUMBER instead of ") + words[index]);
+        options[{words[index], sign}] = atoll(sign + 1);
+    }
+    if (options["rows"] == 0) fail("give the arguments at the top of ycsb_load.cpp");
+    bool isMongoDB = !strcmp(words[1], "MongoDB"), isFill = !strcmp(words[2], "fill");
+    Martlet martlet;
+    MongoDB mongoDB;
+    const Protocol &protocol = isMongoDB ? static_cast<Protocol &>(mongoDB) : martlet;
+    openConnections();
+    if (isMongoDB && isFill) {
+        std::optional creation = Operation{MongoDB::createCollection()};
+        run(protocol, [&] { return std::exchange(creation, std::nullopt); });
+    }
+    puts((isFill ? fill(protocol) : mix(protocol)).c_str());
+}
