@@ -47,7 +47,8 @@ GRANT SELECT ON martlet.descriptions, martlet.pg_tables, martlet.pg_indexes TO P
 
 -- The shared objects of this server, and those that its last refresh could not load or drop.
 CREATE VIEW martlet.objects AS
-    WITH labels AS (SELECT * FROM pg_seclabel WHERE provider = 'martlet'),
+    WITH labels AS (SELECT * FROM pg_seclabel
+        WHERE provider = 'martlet' AND objsubid BETWEEN 2001 AND 2003),
     others AS (
         SELECT t.typnamespace AS namespace, l.label::jsonb->>'id' AS id, 'type' AS kind,
             t.typname::text AS name, NULL AS problem
@@ -227,53 +228,7 @@ BEGIN
     END IF;
 END $$;
 
--- What the import of a record will change, as lines for LoadedChanges.c. No record means a drop.
-CREATE FUNCTION martlet.type_changes(type oid, known jsonb, stored jsonb) RETURNS text
-LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
-    WITH versions AS (SELECT stored->'definition' AS new,
-        coalesce(known->'definition', martlet.type_definition(type)::jsonb) AS old),
-    members AS (
-        SELECT is_new, name, coalesce(ids->>name, name) AS id
-        FROM versions, LATERAL (VALUES (false, old, coalesce(known, stored)->'member_ids'),
-            (true, new, stored->'member_ids')) v(is_new, definition, ids),
-            jsonb_array_elements_text(definition->'members') name
-        UNION ALL SELECT false, key, key || value::text FROM versions, jsonb_each(old->'checks')
-        UNION ALL SELECT true, key, key || value::text FROM versions, jsonb_each(new->'checks')),
-    pairs AS (SELECT min(name) FILTER (WHERE NOT is_new) AS was,
-        min(name) FILTER (WHERE is_new) AS becomes FROM members GROUP BY id)
-    SELECT coalesce(string_agg(E'\n' || to_jsonb(line)::text, ''), '') FROM versions, LATERAL (
-        SELECT ARRAY[new->>'name', 'create type'] WHERE old IS NULL
-        UNION ALL SELECT ARRAY[old->>'name', 'drop type'] WHERE new IS NULL
-        UNION ALL SELECT ARRAY[old->>'name', 'rename type', new->>'name']
-            WHERE old->'name' <> new->'name'
-        UNION ALL SELECT ARRAY[new->>'name', 'add', becomes] FROM pairs WHERE was IS NULL
-        UNION ALL SELECT ARRAY[new->>'name', 'drop', was] FROM pairs
-            WHERE becomes IS NULL AND new IS NOT NULL
-        UNION ALL SELECT ARRAY[new->>'name', 'rename', was, becomes] FROM pairs WHERE was <> becomes
-        UNION ALL SELECT ARRAY[new->>'name', 'rename', o.key, n.key]
-            FROM jsonb_each(old->'checks') o JOIN jsonb_each(new->'checks') n USING (value)
-            WHERE NOT new->'checks' ? o.key AND NOT old->'checks' ? n.key) changes(line)
-$$;
-
--- Whether two types differ only in their names, and in those that PostgreSQL chose for checks.
-CREATE FUNCTION martlet.is_same_type(trial oid, type oid) RETURNS boolean
-LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
-    SELECT (a - 'name' - 'checks' = b - 'name' - 'checks') IS TRUE
-        AND ARRAY(SELECT value FROM jsonb_each(a->'checks') ORDER BY 1)
-            = ARRAY(SELECT value FROM jsonb_each(b->'checks') ORDER BY 1)
-        AND NOT EXISTS (SELECT FROM jsonb_each(a->'checks')
-            WHERE NOT starts_with(key, a->>'name') AND value IS DISTINCT FROM b->'checks'->key)
-    FROM CAST(martlet.type_definition(trial) AS jsonb) a,
-        CAST(martlet.type_definition(type) AS jsonb) b
-$$;
-
--- A check with the expression of the check `trial`, or ''. It has the wanted name, or else one
--- that PostgreSQL would choose.
-CREATE FUNCTION martlet.equal_check(type oid, trial text, wanted text, must_be_valid boolean)
-RETURNS text LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
-    SELECT coalesce(max(key), '')
-    FROM CAST(martlet.type_definition(type) AS jsonb) d, jsonb_each(d->'checks')
-    WHERE coalesce(key = wanted, key ~ '_check[0-9]*$')
-        AND value->'expression' = d->'checks'->trial->'expression'
-        AND ((value->'valid')::boolean OR NOT must_be_valid)
-$$;
+CREATE PROCEDURE martlet.share_types(schema name)
+    LANGUAGE c AS 'MODULE_PATHNAME', 'martlet_share_types';
+COMMENT ON PROCEDURE martlet.share_types
+    IS 'makes this server share all enums, row types and domains of a schema';

@@ -119,3 +119,15 @@ func exported(_ table: Table, number: Int64) throws(SQLError) -> MartletDescript
 func positions(_ values: UnsafePointer<Int32>, count: Int32) -> [Int] {
     UnsafeBufferPointer(start: values, count: Int(count)).map { Int($0) }
 }
+
+extension Listing {
+    /// Exports the name and the problem of each unreadable item, and returns the others.
+    func items(reporting result: UnsafeMutablePointer<MartletTexts>) throws(SQLError) -> [Item] {
+        result.pointee = try exported(
+            unreadable.flatMap { name, _, error in
+                let problem = [error.message, error.hint].compactMap { $0 }.joined(separator: ". ")
+                return [printable(Key(name)), Bytes(problem.utf8)]
+            })
+        return items
+    }
+}

@@ -19,8 +19,9 @@ func openScan(
         rows.sortsText = options.sorts_text
         if options.is_only_read { rows.company = options.is_written ? .writeOfItsRows : .nothing }
         result.pointee = MartletRef(statement: owner, number: backend.newNumber())
-        statement.scans[result.pointee.number] = Backend.Scan(
-            rows, columns: positions(options.columns, count: options.column_count))
+        let columns = positions(options.columns, count: options.column_count)
+        rows.noteUse(of: columns)
+        statement.scans[result.pointee.number] = Backend.Scan(rows, columns: columns)
     }
 }
 
@@ -120,6 +121,9 @@ func openWriter(
             try TableWriter(table, in: transaction, command: command)
     }
 }
+
+@_cdecl("martlet_note_storing_statement")
+func noteStoringStatement() { Backend.shared.current?.transaction.noteStoringStatement() }
 
 @_cdecl("martlet_writer_prepare")
 func prepareChange(

@@ -37,8 +37,15 @@ func hasStrictTableLock() -> Bool { Backend.shared.current?.transaction.hasStric
 func lockTable(_ number: Int64, _ isStrict: Bool, _ waits: Bool) -> Bool {
     succeeds { backend throws(SQLError) in
         let (table, access) = try backend.table(number)
-        try backend.transaction(on: access)
-            .lock(table, isStrict: isStrict, waits: waits, at: Stamp(current: 0))
+        let transaction = try backend.transaction(on: access)
+        do throws(SQLError) {
+            try transaction.lock(table, isStrict: isStrict, waits: waits, at: Stamp(current: 0))
+        } catch {
+            // A trigger is local, so it needs neither the newest description nor the right to
+            // write. A statement that changes the description meets this error again.
+            let isDispensable = error.staleTable != nil || error.state == .insufficientPrivilege
+            if isStrict || !isDispensable { throw error }
+        }
     }
 }
 
@@ -121,12 +128,13 @@ func describe(
 @_cdecl("martlet_list_tables")
 func listTables(
     _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
-    _ result: UnsafeMutablePointer<MartletTexts>
+    _ result: UnsafeMutablePointer<MartletTexts>, _ unreadable: UnsafeMutablePointer<MartletTexts>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let transaction = try backend.reader(on: ClusterAccess(cluster))
         result.pointee = try exported(
-            try transaction.descriptions(in: Bytes(c: schema)).map(\.text))
+            try transaction.descriptions(in: Bytes(c: schema)).items(reporting: unreadable).map(
+                \.text))
     }
 }
 
@@ -269,10 +277,11 @@ func useSequence(
 func listSequences(
     _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
     _ result: UnsafeMutablePointer<UnsafeMutablePointer<MartletSequence>?>,
-    _ count: UnsafeMutablePointer<Int32>
+    _ count: UnsafeMutablePointer<Int32>, _ unreadable: UnsafeMutablePointer<MartletTexts>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let found = try backend.reader(on: ClusterAccess(cluster)).sequences(in: Bytes(c: schema))
+            .items(reporting: unreadable)
         count.pointee = Int32(clamping: found.count)
         result.pointee = try exported(found) { each throws(SQLError) in
             MartletSequence(

@@ -22,11 +22,50 @@ func readType(_ text: UnsafePointer<CChar>, _ result: UnsafeMutablePointer<Martl
 @_cdecl("martlet_list_types")
 func listTypes(
     _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
+    _ result: UnsafeMutablePointer<MartletTexts>, _ unreadable: UnsafeMutablePointer<MartletTexts>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let types = try backend.reader(on: ClusterAccess(cluster)).types(in: Bytes(c: schema))
+        result.pointee = try exported(types.items(reporting: unreadable).map(\.text))
+    }
+}
+
+@_cdecl("martlet_list_local_types")
+func listLocalTypes(
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
     _ result: UnsafeMutablePointer<MartletTexts>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let reader = try backend.reader(on: ClusterAccess(cluster))
-        result.pointee = try exported(reader.types(in: Bytes(c: schema)).map(\.text))
+        result.pointee = try exported(reader.localTypeNames(in: Bytes(c: schema)))
+    }
+}
+
+@_cdecl("martlet_find_type")
+func findType(
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
+    _ name: UnsafePointer<CChar>, _ result: UnsafeMutablePointer<MartletTypeName>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let found = try backend.reader(on: ClusterAccess(cluster))
+            .findType(Bytes(c: name), in: Bytes(c: schema))
+        result.pointee = MartletTypeName(record: nil, is_local: found.isLocal)
+        if let record = found.record { result.pointee.record = try exported(record) }
+    }
+}
+
+@_cdecl("martlet_mark_type")
+func markType(
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
+    _ name: UnsafePointer<CChar>, _ mark: MartletTypeMark
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (access, schema, name) = (ClusterAccess(cluster), Bytes(c: schema), Bytes(c: name))
+        if mark == MARK_LOCAL_AT_ONCE {
+            return try backend.reader(on: access).cluster.markTypeAsLocal(name, in: schema)
+        }
+        try SchemaChange(in: backend.transaction(on: access), at: Stamp(current: 0))
+            .markType(name, in: schema, asLocal: mark == MARK_LOCAL)
     }
 }
 

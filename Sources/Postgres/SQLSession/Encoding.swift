@@ -104,6 +104,18 @@ package enum Encoding: String, CaseIterable, Sendable {
     /// they separate a table from its indexes.
     package static func segment(name: Bytes) -> Bytes { escape(name) { $0 == ascii(".") } }
 
+    /// The inverse of `segment(name:)`; nil for a segment that no name has.
+    static func name(ofSegment text: Bytes) -> Bytes? {
+        let parts = text.split(separator: ascii("~"), omittingEmptySubsequences: false)
+        var name = Bytes(parts[0])
+        for part in parts.dropFirst() {
+            guard let byte = UInt8(String(decoding: part.prefix(2), as: UTF8.self), radix: 16)
+            else { return nil }
+            name += [byte] + part.dropFirst(2)
+        }
+        return segment(name: name) == text ? name : nil
+    }
+
     private static func escape(_ text: Bytes, also: (UInt8) -> Bool = { _ in false }) -> Bytes {
         var segment = Bytes()
         segment.reserveCapacity(text.count)

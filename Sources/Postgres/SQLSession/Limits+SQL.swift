@@ -93,6 +93,10 @@ extension Limits {
     static let sqlLeasesPerRenewal = sqlKeysPerBatch / (sqlGuardsPerTable + 1)
     /// Attempts of a commit at a version whose tables other transactions lock again and again.
     static let sqlTableLockAttempts = 20
+    /// Scans of a table without its lock that a transaction tells apart, and the ranges of each.
+    /// Further ones count as reads of the whole table. Each keeps the results of its view.
+    static let sqlUnlockedScans = 8
+    static let sqlUnlockedRanges = 64
     /// The pause between two reads of a leased guard.
     static let sqlLeasePollMilliseconds = 50
     /// Rows in a batch of a larger index. A concurrent write to one of them repeats the batch.

@@ -18,6 +18,7 @@ extension SQLTransaction {
             where hasDefined(table) {
                 try lock(table, at: Stamp())
             }
+            if !isPart { try confirmUnlockedReads() }
             // The commit checks the guards, so a renewal or an expiry would be a conflict.
             do {
                 try begunMigration.renew(seconds: Limits.sqlCommitLeaseSeconds) {
@@ -111,7 +112,7 @@ extension SQLTransaction {
         }
         (buffer, carrier) = (part, carrier.map { ClusterTransaction(on: $0.cluster) })
         defer { (buffer, links, carrier) = (earlier, LinkMemory(), locks?.remote) }
-        unlockedScans = unlockedScans.filter { !part.hasWrites(under: $0.key) }
+        unlockedReads.forgetTables(writtenBy: part)
         try commit(isPart: true)
         return true
     }
@@ -193,6 +194,16 @@ extension SQLTransaction {
         return version
     }
 
+    /// Whether a key with a prefix was written after a version.
+    func hasChanges(under prefix: Key, since version: UInt64) throws(SQLError) -> Bool {
+        var probe = probe(inSchemaOf: prefix)
+        probe.watched = [prefix: version]
+        do throws(SQLError) {
+            try commit(probe, at: version, GuardChoice())
+        } catch  where error.state == .serializationFailure { return true }
+        return false
+    }
+
     /// Only a commit checks a range, and it needs a write: that of a key that never exists.
     private func probe(inSchemaOf key: Key) -> CommitBody {
         var probe = CommitBody()
@@ -252,7 +263,7 @@ extension SQLTransaction {
         }
     }
 
-    private func conflict(on keys: [Key]) -> SQLError {
+    func conflict(on keys: [Key]) -> SQLError {
         if let table = keys.lazy.compactMap({ self.tables[$0] }).first { return .stale(table) }
         var error = SQLError.conflict(on: keys.first)
         if let key = keys.first, begunMigration?.locks.covers(row: key) == true {

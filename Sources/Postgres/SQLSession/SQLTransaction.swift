@@ -34,8 +34,7 @@ package final class SQLTransaction {
     var truncations: [(marked: Table, final: Table)] = []
     /// nil until the transaction locks a table or changes a schema.
     var begunMigration: Migration?
-    /// The view of the first scan of each table that was not locked, by the prefix of its rows.
-    var unlockedScans: [Key: ReadView] = [:]
+    var unlockedReads = UnlockedReads()
     var links = LinkMemory()
     private var snapshot = ReadView()
     /// nil for the transactions that the extension runs beside that of its user.

@@ -1,5 +1,5 @@
 /// Scans: the stored keys of a view, merged with the writes of the transaction's earlier commands.
-package import Base
+internal import Base
 
 /// Reads one range page by page.
 struct RangeScan {
@@ -116,6 +116,7 @@ package final class RowScan {
     private let command: UInt32
     private let isReverse: Bool
     private let firstPage: Int
+    private let record: UnlockedReads.Scan?
     /// What remains to be read. After `start`, the next one is last.
     private var keys: [Key] = []
     private var ranges: [KeyRange] = []
@@ -134,7 +135,7 @@ package final class RowScan {
     ) throws(SQLError) {
         try table.checkIsUsable()
         guard table.paths.indices.contains(path) else { throw .stale(table) }
-        try transaction.noteScan(of: table, in: view, before: command)
+        record = try transaction.noteScan(of: table, path: path, in: view, before: command)
         self.table = table
         self.path = table.paths[path]
         self.transaction = transaction
@@ -165,11 +166,17 @@ package final class RowScan {
         if !range.isEmpty, length <= Limits.keyBytes { ranges.append(range) }
     }
 
+    func select(ranges more: Set<KeyRange>) { ranges += more }
+
+    /// Names columns on which the result of the statement depends.
+    package func noteUse(of columns: [Int]) { record?.columns.formUnion(columns) }
+
     /// Lets the nodes skip rows. Others that fail the filter may still be returned. Call it after
     /// `select`.
     /// - Parameter columns: all that is needed of a row, or nil for its whole value and version.
     package func add(_ filter: Filter, needing columns: [Int]?) {
         if filter.selectsNothing { (keys, ranges) = ([], []) }
+        noteUse(of: [filter.column])
         query.filters.append(filter)
         query.columns = columns
     }
@@ -181,6 +188,8 @@ package final class RowScan {
             transaction.buffer.changes(in: ranges[0], before: command).isEmpty
         else { return nil }
         transaction.noteRead(.count(ranges[0]), of: table)
+        noteUse(of: outputs.compactMap(\.column))
+        record?.add(selectedRanges)
         return try query.groups(outputs, of: ranges[0], in: transaction, view: view)
     }
 
@@ -235,6 +244,7 @@ package final class RowScan {
     private func start() {
         guard !isStarted else { return }
         isStarted = true
+        record?.add(selectedRanges)
         if keys.count > 1 { keys = Set(keys).sorted { isReverse ? $0 < $1 : $1 < $0 } }
         ranges = Set(ranges).sorted { isReverse ? $0.start < $1.start : $1.start < $0.start }
     }
@@ -297,20 +307,6 @@ extension SQLTransaction {
     ) throws(SQLError) {
         var scan = RangeScan(under: prefix, of: table, in: self, view: view)
         while let page = try scan.nextPage() { try visit(page) }
-    }
-
-    /// The descriptions of all tables of a schema.
-    package func descriptions(in schema: Bytes) throws(SQLError) -> [Table] {
-        var found: [Table] = []
-        try forEach(under: Table.descriptionsPrefix(schema), of: nil, in: view()) {
-            page throws(SQLError) in
-            for row in page {
-                let table = try Table(schema: schema, text: row.value)
-                // A copy of a description under another key defines no table.
-                if table.descriptionKey == row.key { found.append(table) }
-            }
-        }
-        return found
     }
 }
 

@@ -74,6 +74,14 @@ package struct SequenceDefinition: Sendable {
 
     static func isKey(_ key: Key) -> Bool { key.bytes.suffix(keySuffix.count) == keySuffix[...] }
 
+    /// The name in a key without its prefix; nil for a counter.
+    fileprivate static func name(inKey rest: Bytes) -> Bytes? {
+        guard isKey(Key(rest)) else { return nil }
+        let stem: Bytes = rest.dropLast(keySuffix.count)
+        let segment: Bytes = stem.last == ascii(".") ? stem.dropLast() : stem + "_seq".utf8
+        return Encoding.name(ofSegment: segment)
+    }
+
     func value(at count: Int64) throws(SQLError) -> Int64 {
         guard let value = Int64(exactly: unlimited(Int128(count))), value >= min, value <= max
         else {
@@ -117,14 +125,11 @@ package struct SequenceDefinition: Sendable {
 }
 
 extension SQLTransaction {
-    package func sequences(in schema: Bytes) throws(SQLError) -> [SequenceDefinition] {
-        var found: [SequenceDefinition] = []
-        try forEach(under: Sequences.prefix(schema), of: nil, in: view()) { page throws(SQLError) in
-            for row in page where SequenceDefinition.isKey(row.key) {
-                let definition = try SequenceDefinition(schema: schema, stored: row)
-                if definition.key == row.key { found.append(definition) }
-            }
+    package func sequences(in schema: Bytes) throws(SQLError) -> Listing<SequenceDefinition> {
+        try list(under: Sequences.prefix(schema), name: SequenceDefinition.name(inKey:)) {
+            row throws(SQLError) in
+            let definition = try SequenceDefinition(schema: schema, stored: row)
+            return (definition, definition.key)
         }
-        return found
     }
 }

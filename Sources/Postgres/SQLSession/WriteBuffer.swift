@@ -160,13 +160,6 @@ package struct WriteBuffer: Sendable {
         }
     }
 
-    /// Whether it writes rows or adopts a draft, and not only definitions and counters.
-    func hasRows(in schema: Bytes) -> Bool {
-        let definitions = Encoding.segment(name: schema) + "/.".utf8
-        return sortedKeys.contains { !$0.bytes.starts(with: definitions) }
-            || hasWrites(under: PrefixRecord.folder(Encoding.segment(name: schema)))
-    }
-
     /// Whether the stored keys with this prefix are deleted.
     func isCleared(_ prefix: Key, before command: UInt32 = .max) -> Bool {
         lastClear(of: prefix, before: command) != nil

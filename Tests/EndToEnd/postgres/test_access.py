@@ -116,6 +116,7 @@ def test_tokens(start, schema):
         sql.run("COMMIT")
         put("sql", rights(False), admin)
         assert sql.value("SELECT id FROM t WHERE v = 8") == "1"
+        sql.run("ALTER TABLE t DISABLE TRIGGER USER; CREATE TYPE e AS ENUM ()")
         error = sql.error("DELETE FROM t")
         assert error.state == "42501"
         assert "mlt_" not in str(error) + str(sql.run("TABLE pg_foreign_server"))

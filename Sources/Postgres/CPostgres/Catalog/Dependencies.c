@@ -107,6 +107,7 @@ static void note_drop(ObjectAddress object) {
     Oid relation = relation_of(object);
     if (is_martlet_table(relation))
         effects->tables = list_append_unique_oid(effects->tables, relation);
+    effects->drops_column |= is_martlet_table(relation) && object.objectSubId > 0;
     if (object.classId != RelationRelationId || object.objectSubId != 0) return;
     MartletSequence *sequence = open_sequence(object.objectId, 0);
     if (sequence) {
@@ -142,6 +143,7 @@ static void note_type(ObjectAccessType access, ObjectAddress object) {
     MartletTypeChange *drop = access == OAT_DROP || is_moved ? drop_of_type(type) : NULL;
     if (!drop) return;
     effects->dropped_types = lappend(effects->dropped_types, drop);
+    effects->drops_loaded_type |= label_of(TYPE_IS_LOADED, type) != NULL;
     if (is_moved) effects->moved_type = type;
 }
 

@@ -31,9 +31,7 @@ bool mentions(const char *text, const char *name) {
 }
 
 const char *local_name(const SharedObject *object) {
-    if (object->kind != SHARED_TYPE) return get_rel_name(object->local);
-    HeapTuple tuple = SearchSysCacheCopy1(TYPEOID, object->local);
-    return tuple ? NameStr(((Form_pg_type)GETSTRUCT(tuple))->typname) : NULL;
+    return object->kind == SHARED_TYPE ? name_of_type(object->local) : get_rel_name(object->local);
 }
 
 Oid holder_of_name(const SharedObject *object) {
@@ -42,15 +40,16 @@ Oid holder_of_name(const SharedObject *object) {
                            object->schema);
 }
 
-static bool has_label(Oid class, Oid object, const char *wanted) {
-    const char *label = label_of(class, object);
+static bool has_label(Label kind, Oid object, const char *wanted) {
+    const char *label = label_of(kind, object);
     return strcmp(label ? label : "", wanted) == 0;
 }
 
 bool is_current(const SharedObject *object) {
     Oid local = object->local;
+    if (object->damage || object->is_kept_local) return false;
     if (!OidIsValid(local) || holder_of_name(object) != local) return false;
-    if (object->kind == SHARED_TYPE) return has_label(TypeRelationId, local, object->text);
+    if (object->kind == SHARED_TYPE) return has_label(TYPE_RECORD, local, object->text);
     if (object->kind == SHARED_TABLE)
         return strcmp(stored_description(local), object->text) == 0 && !*stored_problem(local) &&
                describes(object->text, local);
@@ -58,7 +57,7 @@ bool is_current(const SharedObject *object) {
     return old->width == new->width && old->start == new->start &&
            old->increment == new->increment && old->min == new->min && old->max == new->max &&
            (new->cache == 0 || old->cache == new->cache) &&
-           (!*new->id || has_label(RelationRelationId, local, new->id));
+           (!*new->id || has_label(SEQUENCE_ID, local, new->id));
 }
 
 static SharedObject *new_object(SharedObject object) {
@@ -79,13 +78,13 @@ static SharedObject *table_object(const char *text, MartletDescription *table, O
 static List *local_objects(Oid schema) {
     List *objects = NIL;
     ListCell *cell;
-    foreach (cell, shared_types_in(schema)) {
-        const char *record = label_of(TypeRelationId, lfirst_oid(cell));
+    foreach (cell, types_with(TYPE_RECORD, schema)) {
+        const char *record = label_of(TYPE_RECORD, lfirst_oid(cell));
         if (record) objects = lappend(objects, type_object(record, lfirst_oid(cell)));
     }
     foreach (cell, sequences_in_schema(schema)) {
         Oid oid = lfirst_oid(cell);
-        const char *id = label_of(RelationRelationId, oid), *name = get_rel_name(oid);
+        const char *id = label_of(SEQUENCE_ID, oid), *name = get_rel_name(oid);
         SharedObject sequence = {SHARED_SEQUENCE, id ? id : "", name, .local = oid};
         if (name) objects = lappend(objects, new_object(sequence));
     }
@@ -96,18 +95,29 @@ static List *local_objects(Oid schema) {
     return objects;
 }
 
+static List *add_unreadable(List *objects, SharedKind kind, MartletTexts pairs) {
+    for (int i = 0; i < pairs.count; i += 2) {
+        SharedObject object = {kind, "", pairs.texts[i], "", .damage = pairs.texts[i + 1]};
+        objects = lappend(objects, new_object(object));
+    }
+    return objects;
+}
+
 // History: (1) the types are read; (2) a domain gets a check, and its table a new description;
 // (3) the table is read, and counts as current without the check. So the tables are read first.
 static List *stored_objects(Oid schema) {
     const MartletCluster *cluster = schema_cluster(schema);
     const char *name = get_namespace_name(schema);
-    MartletTexts tables, types;
+    MartletTexts tables, types, unreadable[SHARED_TABLE + 1];
     MartletSequence *sequences;
     int count;
-    require(martlet_list_tables(cluster, name, &tables));
-    require(martlet_list_types(cluster, name, &types));
-    require(martlet_list_sequences(cluster, name, &sequences, &count));
+    require(martlet_list_tables(cluster, name, &tables, &unreadable[SHARED_TABLE]));
+    require(martlet_list_types(cluster, name, &types, &unreadable[SHARED_TYPE]));
+    require(martlet_list_sequences(cluster, name, &sequences, &count,
+                                   &unreadable[SHARED_SEQUENCE]));
     List *objects = NIL;
+    for (SharedKind kind = SHARED_TYPE; kind <= SHARED_TABLE; kind++)
+        objects = add_unreadable(objects, kind, unreadable[kind]);
     for (int i = 0; i < types.count; i++)
         objects = lappend(objects, type_object(types.texts[i], InvalidOid));
     for (const MartletSequence *each = sequences; each < sequences + count; each++) {
@@ -132,12 +142,6 @@ static bool is_same(const SharedObject *stored, const SharedObject *local, bool 
            strcmp(stored->name, local->name) == 0;
 }
 
-// A type that this server has created by itself takes the identity of the one with its name.
-static Oid unshared_type(const SharedObject *object) {
-    Oid type = holder_of_name(object);
-    return is_shareable(type) && !label_of(TypeRelationId, type) ? type : InvalidOid;
-}
-
 List *match_objects(Oid schema) {
     // An object that a local session creates between the two steps must not count as dropped.
     List *unmatched = local_objects(schema);
@@ -150,16 +154,12 @@ List *match_objects(Oid schema) {
                 if (OidIsValid(object->local)) break;
                 if (!is_same(object, lfirst(other), allows_names)) continue;
                 object->local = ((SharedObject *)lfirst(other))->local;
+                if (object->damage) object->id = ((SharedObject *)lfirst(other))->id;
                 unmatched = foreach_delete_current(unmatched, other);
             }
         }
     foreach (cell, unmatched) ((SharedObject *)lfirst(cell))->is_obsolete = true;
     objects = list_concat(objects, unmatched);
-    foreach (cell, objects) {
-        SharedObject *object = lfirst(cell);
-        object->schema = schema;
-        if (object->kind == SHARED_TYPE && !OidIsValid(object->local))
-            object->local = unshared_type(object);
-    }
+    foreach (cell, objects) ((SharedObject *)lfirst(cell))->schema = schema;
     return objects;
 }

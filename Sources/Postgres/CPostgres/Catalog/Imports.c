@@ -60,7 +60,7 @@ static void free_name(const SharedObject *object, List *objects) {
     foreach (cell, objects) {
         const SharedObject *other = lfirst(cell);
         const char *name = local_name(other);
-        if (name && strcmp(name, object->name) == 0 &&
+        if (name && strcmp(name, object->name) == 0 && !other->is_kept_local &&
             (other->is_obsolete || strcmp(name, other->name) != 0))
             rename_to(other, psprintf("replaced_%u", other->local));
     }
@@ -86,13 +86,15 @@ static int count_enum_values(Oid type) {
 
 static void import_type(const SharedObject *object) {
     require_version_1_2();
-    const char *old = label_of(TypeRelationId, object->local);
+    const char *old = label_of(TYPE_RECORD, object->local);
     int values = count_enum_values(object->local);
     run_import(object, psprintf("SELECT martlet.import_type(%s, %s, %s)",
                                 quote_literal_cstr(full_name(object->schema, object->name)),
                                 quote_literal_cstr(object->text),
                                 old ? quote_literal_cstr(old) : "NULL"));
-    set_label(TypeRelationId, holder_of_name(object), object->text);
+    set_label(TYPE_RECORD, holder_of_name(object), object->text);
+    set_label(TYPE_MAY_REJOIN, object->local, NULL);
+    if (!OidIsValid(object->local)) set_label(TYPE_IS_LOADED, holder_of_name(object), "");
     if (count_enum_values(object->local) == values) return;
     // Defaults and checks need the new values now. PostgreSQL withholds them until the commit to
     // protect local indexes, which note_local_write does instead.
@@ -109,7 +111,7 @@ static void import_sequence(const SharedObject *object) {
                                 full_name(object->schema, new->name), new->width, new->start,
                                 new->increment, new->min, new->max, Max(new->cache, 1)));
     exhaust_local_sequence(holder_of_name(object));
-    set_label(RelationRelationId, holder_of_name(object), *new->id ? new->id : NULL);
+    set_label(SEQUENCE_ID, holder_of_name(object), *new->id ? new->id : NULL);
 }
 
 static void import_table(const SharedObject *object, List *objects) {
@@ -126,6 +128,8 @@ static void import_table(const SharedObject *object, List *objects) {
     List *owned = getOwnedSequences(relation);
     ListCell *cell;
     foreach (cell, owned) exhaust_local_sequence(lfirst_oid(cell));
+    foreach (cell, types_in(get_rel_type_id(relation)))
+        if (lock_if_new(lfirst_oid(cell))) set_label(TYPE_IS_NEW, lfirst_oid(cell), NULL);
     // A new identity column has replaced its sequence by one without the cache and the id.
     foreach (cell, objects) {
         SharedObject sequence = *(SharedObject *)lfirst(cell);
@@ -143,7 +147,7 @@ static void require_current_types(const SharedObject *object, Oid type, List *ob
     foreach (cell, objects) {
         const SharedObject *other = lfirst(cell);
         if (other != object && other->kind == SHARED_TYPE && list_member_oid(types, other->local) &&
-            (other->is_obsolete || other->error || !is_current(other)))
+            !other->is_kept_local && (other->is_obsolete || other->error || !is_current(other)))
             ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
                     errmsg("its type \"%s\" is not loaded", other->name),
                     other->error ? errdetail_internal("%s", other->error->message) : 0);
@@ -151,6 +155,8 @@ static void require_current_types(const SharedObject *object, Oid type, List *ob
 }
 
 Oid import_object(const SharedObject *object, List *objects) {
+    if (object->damage)
+        ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED), errmsg_internal("%s", object->damage));
     take_name(object, objects);
     switch (object->kind) {
     case SHARED_SEQUENCE: import_sequence(object); break;

@@ -1,39 +1,51 @@
-// What this server remembers of objects that have no options: the record of a type, the id of a
-// sequence, and the objects of a schema that it could not load.
+// What this server remembers of objects that have no options: types, sequences and schemas.
 //
 // They are security labels, because those are transactional and end with their object. SQL cannot
-// set them, since their provider is not registered.
+// set them, since their provider is not registered. So pg_dump has to omit them, which it does
+// because each is stored for a column number that no object has.
 #include "extension.h"
 
 #include "access/genam.h"
 #include "access/htup_details.h"
+#include "catalog/pg_namespace.h"
 #include "catalog/pg_seclabel.h"
 #include "commands/seclabel.h"
 #include "utils/syscache.h"
 
 #define PROVIDER "martlet"
 
-const char *label_of(Oid class, Oid object) {
-    return GetSecurityLabel(&(ObjectAddress){class, object, 0}, PROVIDER);
+static ObjectAddress address_of(Label label, Oid object) {
+    switch (label) {
+    case SEQUENCE_ID: return (ObjectAddress){RelationRelationId, object, label};
+    case SCHEMA_PROBLEMS:
+    case SCHEMA_SHARES_TYPES:
+    case SCHEMA_IS_RESTORED: return (ObjectAddress){NamespaceRelationId, object, label};
+    default: return (ObjectAddress){TypeRelationId, object, label};
+    }
 }
 
-void set_label(Oid class, Oid object, const char *label) {
-    const char *old = label_of(class, object);
-    if (old && label ? strcmp(old, label) == 0 : old == label) return;
-    SetSecurityLabel(&(ObjectAddress){class, object, 0}, PROVIDER, label);
+const char *label_of(Label label, Oid object) {
+    ObjectAddress address = address_of(label, object);
+    return GetSecurityLabel(&address, PROVIDER);
+}
+
+void set_label(Label label, Oid object, const char *text) {
+    const char *old = label_of(label, object);
+    if (old && text ? strcmp(old, text) == 0 : old == text) return;
+    ObjectAddress address = address_of(label, object);
+    SetSecurityLabel(&address, PROVIDER, text);
     CommandCounterIncrement();
 }
 
-List *shared_types_in(Oid schema) {
+List *types_with(Label wanted, Oid schema) {
     List *types = NIL;
     Relation catalog = table_open(SecLabelRelationId, AccessShareLock);
     SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
     for (HeapTuple tuple; HeapTupleIsValid(tuple = systable_getnext(scan));) {
         const FormData_pg_seclabel *label = (FormData_pg_seclabel *)GETSTRUCT(tuple);
-        if (label->classoid == TypeRelationId &&
-            GetSysCacheOid1(TYPEOID, Anum_pg_type_typnamespace, label->objoid) == schema &&
-            label_of(TypeRelationId, label->objoid))
-            types = list_append_unique_oid(types, label->objoid);
+        if (label->classoid == TypeRelationId && label->objsubid == (int)wanted &&
+            GetSysCacheOid1(TYPEOID, Anum_pg_type_typnamespace, label->objoid) == schema)
+            types = lappend_oid(types, label->objoid);
     }
     systable_endscan(scan);
     table_close(catalog, AccessShareLock);

@@ -64,7 +64,7 @@ static List *tables_needed_by(Oid only, List *objects) {
     }
     foreach (cell, objects) {
         const SharedObject *object = lfirst(cell);
-        if (object->kind != SHARED_TABLE || object->is_obsolete) continue;
+        if (!object->table || object->is_obsolete) continue;
         tables[count++] = *object->table;
         if (holder_of_name(object) != object->local ||
             (list_member_oid(changed, object->local) && loses_predicate(object)))
@@ -89,8 +89,8 @@ static const SharedObject *user_of(const SharedObject *object, List *objects) {
 // The worker is a superuser, so a new table gets the owner of the one that it replaces or that
 // needs it. A new type or sequence gets the owner of its table, or else that of the schema.
 static List *choose_objects(Oid schema, Oid only) {
-    List *objects = match_objects(schema);
     bool is_full = !OidIsValid(only);
+    List *objects = choose_types(schema, match_objects(schema), is_full);
     List *names = is_full ? NIL : tables_needed_by(only, objects);
     ListCell *cell;
     foreach (cell, objects) {
@@ -148,8 +148,9 @@ static void update_object(void *argument) {
     const Attempt *given = argument;
     SharedObject *object = given->object;
     List *own = list_make1_oid(object->local);
-    if (object->kind == SHARED_TYPE && has_version_1_2()) note_loaded_changes(object);
-    if (!object->is_obsolete)
+    if (object->is_kept_local)
+        keep_local(object);
+    else if (!object->is_obsolete)
         object->local = import_object(object, given->objects);
     else
         forget(object->kind == SHARED_TYPE ? NIL : own, object->kind == SHARED_TYPE ? own : NIL);
@@ -189,7 +190,7 @@ static bool run_pass(List *objects, List **imported) {
             if (object->table && !object->is_obsolete) *imported = lappend(*imported, object);
             has_progress = true;
         }
-        if (!object->is_obsolete) object->is_pending = false;
+        if (!object->is_obsolete || object->is_kept_local) object->is_pending = false;
     }
     return has_progress;
 }
@@ -201,14 +202,17 @@ static void report_problems(Oid schema, Oid only, List *objects) {
     foreach (cell, objects) {
         const SharedObject *object = lfirst(cell);
         if (!object->error) continue;
+        // A server that may only read cannot tell the others, and keeps its type all the same.
+        if (object->is_kept_local && object->error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
+            continue;
         if (OidIsValid(only) && object->local == only) ReThrowError(object->error);
         const char *problem = problem_of(object->error), *kind = kind_names[object->kind];
         ereport(WARNING,
                 errmsg("this server cannot %s %s \"%s\"", object->is_obsolete ? "drop" : "load",
                        kind, object->name),
                 errdetail_internal("%s", problem),
-                errhint("Remove the cause on this server, then run CALL martlet.refresh()."));
-        if (object->table && is_martlet_table(object->local)) {
+                errhint("Remove the cause, then run CALL martlet.refresh()."));
+        if (object->kind == SHARED_TABLE && is_martlet_table(object->local)) {
             store_problem(object->local, problem);
             continue;
         }
@@ -219,7 +223,7 @@ static void report_problems(Oid schema, Oid only, List *objects) {
         }
     }
     if (!OidIsValid(only))
-        set_label(NamespaceRelationId, schema, list->len ? psprintf("%s]]", list->data) : NULL);
+        set_label(SCHEMA_PROBLEMS, schema, list->len ? psprintf("%s]]", list->data) : NULL);
 }
 
 void refresh(Oid schema, Oid only) {
@@ -245,12 +249,14 @@ void refresh(Oid schema, Oid only) {
     // Definitions refer to other objects by their new names.
     foreach (cell, objects) {
         SharedObject *object = lfirst(cell);
-        if (object->is_pending && !object->is_obsolete && holder_of_name(object) != object->local)
+        if (object->is_pending && !object->is_obsolete && !object->is_kept_local &&
+            !object->damage && holder_of_name(object) != object->local)
             attempt(rename_object, object, objects);
     }
     while (run_pass(objects, &imported)) CHECK_FOR_INTERRUPTS();
     foreach (cell, imported) attempt(link_table, lfirst(cell), objects);
     report_problems(schema, only, objects);
+    if (!OidIsValid(only)) set_label(SCHEMA_IS_RESTORED, schema, NULL);
 }
 
 void share_catalog(Oid relation) {
@@ -258,8 +264,8 @@ void share_catalog(Oid relation) {
     if (!is_martlet_table(relation) || describes(stored_description(relation), relation)) return;
     Oid schema = get_rel_namespace(relation);
     const MartletCluster *cluster = schema_cluster(schema);
-    MartletTexts texts;
-    require(martlet_list_tables(cluster, get_namespace_name(schema), &texts));
+    MartletTexts texts, unreadable;
+    require(martlet_list_tables(cluster, get_namespace_name(schema), &texts, &unreadable));
     for (int i = 0; i < texts.count; i++) {
         MartletDescription table;
         require(martlet_describe(cluster, get_namespace_name(schema), texts.texts[i], &table));
@@ -287,8 +293,7 @@ Datum martlet_forget_schema(PG_FUNCTION_ARGS) {
         aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_SCHEMA, get_namespace_name(schema));
     if (!schema_cluster(schema)) PG_RETURN_VOID();
     forget(list_concat(tables_in_schema(schema), sequences_in_schema(schema)), NIL);
-    ListCell *cell;
-    foreach (cell, shared_types_in(schema)) set_label(TypeRelationId, lfirst_oid(cell), NULL);
-    set_label(NamespaceRelationId, schema, NULL);
+    suspend_sharing(schema);
+    set_label(SCHEMA_PROBLEMS, schema, NULL);
     PG_RETURN_VOID();
 }

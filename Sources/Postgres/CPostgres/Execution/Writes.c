@@ -277,6 +277,7 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *nu
     Writer *writer = open_writer(target->ri_RelationDesc, estate, estate->es_output_cid);
     target->ri_FdwState = writer;
     writer->node = node;
+    if (node->operation != CMD_DELETE) martlet_note_storing_statement();
     if (node->operation != CMD_INSERT) {
         writer->candidates = open_candidates(node, writer->ref, linitial_int(numbers));
         ExecSetExecProcNode(outerPlanState(node), claim_next_row);
@@ -301,6 +302,7 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
     Writer *writer = open_writer(target->ri_RelationDesc, node->ps.state,
         GetCurrentCommandId(true));
     target->ri_FdwState = writer;
+    martlet_note_storing_statement();
     writer->batch_size = batch_rows;
     writer->checks_references = batch_rows > 0 && replace_child_trigger(target->ri_TrigDesc);
     writer->first_check = count_pending_checks();

@@ -7,7 +7,7 @@
 
 static const char *send_change(const Table *table, MartletChange change) {
     const char *text;
-    refuse_after_local_write();
+    if (change.kind != CHANGE_TYPES) refuse_after_local_write();
     require(martlet_change_table(table->description.id, &change, GetCurrentCommandId(true), &text));
     CommandCounterIncrement();
     return text;

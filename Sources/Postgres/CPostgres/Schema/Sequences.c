@@ -1,6 +1,6 @@
 // Sequences in attached schemas. The local sequence only supplies the name, the parameters and the
 // privileges. It is kept exhausted, so a call that is not redirected fails and hands out no number.
-#include "extension.h"
+#include "imports.h"
 
 #include "access/htup_details.h"
 #include "catalog/dependency.h"
@@ -89,7 +89,7 @@ static void store_sequence(Oid oid, MartletSequence *sequence, MartletSequenceUs
     Oid table = table_of_sequence(oid);
     if (OidIsValid(table)) sequence->table = get_rel_name(table);
     use_sequence(sequence, use);
-    if (use == SEQUENCE_CREATE) set_label(RelationRelationId, oid, sequence->id);
+    if (use == SEQUENCE_CREATE) set_label(SEQUENCE_ID, oid, sequence->id);
     exhaust_local_sequence(oid);
 }
 
@@ -158,6 +158,11 @@ Datum martlet_setval(PG_FUNCTION_ARGS) {
     MartletSequence *sequence = open_sequence(oid, ACL_UPDATE);
     if (!sequence) return PG_NARGS() == 2 ? setval_oid(fcinfo) : setval3_oid(fcinfo);
     PreventCommandIfReadOnly("setval()");
+    if (is_restoring(get_rel_namespace(oid))) {
+        ereport(WARNING, errmsg("sequence \"%s\" keeps its value in Martlet", sequence->name),
+                errhint("To set it, run CALL martlet.refresh() first."));
+        PG_RETURN_NULL();
+    }
     sequence->value = PG_GETARG_INT64(1);
     sequence->is_called = PG_NARGS() == 2 || PG_GETARG_BOOL(2);
     // Two calls at once would conflict on the definition.

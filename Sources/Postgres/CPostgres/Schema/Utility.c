@@ -109,7 +109,8 @@ static void refuse_drop(DropStmt *drop) {
 }
 
 // Logical replication reads PostgreSQL's log, which lacks the rows in Martlet.
-static void refuse_publication(List *objects) {
+static void check_publication(List *objects, bool has_all_tables) {
+    bool omits_tables = has_all_tables && OidIsValid(get_foreign_data_wrapper_oid("martlet", true));
     ListCell *cell;
     foreach (cell, objects) {
         PublicationObjSpec *object = lfirst(cell);
@@ -118,8 +119,11 @@ static void refuse_publication(List *objects) {
              is_martlet_server(object->name)) ||
             (object->pubobjtype == PUBLICATIONOBJ_TABLES_IN_CUR_SCHEMA && path &&
              schema_cluster(linitial_oid(path))))
-            refuse("a publication of an attached schema", "Watch its keys with /v1/changes.");
+            omits_tables = true;
     }
+    if (omits_tables)
+        ereport(WARNING, errmsg("the publication omits the tables in Martlet"),
+                errhint("Watch their keys with /v1/changes."));
 }
 
 static void refuse_unsupported(Node *statement) {
@@ -130,15 +134,12 @@ static void refuse_unsupported(Node *statement) {
     case T_AlterObjectSchemaStmt: refuse_move((AlterObjectSchemaStmt *)statement); break;
     case T_DropStmt: refuse_drop((DropStmt *)statement); break;
     case T_CreatePublicationStmt:
-        refuse_publication(((CreatePublicationStmt *)statement)->pubobjects);
-        if (((CreatePublicationStmt *)statement)->for_all_tables &&
-            OidIsValid(get_foreign_data_wrapper_oid("martlet", true)))
-            ereport(WARNING, errmsg("the publication omits the tables in Martlet"),
-                    errhint("Watch their keys with /v1/changes."));
+        check_publication(((CreatePublicationStmt *)statement)->pubobjects,
+                          ((CreatePublicationStmt *)statement)->for_all_tables);
         break;
     case T_AlterPublicationStmt:
         if (((AlterPublicationStmt *)statement)->action != AP_DropObjects)
-            refuse_publication(((AlterPublicationStmt *)statement)->pubobjects);
+            check_publication(((AlterPublicationStmt *)statement)->pubobjects, false);
         break;
     case T_CreateForeignTableStmt:
         if (is_martlet_server(((CreateForeignTableStmt *)statement)->servername))
@@ -203,13 +204,15 @@ static bool handle_arguments(const Command *command, Node *statement) {
 
 // The handlers change a copy, because a prepared statement keeps its tree.
 static bool handle(const Command *command, Node *statement) {
-    if (handle_repetition(command, statement)) return true;
+    if (handle_restore(command, statement)) return true;
+    refuse_unsupported(statement);
     switch (nodeTag(statement)) {
     case T_CreateStmt: return handle_create_table(command, (void *)copyObject(statement));
     case T_CreateTableAsStmt: return handle_create_table_as(command, (void *)copyObject(statement));
     case T_AlterTableStmt: return handle_alter_table(command, (void *)copyObject(statement));
     case T_CreateSeqStmt: return handle_create_sequence(command, (void *)copyObject(statement));
     case T_AlterSeqStmt: return handle_alter_sequence(command, (void *)copyObject(statement));
+    case T_AlterForeignServerStmt: return handle_alter_server(command, (void *)statement);
     case T_VacuumStmt: return handle_vacuum(command, (void *)copyObject(statement));
     case T_CallStmt:
     case T_ExecuteStmt: return handle_arguments(command, copyObject(statement));
@@ -255,7 +258,6 @@ static void process_utility(PlannedStmt *planned, const char *text, bool is_read
         bool is_covered = context == PROCESS_UTILITY_SUBCOMMAND && !IsA(statement, CreateSeqStmt) &&
                           !IsA(statement, AlterSeqStmt);
         bool is_local = is_covered || is_importing || IsBinaryUpgrade;
-        if (!is_local) refuse_unsupported(statement);
         if (is_importing && IsA(statement, AlterTableStmt)) {
             AlterTableStmt *alter = (AlterTableStmt *)statement;
             drop_obstructing_keys(martlet_table_named(alter->relation), alter->cmds);

@@ -244,6 +244,15 @@ typedef struct {
     bool is_rename, is_drop, is_changed;
 } MartletTypeChange;
 
+// What the cluster has under the name of a type. The record of a local type may be outdated.
+typedef struct {
+    const char *NULLABLE record;
+    bool is_local;
+} MartletTypeName;
+
+// The first two are a part of the transaction.
+typedef enum { MARK_SHARED, MARK_LOCAL, MARK_LOCAL_AT_ONCE } MartletTypeMark;
+
 #define NO_HANDLE (-1)
 
 // What Swift asks of PostgreSQL.
@@ -290,8 +299,9 @@ void martlet_end_statement(int64_t statement);
 // Tables. A change returns the new description.
 bool martlet_describe(const MartletCluster *cluster, const char *schema, const char *text,
                       MartletDescription *description);
+// In all lists, `unreadable` has a name and a problem for each object that cannot be parsed.
 bool martlet_list_tables(const MartletCluster *cluster, const char *schema,
-                         MartletTexts *descriptions);
+                         MartletTexts *descriptions, MartletTexts *unreadable);
 bool martlet_create_table(const MartletCluster *cluster, const char *schema, const char *name,
                           const char *catalog, uint32_t command,
                           const char *NULLABLE *NONNULL text);
@@ -315,7 +325,15 @@ bool martlet_check_new_keys(int64_t table);
 // Types. The definitions are the newest texts of all tables and types.
 bool martlet_writes_only_types(void);
 bool martlet_read_type(const char *record, MartletType *type);
-bool martlet_list_types(const MartletCluster *cluster, const char *schema, MartletTexts *records);
+bool martlet_list_types(const MartletCluster *cluster, const char *schema, MartletTexts *records,
+                        MartletTexts *unreadable);
+// The names of the types that each server has for itself.
+bool martlet_list_local_types(const MartletCluster *cluster, const char *schema,
+                              MartletTexts *names);
+bool martlet_find_type(const MartletCluster *cluster, const char *schema, const char *name,
+                       MartletTypeName *result);
+bool martlet_mark_type(const MartletCluster *cluster, const char *schema, const char *name,
+                       MartletTypeMark mark);
 bool martlet_list_definitions(const MartletCluster *cluster, const char *schema,
                               MartletTexts *texts);
 bool martlet_change_type(MartletTypeChange *change, uint32_t command);
@@ -323,7 +341,8 @@ bool martlet_change_type(MartletTypeChange *change, uint32_t command);
 // Sequences.
 bool martlet_use_sequence(MartletSequence *sequence, MartletSequenceUse use, uint32_t command);
 bool martlet_list_sequences(const MartletCluster *cluster, const char *schema,
-                            MartletSequence *NULLABLE *NONNULL sequences, int *count);
+                            MartletSequence *NULLABLE *NONNULL sequences, int *count,
+                            MartletTexts *unreadable);
 
 // Scans. At the end, a row has no cells. A handle names a row within its statement.
 bool martlet_scan_open(int64_t statement, int64_t table, const MartletScanOptions *options,
@@ -347,6 +366,7 @@ bool martlet_loader_finish(MartletRef loader, uint32_t command, const char *NULL
 
 // Writers; see TableWriter.
 bool martlet_writer_open(int64_t statement, int64_t table, uint32_t command, MartletRef *writer);
+void martlet_note_storing_statement(void);
 bool martlet_writer_prepare(MartletRef writer, const MartletCell *NULLABLE cells, int64_t handle);
 bool martlet_writer_find_conflict(MartletRef writer, const int *arbiters, int count, bool updates,
                                   int64_t *handle);

@@ -300,6 +300,7 @@ typedef struct {
     List *types, *dropped_types;
     // A type that has left an attached schema, and counts as dropped there.
     Oid moved_type;
+    bool drops_column, drops_loaded_type;
 } Effects;
 
 // The effects of the running utility statement, or NULL.
@@ -311,17 +312,32 @@ List *users_of_type(Oid type, List **types);
 void apply_effects(const Effects *noted, Oid handled);
 
 // Labels.c
-// NULL means no label.
-const char *label_of(Oid class, Oid object);
-void set_label(Oid class, Oid object, const char *label);
-// The local types of a schema that have a record.
-List *shared_types_in(Oid schema);
+// The numbers are stored, and the view martlet.objects has the first three.
+typedef enum {
+    TYPE_RECORD = 2001,
+    SEQUENCE_ID,
+    SCHEMA_PROBLEMS,
+    // No table has used the type yet.
+    TYPE_IS_NEW,
+    // A refresh has created the type.
+    TYPE_IS_LOADED,
+    // The type has lost its record when its schema was detached or dumped.
+    TYPE_MAY_REJOIN,
+    // This server has called martlet.share_types.
+    SCHEMA_SHARES_TYPES,
+    // A dump has attached the schema, and no refresh has followed.
+    SCHEMA_IS_RESTORED,
+} Label;
+// NULL means no label. A flag has an empty text.
+const char *label_of(Label label, Oid object);
+void set_label(Label label, Oid object, const char *text);
+List *types_with(Label label, Oid schema);
 
 // Types.c
 bool is_shareable(Oid type);
 // A type and all that it consists of.
 List *types_in(Oid type);
-// Makes the commit depend on the records of these types.
+// Stores those of these types that are new, and makes the commit depend on their records.
 void use_types_in(Oid type);
 // NULL for a type without a record.
 MartletTypeChange *drop_of_type(Oid type);

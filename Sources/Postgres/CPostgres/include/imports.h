@@ -20,6 +20,10 @@ typedef struct {
     Oid schema, local, owner;
     // Whether it has to be dropped, or else has to be loaded.
     bool is_obsolete, is_pending;
+    // A type that each server has for itself, and whether the cluster knows that.
+    bool is_kept_local, is_marked;
+    // Why its stored text cannot be read, or NULL. Such an object has only a kind and a name.
+    const char *damage;
     // Why the last attempt has failed, or NULL.
     ErrorData *error;
 } SharedObject;
@@ -45,21 +49,30 @@ Oid import_object(const SharedObject *object, List *objects);
 // Drops objects together, because one may use another. It fails if a local object needs one.
 void forget(List *relations, List *types);
 
-// LoadedChanges.c. The actions are those of martlet.type_changes. NULL matches all that follows.
-typedef struct {
-    Oid schema;
-    const char *type, *action, *name, *new_name;
-} LoadedChange;
-// Call it before the type is loaded or dropped, in the same subtransaction.
-void note_loaded_changes(const SharedObject *type);
-// Waits for a refresh that is changing types.
-void await_loaded_changes(Oid schema);
-bool has_loaded_change(LoadedChange change);
-// Forgets the matching changes, and returns whether there was one.
-bool take_loaded_change(LoadedChange change);
+// TypeSharing.c
+Oid schema_of_type(Oid type);
+const char *name_of_type(Oid type);
+List *shareable_types_in(Oid schema);
+// Whether a description or record has the qualified name of a type, and not only a longer one.
+bool names_type(const char *text, const char *schema, const char *name);
+// Whether a type is still new after all other transactions that use or change it have ended.
+bool lock_if_new(Oid type);
+// Decides whether a change or use of a type reaches the cluster, and otherwise makes it local.
+// `type` is InvalidOid after a drop. It may give `change` a former record to replace.
+bool stays_shared(Oid type, MartletTypeChange *change);
+// Removes those types from the objects of a refresh that this server must not load.
+List *choose_types(Oid schema, List *objects, bool is_full);
+// Ends the sharing of a type that `is_kept_local`.
+void keep_local(const SharedObject *type);
+// Makes the types of a schema local until a refresh finds their names in its cluster.
+void suspend_sharing(Oid schema);
+bool handle_alter_server(const Command *command, AlterForeignServerStmt *statement);
 
-// Repetitions.c. Returns false if the statement still has to run.
-bool handle_repetition(const Command *command, Node *statement);
+// Dumps.c
+// Whether the session restores a dump of an attached schema.
+bool is_restoring(Oid schema);
+// Returns false for a statement that is no part of such a dump.
+bool handle_restore(const Command *command, Node *statement);
 
 #pragma GCC visibility pop
 #endif

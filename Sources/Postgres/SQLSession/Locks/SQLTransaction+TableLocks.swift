@@ -25,24 +25,23 @@ extension SQLTransaction {
     }
 
     package func releaseTableLocks(from subtransaction: UInt32 = 0) throws(SQLError) {
+        unlockedReads.rollBack(subtransaction: subtransaction)
         try begunMigration?.locks.release(from: subtransaction)
     }
 
     /// History: (1) A copies a column and pauses, so its lease expires; (2) B inserts a row;
     /// (3) A drops the old column. So the commit checks each locked table from its first read on.
-    func noteScan(of table: Table, in view: ReadView, before command: UInt32) throws(SQLError) {
-        guard !buffer.isCleared(table.rowPrefix, before: command) else { return }
+    /// - Returns: the record of the scan, if other transactions may write the table meanwhile.
+    func noteScan(
+        of table: Table, path: Int, in view: ReadView, before command: UInt32
+    ) throws(SQLError) -> UnlockedReads.Scan? {
+        guard !buffer.isCleared(table.rowPrefix, before: command) else { return nil }
         if begunMigration?.locks.covers(table) == true {
             migration.watch(table, since: try fix(view))
-        } else if unlockedScans[table.rowPrefix]?.hasVersion != true {
-            unlockedScans[table.rowPrefix] = view
+            return nil
         }
-    }
-
-    /// History: (1) A copies a table without a lock; (2) B inserts a row; (3) A drops the table.
-    /// So a statement that destroys values also has the reads before its lock checked.
-    func protectEarlierScans(of table: Table) throws(SQLError) {
-        guard let view = unlockedScans[table.rowPrefix], view.hasVersion else { return }
-        migration.watch(table, since: try fix(view))
+        // Without the lock, the columns and paths are still those in the cluster.
+        guard let stored = begunMigration == nil ? table : original(of: table) else { return nil }
+        return unlockedReads.begin(stored, path: path, in: view)
     }
 }

@@ -6,12 +6,14 @@
 internal import Base
 
 extension Table {
+    static let guardsFolder = Bytes("/.guards/".utf8)
+
     var guardKeys: [Key] { (0..<Limits.sqlGuardsPerTable).map(guardKey) }
 
     var guardValue: Bytes { Bytes((fingerprint.high.hex + fingerprint.low.hex).utf8) }
 
     func guardKey(_ number: Int) -> Key {
-        var key = Encoding.segment(name: schema) + "/.guards/".utf8
+        var key = Encoding.segment(name: schema) + Self.guardsFolder
         key += Encoding.segment(name: description.name) + "/".utf8
         key.append(UInt64(number), digits: 2)
         return Key(key)

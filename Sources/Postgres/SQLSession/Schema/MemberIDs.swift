@@ -18,6 +18,9 @@ struct MemberIDs: Sendable {
         }
     }
 
+    /// nil for a member whose id is its name.
+    subscript(name: Bytes) -> Bytes? { ids[name] }
+
     /// The ids after one statement, which either renames a member, or adds and drops some.
     func following(
         _ old: [Bytes], to new: [Bytes], isRename: Bool, transport: any Transport

@@ -94,9 +94,7 @@ package struct SchemaChange {
             return table
         }
         let result = try publish(new, replacing: table)
-        if !removed.isEmpty, transaction.buffer.hasRows(in: table.schema) {
-            try transaction.protectEarlierScans(of: table)
-        }
+        try noteLoss(of: removed, in: table)
         let hasNewMember = rename != nil || added.contains { new.layout.members[$0] != nil }
         return hasNewMember ? try rewriteIfSmall(result) : result
     }
@@ -120,7 +118,7 @@ package struct SchemaChange {
 
     package func drop(_ table: Table) throws(SQLError) {
         try remove(table)
-        try transaction.protectEarlierScans(of: table)
+        try noteLoss(in: table)
     }
 
     func remove(_ table: Table) throws(SQLError) {
@@ -130,7 +128,7 @@ package struct SchemaChange {
 
     package func truncate(_ table: Table, restartsSequences: Bool) throws(SQLError) -> Table {
         try confirm(table)
-        try transaction.protectEarlierScans(of: table)
+        try noteLoss(in: table)
         let version = try transaction.fix(ReadView())
         transaction.migration.keep(version, of: table)
         transaction.migration.locks.noteTruncation(of: table, at: version)

@@ -25,6 +25,7 @@ package final class TableLoader {
         try old.checkIsUsable()
         (self.old, self.transaction) = (old, transaction)
         inPlace = try old.withPlainRows(storage: old.description.layout.storage)
+        if transaction.original(of: old) == nil { transaction.noteStoringStatement() }
         room = CommitRoom(in: transaction, takesAll: transaction.isolation != .readCommitted)
     }
 

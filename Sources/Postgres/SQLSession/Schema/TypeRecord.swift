@@ -4,6 +4,8 @@ package import Base
 
 package struct TypeRecord: Sendable {
     fileprivate static let folder = Bytes("/.types/".utf8)
+    /// A key in this folder says that each server has its own type of that name.
+    fileprivate static let localFolder = Bytes("/.local-types/".utf8)
 
     package let id: Bytes
     package let name: Bytes
@@ -41,13 +43,12 @@ package struct TypeRecord: Sendable {
         try self.init(Bytes(object.json.text))
     }
 
-    fileprivate static func prefix(_ schema: Bytes) -> Key {
-        Key(Encoding.segment(name: schema) + folder)
+    /// Without a name, this is the prefix of the folder.
+    fileprivate static func key(_ schema: Bytes, _ folder: Bytes, _ name: Bytes = []) -> Key {
+        Key(Encoding.segment(name: schema) + folder + Encoding.segment(name: name))
     }
 
-    fileprivate func key(in schema: Bytes) -> Key {
-        Key(Self.prefix(schema).bytes + Encoding.segment(name: name))
-    }
+    fileprivate func key(in schema: Bytes) -> Key { Self.key(schema, Self.folder, name) }
 
     fileprivate var outdated: SQLError {
         SQLError(
@@ -87,7 +88,9 @@ extension SchemaChange {
         let key = old.key(in: schema)
         guard let stored = try transaction.newest([key], of: nil)[0], stored.value == old.text
         else {
-            let exists = try transaction.reader().types(in: schema).contains { $0.id == old.id }
+            let exists = try transaction.reader().types(in: schema).items.contains {
+                $0.id == old.id
+            }
             if exists { throw old.outdated }
             return false
         }
@@ -113,36 +116,68 @@ extension SchemaChange {
     package func noteChangedType(in table: Table) throws(SQLError) -> Table {
         var new = table.description
         new.typesVersion = transaction.cluster.transport.newID()
+        if !transaction.hasDefined(table) || transaction.migration.retyped.contains(table.text) {
+            transaction.migration.retyped.insert(new.text)
+        }
         return try publish(new, replacing: table)
+    }
+
+    package func markType(_ name: Bytes, in schema: Bytes, asLocal: Bool) throws(SQLError) {
+        try append(.write(TypeRecord.key(schema, TypeRecord.localFolder, name), asLocal ? [] : nil))
+    }
+}
+
+extension Cluster {
+    /// No commit compares the mark, so it fails no migration of another server.
+    package func markTypeAsLocal(_ name: Bytes, in schema: Bytes) throws(SQLError) {
+        try write([], to: [TypeRecord.key(schema, TypeRecord.localFolder, name)])
     }
 }
 
 extension SQLTransaction {
     /// A repetition of such a transaction finds its records, and adopts them.
     package var writesOnlyTypes: Bool {
-        buffer.entries.allSatisfy { entry in
+        let folders = [TypeRecord.folder, TypeRecord.localFolder, Table.guardsFolder]
+        return buffer.entries.allSatisfy { entry in
             switch entry {
+            case .write(_, let text?) where begunMigration?.retyped.contains(text) == true: true
             case .write(let key, _), .clear(let key):
-                key.bytes.drop { $0 != ascii("/") }.starts(with: TypeRecord.folder)
+                folders.contains(where: key.bytes.drop { $0 != ascii("/") }.starts)
             default: true
             }
         }
     }
 
-    package func types(in schema: Bytes) throws(SQLError) -> [TypeRecord] {
-        var found: [TypeRecord] = []
-        try forEach(under: TypeRecord.prefix(schema), of: nil, in: view()) {
-            page throws(SQLError) in
-            for row in page {
-                let record = try TypeRecord(row.value)
-                if record.key(in: schema) == row.key { found.append(record) }
-            }
+    package func types(in schema: Bytes) throws(SQLError) -> Listing<TypeRecord> {
+        try list(under: TypeRecord.key(schema, TypeRecord.folder)) { row throws(SQLError) in
+            let record = try TypeRecord(row.value)
+            return (record, record.key(in: schema))
         }
-        return found
     }
 
-    /// The newest texts of all tables and types of a schema, with those of this transaction.
+    package func localTypeNames(in schema: Bytes) throws(SQLError) -> [Bytes] {
+        let prefix = TypeRecord.key(schema, TypeRecord.localFolder)
+        var names: [Bytes] = []
+        try forEach(under: prefix, of: nil, in: view()) { page throws(SQLError) in
+            names += page.map { Bytes($0.key.bytes.dropFirst(prefix.bytes.count)) }
+        }
+        return names.compactMap(Encoding.name(ofSegment:))
+    }
+
+    package func findType(
+        _ name: Bytes, in schema: Bytes
+    ) throws(SQLError) -> (record: Bytes?, isLocal: Bool) {
+        let folders = [TypeRecord.folder, TypeRecord.localFolder]
+        let rows = try newest(folders.map { TypeRecord.key(schema, $0, name) }, of: nil)
+        return (rows[0]?.value, rows[1] != nil)
+    }
+
+    /// The newest texts of all tables and shared types of a schema, with those of this transaction.
     package func definitions(in schema: Bytes) throws(SQLError) -> [Bytes] {
-        try reader().descriptions(in: schema).map(\.text) + reader().types(in: schema).map(\.text)
+        let (tables, types) = try (reader().descriptions(in: schema), reader().types(in: schema))
+        let local = try reader().localTypeNames(in: schema)
+        let shared = types.items.filter { !local.contains($0.name) }.map(\.text)
+        let unreadable = (tables.unreadable + types.unreadable).map(\.text)
+        return tables.items.map(\.text) + shared + unreadable
     }
 }

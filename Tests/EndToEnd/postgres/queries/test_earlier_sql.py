@@ -1,4 +1,4 @@
-"""Statements that version 1.0 of the extension has accepted keep working."""
+"""Statements that earlier versions of the extension have accepted keep working."""
 
 import pytest
 from sessions import REFRESH
@@ -49,3 +49,22 @@ def test_changes_of_types_that_no_row_contradicts(sql):
     assert sql.run("TABLE t ORDER BY m") == [("a", "(1,2)", "9"), ("c", None, None)]
     assert sql.outcome("INSERT INTO t (s) VALUES (9)") == "23514"
     assert sql.outcome("ALTER DOMAIN size VALIDATE CONSTRAINT small") == "23514"
+
+
+def test_publication_gets_a_warning(sql, schema):
+    sql.run("BEGIN; CREATE PUBLICATION p FOR TABLES IN SCHEMA CURRENT_SCHEMA")
+    sql.run(f"ALTER PUBLICATION p SET TABLES IN SCHEMA {schema}; ROLLBACK")
+    assert sum("omits the tables" in notice for notice in sql.notices) == 2
+
+
+def test_script_changes_triggers_of_an_outdated_table(sql, other):
+    sql.run("CREATE TABLE t (v int)")
+    other.run(REFRESH)
+    sql.run("ALTER TABLE t ADD w int")
+    for statement in [
+        "CREATE TRIGGER g BEFORE UPDATE ON t EXECUTE FUNCTION suppress_redundant_updates_trigger()",
+        "ALTER TABLE t DISABLE TRIGGER g, ADD IF NOT EXISTS v int",
+        "DROP TRIGGER g ON t",
+    ]:
+        assert other.outcome(statement) == []
+    assert other.outcome("ALTER TABLE t DROP v") == "40001"

@@ -4,12 +4,18 @@ import random
 
 import pytest
 from harness import until
-from sessions import LEVELS, REFRESH, Session
+from sessions import LEVELS, REFRESH, Session, request
 
 TYPES = """SELECT martlet.type_definition(oid) FROM pg_type WHERE typtype <> 'b'
     AND typnamespace = current_schema::regnamespace ORDER BY typname"""
 OBJECTS = "SELECT * FROM martlet.objects WHERE schema = current_schema ORDER BY name"
 PROBLEMS = f"SELECT kind, name FROM ({OBJECTS}) o WHERE problem IS NOT NULL"
+
+
+@pytest.fixture
+def shared(sql, other):
+    for session in (sql, other):
+        session.run("CALL martlet.share_types(current_schema)")
 
 
 def settled(session, statement):
@@ -22,7 +28,7 @@ def is_public(session, name):
 
 
 @pytest.mark.parametrize("load", ["each", "last", "worker"])
-def test_types_reach_the_other_server(sql, other, load):
+def test_types_reach_the_other_server(sql, other, shared, load):
     sql.run("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
     other.run(REFRESH)
     for number, change in enumerate(
@@ -71,12 +77,12 @@ def test_worker_leaves_other_users_of_a_type_alone(sql, other, schema):
     assert settled(other, "TABLE t") == settled(other, "TABLE u") == []
 
 
-def test_type_and_local_rows_in_one_transaction(sql, other, schema):
+def test_type_and_local_rows_in_one_transaction(sql, other, shared, schema):
     sql.run(f"CREATE TYPE e AS ENUM ('a'); CREATE TABLE public.{schema} AS SELECT 'a'::e")
     assert other.value(f"{REFRESH}; SELECT 'a'::e") == "a"
 
 
-def test_local_rows_follow_the_values_of_an_enum(sql, other):
+def test_local_rows_follow_the_values_of_an_enum(sql, other, shared):
     sql.run("CREATE TYPE e AS ENUM ('a')")
     other.run(f"{REFRESH}; CREATE TEMP TABLE local AS SELECT 'a'::e")
     sql.run("ALTER TYPE e RENAME VALUE 'a' TO 'b'; ALTER TYPE e ADD VALUE 'a'")
@@ -85,7 +91,7 @@ def test_local_rows_follow_the_values_of_an_enum(sql, other):
 
 
 @pytest.mark.parametrize("level", LEVELS[:2])
-def test_crossed_migrations(sql, other, level):
+def test_crossed_migrations(sql, other, shared, level):
     drop, use = "DROP DOMAIN d", "CREATE TABLE t (v d[])"
     sql.run("CREATE DOMAIN d AS int")
     assert other.outcome("CREATE DOMAIN d AS text") == "55000"
@@ -113,6 +119,25 @@ def test_failure_blocks_only_its_users(sql, other):
     assert other.run(f"{function}; {REFRESH}; TABLE a; TABLE b; {PROBLEMS}") == []
 
 
+@pytest.mark.parametrize("text", [b"{", b'{"format":99}', b"\xff\x00"])
+def test_unreadable_record_blocks_only_itself(sql, other, schema, text):
+    sql.run('CREATE TABLE "a b" (); CREATE DOMAIN d int; CREATE TABLE t (v d); CREATE SEQUENCE s')
+    sql.run("CREATE TABLE u ()")
+    other.run(f'{REFRESH}; GRANT SELECT ON "a b", s TO PUBLIC')
+    keys = [".tables/a~20b", ".types/d", ".sequences/s./.definition"]
+    stored = {key: request("GET", f"/v1/kv/{schema}/{key}").body for key in keys}
+    for key in [*keys, ".tables/unknown"]:
+        request("PUT", f"/v1/kv/{schema}/{key}", text)
+    sql.run("ALTER TABLE u ADD v int; CREATE TABLE new ()")
+    assert settled(other, "TABLE u") == other.run(f"{REFRESH}; TABLE new") == []
+    assert [name for _, name in other.run(PROBLEMS)] == ["a b", "d", "s", "unknown"]
+    for key, value in stored.items():
+        request("PUT", f"/v1/kv/{schema}/{key}", value)
+    request("DELETE", f"/v1/kv/{schema}/.tables/unknown")
+    assert other.run(f"{REFRESH}; {OBJECTS}") == sql.run(OBJECTS)
+    assert is_public(other, '"a b"') and is_public(other, "s")
+
+
 @pytest.mark.parametrize("kind", ["serial", "int GENERATED ALWAYS AS IDENTITY"])
 @pytest.mark.parametrize("load", [REFRESH, "TABLE t"])
 def test_new_objects_inherit_no_privileges(sql, other, kind, load):
@@ -132,7 +157,9 @@ def test_view_of_a_dropped_table_does_not_show_its_successor(sql, other):
     sql.run("DROP TABLE t; CREATE TABLE t AS SELECT 1 v")
     other.run(REFRESH)
     assert (other.outcome("TABLE old"), other.value("TABLE t")) == ("55000", "1")
-    assert other.run(f"DROP VIEW old; {REFRESH}; {OBJECTS}") == sql.run(OBJECTS)
+    # In one transaction, the two could deadlock with the worker.
+    other.run("DROP VIEW old")
+    assert other.run(f"{REFRESH}; {OBJECTS}") == sql.run(OBJECTS)
 
 
 @pytest.mark.parametrize("seed", range(2))

@@ -42,7 +42,7 @@ def run(*command, script=None):
 
 
 def psql(database, script):
-    run("psql", "-Xq", "-v", "ON_ERROR_STOP=1", database, script=script)
+    return run("psql", "-XqAt", "-v", "ON_ERROR_STOP=1", database, script=script).stdout
 
 
 def plain_dump(database):
@@ -66,3 +66,23 @@ def test_round_trip():
     psql("returned", dump.stdout)
     before, after = (sorted(plain_dump(each).splitlines()) for each in ("origin", "returned"))
     assert before == after
+
+
+def test_plain_dump_restores_the_server_and_leaves_the_cluster(schema, tmp_path):
+    def use(database, script):
+        return psql(database, re.sub(r"\bapp\b", schema, script))
+
+    psql("postgres", "CREATE DATABASE dumped; CREATE DATABASE by_psql; CREATE DATABASE by_jobs")
+    attach = f"CREATE EXTENSION martlet; CALL martlet.attach('app', '{os.environ['MARTLET_URL']}')"
+    use("dumped", APPLICATION.replace("CREATE SCHEMA app", attach))
+    dump = plain_dump("dumped")
+    assert "SECURITY LABEL" not in dump
+    run("pg_dump", "-Fc", "-f", tmp_path / "dump", "dumped")
+    use("dumped", MORE)
+    psql("by_psql", dump)
+    run("pg_restore", "--jobs=2", "--dbname=by_jobs", tmp_path / "dump")
+    state = "CALL martlet.refresh(); TABLE martlet.objects ORDER BY name; TABLE app.moods"
+    for database, number in [("by_psql", "4"), ("by_jobs", "5")]:
+        assert use(database, "INSERT INTO app.notes DEFAULT VALUES RETURNING id").strip() == number
+        assert use(database, state) == use("dumped", state)
+        assert plain_dump(database) == plain_dump("dumped")

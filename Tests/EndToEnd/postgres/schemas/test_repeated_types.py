@@ -1,90 +1,124 @@
-"""A script may change a type on every server, also on one that has loaded the change."""
+"""A script may create and change a type on every server, whatever these load in between."""
 
 import os
 
 import pytest
 from harness import until
-from sessions import REFRESH
+from sessions import REFRESH, Session
 
-TYPES = """SELECT martlet.type_definition(oid) FROM pg_type WHERE typtype <> 'b'
-    AND typnamespace = current_schema::regnamespace ORDER BY typname"""
-START = "CREATE TYPE e AS ENUM ('a'); CREATE DOMAIN d AS int; CREATE TYPE r AS (a int)"
-# A change, the error of its duplicate, and a replacement that makes it another change.
-CHANGES = [
-    ("CREATE TYPE e AS ENUM ('a', 'b')", "42710", "'a', 'b'", "'b', 'a'"),
-    ("CREATE TYPE r AS (a e[], b varchar(3))", "42710", "3", "4"),
-    ("CREATE DOMAIN d int NOT NULL DEFAULT 1 CHECK (VALUE > 0)", "42710", ">", ">="),
-    ("CREATE DOMAIN n int CONSTRAINT one CHECK (VALUE > 0)", "42710", "one", "two"),
-    ("ALTER TYPE e ADD VALUE 'ü\"\n'", "42710", "\n'", "\n' AFTER 'a'"),
-    ("ALTER TYPE e ADD VALUE 'c' BEFORE 'b'", "42710", "BEFORE", "AFTER"),
-    ("ALTER TYPE e ADD VALUE '' AFTER 'a'", "42710", "AFTER 'a'", ""),
-    ("ALTER TYPE e RENAME VALUE 'c' TO 'x'", "22023", "x", "b"),
-    ("ALTER DOMAIN d ADD CONSTRAINT k CHECK (VALUE < 5)", "42710", "5", "6"),
-    ("ALTER DOMAIN d ADD CONSTRAINT v CHECK (VALUE < 4) NOT VALID", "42710", "NOT VALID", ""),
-    ("ALTER DOMAIN d RENAME CONSTRAINT k TO l", "42704", "l", "v"),
-    ("ALTER DOMAIN d DROP CONSTRAINT l", "42704", "l", "k"),
-    ("ALTER TYPE r ADD ATTRIBUTE c text, ADD ATTRIBUTE d int", "42701", "int", "bigint"),
-    ("ALTER TYPE r RENAME ATTRIBUTE c TO x", "42703", "x", "b"),
-    ("ALTER TYPE r DROP ATTRIBUTE x", "42703", "x", "y"),
-    ("ALTER TYPE e RENAME TO f", "42704", "f", "r"),
-    ("ALTER DOMAIN d RENAME TO g", "42704", "g", "n"),
-    ("DROP DOMAIN g, n", "42704", "n", "m"),
-    ("DROP TYPE r, f CASCADE", "42704", "f", "e"),
+ENUM = "CREATE TYPE e AS ENUM ('a')"
+SHARE = "CALL martlet.share_types(current_schema)"
+VALUES = "SELECT enum_range(NULL::e)"
+# Each has statements for all servers, then those for one, and again those for all.
+MIGRATIONS = [
+    ("ALTER TYPE e ADD VALUE 'b'; ALTER DOMAIN d ADD CHECK (VALUE > 0)", "", ""),
+    ("ALTER TYPE e ADD VALUE 'c'; ALTER TYPE e RENAME TO f", "", "ALTER TYPE f RENAME TO e"),
+    (
+        f"ALTER TYPE e RENAME TO old; {ENUM}",
+        "ALTER TABLE t ALTER v TYPE e USING v::text::e",
+        "DROP TYPE old CASCADE",
+    ),
+    (
+        "DROP TYPE IF EXISTS n CASCADE; CREATE TYPE n AS ENUM ('a'); ALTER TYPE n ADD VALUE 'z'",
+        "ALTER TABLE t ALTER v TYPE n USING v::text::n",
+        "DROP TYPE e CASCADE; ALTER TYPE n RENAME TO e",
+    ),
+    ("CREATE TYPE r AS (a int)", "CREATE TABLE u (r r)", "ALTER TYPE r RENAME ATTRIBUTE a TO b"),
+    ("CREATE TYPE s AS ()", "DROP TABLE u", "DROP TYPE r; ALTER TYPE s RENAME TO r"),
 ]
 
 
-def test_loaded_change_is_skipped_once(sql, other):
-    for change, code, old, new in CHANGES:
-        sql.run(change)
-        expected = sql.run(TYPES)
-        other.run(REFRESH)
-        assert other.outcome(change.replace(old, new)) == code, change
-        other.run(f"BEGIN; {change}; ROLLBACK")
-        other.notices.clear()
-        other.run(change)
-        assert "already made this change" in other.notices[0]
-        for session in (sql, other):
-            assert session.outcome(change) == code, change
-            assert session.run(f"{REFRESH}; {TYPES}") == expected
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize("is_attached", [True, False])
+def test_script_on_each_server(sql, other, schema, order, is_attached):
+    def run_on_each(script):
+        for session in (sql, other)[::order]:
+            session.run(script)
+
+    if not is_attached:
+        other.run(f"CALL martlet.detach('{schema}')")
+    run_on_each(f"{ENUM}; CREATE DOMAIN d AS int")
+    sql.run("CREATE TABLE t (v e, w d); INSERT INTO t VALUES ('a', 1)")
+    other.attach(schema, os.environ["MARTLET_URL"])
+    for before, once, after in MIGRATIONS:
+        run_on_each(before)
+        if once:
+            sql.run(once)
+            other.run(REFRESH)
+        run_on_each(after)
+        assert sql.run("TABLE t") == other.run("TABLE t") == [("a", "1")], before
+    assert sql.value(VALUES) == other.value(VALUES) == "{a,z}"
 
 
-@pytest.mark.parametrize("is_shared", [True, False])
-def test_script_after_the_worker_has_loaded_it(sql, other, schema, is_shared):
-    script = """ALTER TYPE e ADD VALUE 'b'; ALTER TYPE e ADD VALUE 'c';
-        ALTER DOMAIN d ADD CHECK (VALUE > 0); ALTER DOMAIN d SET DEFAULT 1;
-        ALTER DOMAIN d ADD CONSTRAINT k CHECK (VALUE < 5) NOT VALID;
-        ALTER DOMAIN d VALIDATE CONSTRAINT k; ALTER DOMAIN d SET NOT NULL;
-        DO $$ BEGIN CREATE TYPE f AS ENUM ('a'); END $$"""
-    for session in (sql, other):
-        session.run(START if is_shared else f"CALL martlet.detach('{schema}'); {START}")
-        session.attach(schema, os.environ["MARTLET_URL"])
-    sql.run("CREATE TABLE t (e e, d d)")
+def test_script_finds_no_type_that_was_loaded_meanwhile(sql, other):
+    script = f"DROP TYPE IF EXISTS e CASCADE; {ENUM}"
+    sql.run(f"{script}; CREATE TABLE gone (v e); CREATE TABLE t AS SELECT 1 id")
+    sql.run("DROP TABLE gone")
     other.run(REFRESH)
-    sql.run(script)
+    sql.run("ALTER TABLE t ADD v e DEFAULT 'a'")
+    until(lambda: other.outcome("TABLE t") == "55000")
+    assert other.run(f"{script}; {REFRESH}; TABLE t") == [("1", "a")]
+    for session in (sql, other):
+        session.run(f"{REFRESH}; ALTER TYPE e ADD VALUE 'b'")
+
+
+def test_script_runs_on_all_servers_at_once(sql, other):
+    for step in (f"BEGIN; {ENUM}", "COMMIT", "BEGIN; ALTER TYPE e ADD VALUE 'b'", "COMMIT"):
+        assert sql.outcome(step) == other.outcome(step) == []
+
+
+def test_script_logs_a_change_in_a_local_table(sql, schema):
+    sql.run(f"{ENUM}; CREATE TABLE t (v e); CREATE TABLE public.{schema} (n int)")
+    log = f"INSERT INTO public.{schema} VALUES (1)"
+    sql.run(f"{log}; ALTER TYPE e ADD VALUE 'b'; ALTER TYPE e ADD VALUE 'c'; {log}")
+    assert sql.outcome(f"ALTER TABLE t ADD w int; ALTER TYPE e ADD VALUE 'd'; {log}") == "0A000"
+
+
+def test_script_keeps_its_types_in_another_cluster(sql, schema, start):
+    sql.run(f"{ENUM}; CREATE TABLE t (v e)")
+    sql.attach(schema, start().url)
+    assert sql.run("CREATE TABLE t (v e); TABLE t") == []
+    sql.run(f"CALL martlet.detach('{schema}')")
+
+
+def test_repetition_on_a_loaded_type_drops_no_column(sql, other):
+    sql.run(f"{ENUM}; CREATE TABLE t AS SELECT 'a'::e")
+    other.run(REFRESH)
+    for script in ("DROP TYPE e CASCADE", "ALTER TYPE e RENAME TO old; DROP TYPE old CASCADE"):
+        assert other.outcome(script) == "2BP01"
+    assert sql.value("TABLE t") == "a"
+
+
+def test_type_of_one_server_is_shared(sql, other, schema):
+    sql.run(f"{ENUM}; CREATE DOMAIN d AS int; CREATE TABLE t (v e[], n int DEFAULT 1::d)")
+    other.run(f"{REFRESH}; CALL martlet.detach('{schema}')")
+    other.attach(schema, os.environ["MARTLET_URL"])
+    other.run("ALTER TYPE e ADD VALUE 'b'")
+    until(lambda: sql.outcome("TABLE t") == [])
+    assert sql.value(VALUES) == "{a,b}"
+    sql.run('CREATE DOMAIN "N" AS int CHECK (VALUE > 0); ALTER TABLE t ADD w "N"')
     until(lambda: other.outcome("TABLE t") == [])
-    other.run(script)
-    assert other.run(TYPES) == sql.run(TYPES)
-    assert other.outcome("ALTER TYPE e ADD VALUE 'a'") == "42710"
-    other.run("INSERT INTO t VALUES ('c')")
-    assert sql.run("TABLE t") == [("c", "1")]
+    assert other.outcome("INSERT INTO t (w) VALUES (0)") == "23514"
 
 
-def test_statement_with_an_effect_is_not_skipped(sql, other):
-    for change in (START, "DROP TYPE e; DROP DOMAIN d", "CREATE TYPE e AS ENUM ()"):
-        sql.run(change)
-        other.run(REFRESH)
-    other.run("DROP TYPE d, e, r")
-    assert sql.run(f"{REFRESH}; {TYPES}") == []
-    other.run(START)
-    assert sql.run(f"{REFRESH}; {TYPES}") == other.run(TYPES) != []
-    assert other.outcome(START) == "42710"
+def test_two_sessions_use_a_new_type(sql, other, schema):
+    sql.run(ENUM)
+    sql.run("BEGIN; CREATE TABLE t (v e)")
+    with Session() as peer:
+        assert sql.blocks(peer, f"CREATE TABLE {schema}.u (v {schema}.e)")
+        assert sql.outcome("COMMIT") == peer.outcome() == []
+    assert other.run(f"{REFRESH}; TABLE t UNION TABLE u") == []
 
 
-def test_repetition_needs_the_right_to_write(sql, other, schema):
-    other.run(f"CREATE ROLE {schema}; GRANT USAGE ON SCHEMA {schema} TO {schema}")
-    for change in (START, "ALTER TYPE e ADD VALUE 'b'"):
-        sql.run(change)
-        other.run(REFRESH)
-        assert other.outcome(f"SET LOCAL ROLE {schema}; {change}") == "42501"
-        assert other.outcome(f"SET TRANSACTION READ ONLY; {change}") == "25006"
-        other.run(change)
+@pytest.mark.parametrize("between", ["", REFRESH])
+def test_local_types_become_shared_on_request(sql, other, between):
+    sql.run(f"{ENUM}; CREATE TABLE t (v e)")
+    other.run(f"{ENUM}; {REFRESH}")
+    assert "is local" in other.notices[-1]
+    for session in (sql, other):
+        session.run("ALTER TYPE e ADD VALUE 'b'")
+    sql.run(SHARE)
+    other.run(between)
+    other.run(SHARE)
+    other.run("ALTER TYPE e ADD VALUE 'c'")
+    assert sql.value(f"{REFRESH}; {VALUES}") == "{a,b,c}"

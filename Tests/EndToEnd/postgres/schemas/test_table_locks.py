@@ -48,6 +48,7 @@ def test_statements_that_make_writers_wait(sql, other, level):
         (COPY, "DROP TABLE t"),
         (COPY, "TRUNCATE t"),
         (COPY, "ALTER TABLE t DROP v"),
+        (COPY, "ALTER TABLE t RENAME TO n; ALTER TABLE u RENAME TO t; DROP TABLE n"),
     ],
 )
 def test_write_without_the_lock_fails_the_migration(sql, other, level, before, after):
@@ -56,6 +57,31 @@ def test_write_without_the_lock_fails_the_migration(sql, other, level, before, a
         expire_leases(other)
         other.run(write or "TABLE t")
         assert sql.outcome(f"{after}; COMMIT") == ("40001" if write else [])
+
+
+@pytest.mark.parametrize(
+    ("before", "write", "after", "loses_write"),
+    [
+        ("SELECT count(*) FROM t", INSERT, "TRUNCATE t", False),
+        ("TABLE t; DELETE FROM u", INSERT, "DROP TABLE t", False),
+        (f"{COPY} WHERE id > 0", INSERT, "DROP TABLE t", False),
+        (COPY, "UPDATE t SET v = v, w = 1", "DROP TABLE t", False),
+        (COPY, INSERT, "ALTER TABLE t DROP w", False),
+        (COPY, "INSERT INTO t (id) VALUES (0)", "ALTER TABLE t DROP v", False),
+        (COPY, INSERT, "LOCK t; SAVEPOINT s; DROP TABLE t; ROLLBACK TO s", False),
+        (f"{COPY} WHERE v = 2", WRITES[1], "TRUNCATE t", False),
+        (f"{COPY} WHERE v = 7", WRITES[1], "TRUNCATE t", True),
+        (COPY, INSERT, "ALTER TABLE t RENAME v TO x; ALTER TABLE t DROP x", True),
+        ("CREATE TABLE n AS SELECT sum(v) FROM t", WRITES[1], "TRUNCATE t", True),
+        ("CREATE TEMP TABLE n AS TABLE t", INSERT, "TRUNCATE t; INSERT INTO t TABLE n", True),
+        (f"{COPY} WHERE id > 5; " * 9 + COPY, INSERT, "DROP TABLE t", True),
+    ],
+)
+def test_read_without_the_lock_fails_only_for_a_loss(sql, other, before, write, after, loses_write):
+    sql.run(f"{ADD}; CREATE INDEX ON t (v)")
+    sql.run(f"BEGIN; {before}")
+    other.run(f"{REFRESH}; {write}")
+    assert sql.outcome(f"{after}; COMMIT") == ("40001" if loses_write else [])
 
 
 def test_renamed_large_table_is_still_watched(sql, other):
