@@ -194,20 +194,24 @@ let package = Package(
                 "Commands", "API", "Node", "Peers", collections,
             ],
             settings: mutable),
+        // The client of the commands, and all their work per row or byte.
+        library(
+            "ClientCore",
+            ["Base", "Settings", "Terminal", "API", "Replication", "Rows", "HTTP", arguments]),
         // The commands that only talk to a node. They compile beside Node.
         library(
             "ClientCommands",
             [
                 "Base", "Placement", "Settings", "Terminal", "API", "Replication", "RocksStorage",
-                "Rows", "HTTP", "LoadGenerator", "CReaper", arguments, histogram,
-            ]),
+                "Rows", "HTTP", "ClientCore", "LoadGenerator", "CReaper", arguments, histogram,
+            ], settings: strict + [.unsafeFlags(["-Onone"])]),
         // 1: the programs.
         .executableTarget(
             name: "martlet",
             dependencies: [
                 "Base", "Placement", "Failpoints", "Injection", "Settings", "Terminal", "Storage",
                 "API", "Raft", "Replication", "RocksStorage", "HTTP", "Runtime", "ClientCommands",
-                "CBuild", log, nio("NIOCore"), arguments,
+                "ClientCore", "CBuild", log, nio("NIOCore"), arguments,
             ], swiftSettings: strict + unoptimised, linkerSettings: [.unsafeFlags(selfContained)]),
         .executableTarget(
             name: "martlet-sim",

@@ -2,6 +2,7 @@
 internal import ArgumentParser
 internal import Base
 internal import ClientCommands
+internal import ClientCore
 internal import Settings
 internal import Terminal
 

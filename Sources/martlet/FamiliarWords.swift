@@ -4,6 +4,7 @@
 internal import ArgumentParser
 internal import Base
 internal import ClientCommands
+internal import ClientCore
 internal import Settings
 
 enum FamiliarWords {

@@ -5,6 +5,7 @@
 internal import ArgumentParser
 internal import Base
 internal import ClientCommands
+internal import ClientCore
 private import Glibc
 internal import Settings
 internal import Terminal

@@ -2,6 +2,7 @@
 internal import ArgumentParser
 private import CBuild
 internal import ClientCommands
+internal import ClientCore
 internal import Settings
 internal import Terminal
 

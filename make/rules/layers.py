@@ -15,7 +15,7 @@ TOP = {
 LAYERS = [
     "martlet martlet-sim",
     "Runtime Simulation ClientCommands",
-    "Peers LoadGenerator",
+    "Peers ClientCore LoadGenerator",
     "Node RocksStorage HTTP",
     "API Injection",
     "Coordination",

@@ -1,10 +1,8 @@
 /// `martlet backup` and `martlet verify`.
-///
-/// A backup writes a block only when its checksum has arrived. After a failure it asks any node for
-/// the rest behind that block, so its output is one valid file, also in a pipe.
 internal import API
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import Replication
@@ -82,86 +80,6 @@ struct BackupCommand: AsyncParsableCommand {
         try output.complete()
         guard StandardStream.isInteractive(STDERR_FILENO), let header = saved.header else { return }
         writeAll(Bytes((header.summary(saved) + "\n").utf8), to: STDERR_FILENO)
-    }
-}
-
-private struct Download {
-    let server: NodeClient
-    /// The parameters for what is not written yet.
-    var query: [String]
-    /// The file that this one has to follow.
-    let base: (file: BackupFile, header: BackupHeader)?
-    let output: BackupOutput
-    var reader = BackupReader(readsEntries: false)
-    var line = ProgressLine()
-
-    mutating func run() async throws(CommandFailure) -> BackupReader.Progress {
-        var failover = Failover(server)
-        while true {
-            do throws(CommandFailure) {
-                defer { line.clear() }
-                try await receiveRest(&failover)
-                return reader.checked
-            } catch {
-                reader.rewind()
-                try await failover.goOn(after: error)
-            }
-        }
-    }
-
-    private mutating func receiveRest(_ failover: inout Failover) async throws(CommandFailure) {
-        let request = ClientRequest("GET", server.target("backup", query))
-        var response = try await ResponseReader(request, at: server)
-        try await response.requireSuccess()
-        var unwritten = Bytes()
-        while !reader.checked.isComplete {
-            let before = reader.checked.byteCount
-            let bytes = try await response.nextBytes()
-            unwritten += bytes ?? []
-            let damage = take(bytes)
-            let count = reader.checked.byteCount - before
-            if count > 0 {
-                if before == 0 { try checkChain() }
-                try output.write(Bytes(unwritten[..<count]))
-                unwritten.removeFirst(count)
-                failover.noteProgress()
-                let size = ByteSize(bytes: reader.checked.byteCount)
-                line.show("\(counted(reader.checked.entryCount)) saved, \(size)")
-            }
-            guard let damage, !reader.checked.isComplete else { continue }
-            let fact = "\(server.origin) has sent an invalid backup: \(damage.detail)"
-            throw CommandFailure(
-                Diagnosis(
-                    .error, damage.code.rawValue, TextTable.printable(fact),
-                    advice: "ask a node without a proxy in between"), .unreachable)
-        }
-    }
-
-    /// - Parameter bytes: nil at the end of the response.
-    /// - Returns: what is wrong behind the blocks that were checked.
-    private mutating func take(_ bytes: Bytes?) -> Problem? {
-        do throws(Problem) {
-            reader.append(bytes ?? [])
-            while let block = try reader.next() {
-                query = ["cursor=\(percentEncoded(block.cursor ?? ""))"]
-            }
-            if bytes == nil { try reader.finish() }
-            return nil
-        } catch {
-            return error
-        }
-    }
-
-    private func checkChain() throws(CommandFailure) {
-        guard let base, let header = reader.checked.header,
-            let cause = header.obstacle(toFollowing: base.header)
-        else { return }
-        throw CommandFailure(
-            Diagnosis(
-                .error, ProblemCode.backupChain.rawValue,
-                "the backup could not be restored after \(base.file.name): \(cause)",
-                advice: "give the options of that backup, or take a full one without --since"),
-            .dataWrong)
     }
 }
 

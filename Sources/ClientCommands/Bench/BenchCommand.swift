@@ -5,6 +5,7 @@
 /// avoids coordinated omission.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import LoadGenerator
@@ -119,7 +120,7 @@ struct BenchCommand: AsyncParsableCommand {
         let status = report.record.completed == 0 ? ExitStatus.no : .success
         let text = json ? BenchText.json(plan, report) : BenchText.table(report)
         emit(Bytes(text.utf8), before: status)
-        if let hint = missingKeys(report.record) { ClientCommands.report(hint, format: .text) }
+        if let hint = missingKeys(report.record) { ClientCore.report(hint, format: .text) }
         if status != .success { throw CommandFailure(status) }
     }
 

@@ -1,4 +1,5 @@
 /// The output of `martlet bench`: a line per second, and a table or a JSON object at the end.
+internal import ClientCore
 internal import HTTP
 internal import Histogram
 internal import LoadGenerator

@@ -3,6 +3,7 @@
 /// The line goes to standard error, so that scripts can parse standard output. A healthy state is
 /// only reported on a terminal.
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import Placement
 internal import Settings

@@ -1,6 +1,7 @@
 /// Reads `/v1/stores`, and connects to the stores that it lists.
 internal import API
 package import Base
+package import ClientCore
 package import HTTP
 internal import Placement
 package import Replication

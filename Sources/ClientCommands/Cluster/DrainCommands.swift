@@ -1,6 +1,7 @@
 /// `martlet drain` and `undrain`: take the leaders or all replicas off a store, and end that.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import Replication

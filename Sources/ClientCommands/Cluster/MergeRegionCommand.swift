@@ -1,6 +1,7 @@
 /// `martlet region merge`: replaces two nearly empty neighbours by one region.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Settings
 internal import Terminal

@@ -1,6 +1,7 @@
 /// `martlet moves`: the replicas that are moving, why, and what keeps others from moving.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import Replication

@@ -1,4 +1,5 @@
 /// What `/v1/stores` adds once regions are placed on a subset of the stores.
+internal import ClientCore
 internal import Replication
 internal import Settings
 

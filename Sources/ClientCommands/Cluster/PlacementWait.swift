@@ -3,6 +3,7 @@
 /// The cluster carries the change out by itself, so the end of the wait cancels nothing.
 internal import API
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Settings
 internal import Terminal

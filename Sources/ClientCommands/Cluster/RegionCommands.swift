@@ -1,6 +1,7 @@
 /// `martlet region`: shows, lists, splits, merges and moves the regions of a cluster.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Settings
 internal import Terminal

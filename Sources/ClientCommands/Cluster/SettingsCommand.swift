@@ -1,6 +1,7 @@
 /// `martlet settings`: shows and changes the settings of a cluster, which all its nodes share.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Settings
 internal import Terminal

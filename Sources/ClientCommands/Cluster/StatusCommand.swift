@@ -1,6 +1,7 @@
 /// `martlet status` and `martlet healthcheck`: the state of a node, for operators and containers.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import Settings

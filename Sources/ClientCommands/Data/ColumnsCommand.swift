@@ -1,6 +1,7 @@
 /// `martlet kv columns`: the members of JSON values, with the types that a query can give them.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Rows
 internal import Settings

@@ -2,6 +2,7 @@
 /// sending it.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Terminal
 

@@ -5,6 +5,7 @@
 internal import API
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import Settings
@@ -201,7 +202,7 @@ struct PutCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         switch readAll(STDIN_FILENO, limit: limit, until: deadline) {
         case .success(let bytes):
             guard form.base64 else { return bytes }
-            let text = bytes.filter { $0 != 0x0A && $0 != 0x0D }
+            let text = bytes.withoutLineEnds
             return try form.bytes(String(decoding: text, as: UTF8.self), "the value")
         case .failure(SystemError(number: EFBIG)):
             throw CommandFailure(

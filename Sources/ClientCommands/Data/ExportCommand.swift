@@ -7,6 +7,7 @@
 internal import API
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import Settings
@@ -74,7 +75,7 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         ]
         let page = try await server.page(
             of: range, query.filter { !$0.isEmpty }.joined(separator: "&"))
-        Self.emit(page)
+        page.emitEntries()
         try await export(
             from: page.text("next_cursor"), after: page.objects("entries").count, at: server)
         let other = server.command("\(Space.space.other.group)export", prefix.map(form.shown))
@@ -96,7 +97,7 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             progress.show("\(counted(count, "entry", "entries")) exported")
             do throws(CommandFailure) {
                 let page = try await server.page(from: cursor)
-                Self.emit(page)
+                page.emitEntries()
                 count += page.objects("entries").count
                 next = page.text("next_cursor")
             } catch {
@@ -135,19 +136,9 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         }
     }
 
-    private static func emit(_ page: AnswerObject) {
-        let lines = page.objects("entries").map { $0.json.text + "\n" }
-        ClientCommands.emit(Bytes(lines.joined().utf8))
-    }
-
     /// Returns the smallest valid key after `key`, or nil if there is none. A key of the maximum
     /// length cannot be extended by a byte.
     private static func next(_ key: Key) -> Key? {
         key.bytes.count < Limits.keyBytes ? key.successor : key.prefixSuccessor
     }
-}
-
-extension ScanCursor {
-    /// The space whose scan it continues: only versioned scans have a version.
-    var space: KeyRoutes { version == nil ? .raw : .versioned }
 }

@@ -1,6 +1,7 @@
 /// The range of keys that `martlet scan` lists and `martlet count` counts.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import HTTP
 
 struct KeyRangeOptions: ParsableArguments {
@@ -41,16 +42,6 @@ extension TextForm {
         let bytes = Base64.encodeForURL(try self.bytes(text, "the \(name)"))
         return "\(name)_base64=" + String(decoding: bytes, as: UTF8.self)
     }
-}
-
-func percentEncoded(_ text: String) -> String {
-    String(decoding: PercentCoding.encode(Bytes(text.utf8)), as: UTF8.self)
-}
-
-/// A number with its noun, as in `1 key` and `2 keys`.
-func counted(_ count: some BinaryInteger, _ one: String = "key", _ many: String = "keys") -> String
-{
-    "\(count) \(count == 1 ? one : many)"
 }
 
 struct CountCommand<Space: KeySpaceOptions>: AsyncParsableCommand {

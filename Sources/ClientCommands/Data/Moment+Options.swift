@@ -1,6 +1,7 @@
 /// `--at` and `--to`: from the text of the option to a version of the cluster.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Settings
 internal import Terminal
@@ -36,8 +37,4 @@ extension Moment {
         }
         return version
     }
-}
-
-extension WallTime {
-    var text: String { String(decoding: rfc3339, as: UTF8.self) }
 }

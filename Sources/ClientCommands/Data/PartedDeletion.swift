@@ -3,6 +3,7 @@
 /// A part ends where a page of a scan ends. Keys that other clients write meanwhile may remain.
 internal import API
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Settings
 internal import Terminal
@@ -102,15 +103,6 @@ extension NodeClient {
         bound("start_base64", range.start)
         if let end = range.end { bound("end_base64", end) }
         let response = try await call("GET", target("scan?\(query)"))
-        return try AnswerObject(response.body, of: origin)
-    }
-
-    /// The page of a scan that follows the one with this `next_cursor`.
-    func page(from cursor: String, limit: Int = Limits.entriesPerPageDefault)
-        async throws(CommandFailure) -> AnswerObject
-    {
-        let place = String(decoding: PercentCoding.encode(Bytes(cursor.utf8)), as: UTF8.self)
-        let response = try await call("GET", target("scan?cursor=\(place)&limit=\(limit)"))
         return try AnswerObject(response.body, of: origin)
     }
 

@@ -3,6 +3,7 @@
 /// It reads pages and not the stream, because a stream cannot say which key made it fail.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Rows
 internal import Settings
@@ -113,7 +114,7 @@ struct QueryCommand: AsyncParsableCommand {
             if output.isDocument {
                 try output.emitDocument(body, isFirst: cursor == nil)
             } else {
-                show(page)
+                page.emitTable(aligned: output.isAligned)
             }
             rest = rest.map { $0 - page.rows.count }
             cursor = page.nextCursor
@@ -150,16 +151,6 @@ struct QueryCommand: AsyncParsableCommand {
             guard let text = bound.text, !text.isEmpty else { continue }
             json.twin(bound.name, bound.twin, try form.bytes(text, "the \(bound.name)"))
         }
-    }
-
-    private func show(_ page: RowsAnswer) {
-        guard !page.rows.isEmpty else { return }
-        var table = TextTable()
-        table.header = page.names.map(TextTable.printable)
-        for row in page.rows {
-            table.addPrintable(row.map { $0.map(TextTable.printable) ?? "\\N" })
-        }
-        emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }
 }
 

@@ -7,6 +7,7 @@
 /// `--json` prints the server's pages, and `--output yaml` each page as a document.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import Settings
@@ -61,6 +62,9 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         if keys { query.append("keys_only=true") }
         if reverse { query.append("reverse=true") }
         query += [form.query, try await moment.parameter(at: server)]
+        let table = ScanTable(
+            hasValues: !keys, isReversed: reverse, isBase64: form.base64,
+            isAligned: output.isAligned)
         var rest = limit ?? .max
         var cursor: String?
         repeat {
@@ -75,7 +79,7 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             if output.isDocument {
                 try output.emitDocument(body, isFirst: cursor == nil)
             } else {
-                show(entries, folders)
+                table.show(entries, folders)
             }
             rest -= entries.count + folders.count
             cursor = answer.text("next_cursor")
@@ -84,38 +88,4 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         await server.mentionOtherSpace(
             try range.parameters(form), not: "listed", advice: server.lineForOtherSpace)
     }
-
-    /// Prints entries and common prefixes, merged in key order. They never compare equal, because
-    /// no key of a page begins with one of its common prefixes.
-    private func show(_ entries: [AnswerObject], _ folders: [AnswerObject]) {
-        guard !entries.isEmpty || !folders.isEmpty else { return }
-        var table = keys ? TextTable("key") : TextTable("key", "value")
-        var rest = folders.map { $0.bytes("prefix") ?? [] }[...]
-        for entry in entries {
-            let bytes = entry.bytes("key") ?? []
-            while let folder = rest.first, reverse != folder.lexicographicallyPrecedes(bytes) {
-                table.addPrintable(TextTable.printable(form.text(rest.removeFirst())))
-            }
-            let key = TextTable.printable(form.text(bytes))
-            if keys {
-                table.addPrintable(key)
-            } else {
-                table.addPrintable(key, shown(entry.bytes("value") ?? []))
-            }
-        }
-        for folder in rest { table.addPrintable(TextTable.printable(form.text(folder))) }
-        emit(Bytes(table.text(aligned: output.isAligned).utf8))
-    }
-
-    /// Shortens long values in aligned tables. Other formats contain the whole value.
-    private func shown(_ value: Bytes) -> String {
-        guard output.isAligned, value.count > shownBytes else {
-            return TextTable.printable(form.text(value))
-        }
-        let start = TextTable.printable(form.text(Bytes(value.prefix(shownBytes))))
-        return "\(start)… (\(value.count) bytes)"
-    }
 }
-
-/// The number of bytes of a value that an aligned table shows.
-private let shownBytes = 200

@@ -4,6 +4,7 @@
 internal import API
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import Settings

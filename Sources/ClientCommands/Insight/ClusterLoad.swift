@@ -1,5 +1,6 @@
 /// Reads `/v1/load`, and writes its counts as rates.
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Settings
 internal import Terminal

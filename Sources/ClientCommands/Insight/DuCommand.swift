@@ -3,6 +3,7 @@
 /// A scan with a delimiter finds the folders, and `/v1/sizes` estimates them without reading them.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Placement
 internal import Settings

@@ -2,6 +2,7 @@
 internal import API
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Settings
 internal import Terminal

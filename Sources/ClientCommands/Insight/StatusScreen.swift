@@ -1,5 +1,6 @@
 /// What `martlet status` prints on a terminal: the node, the load and the stores on one screen.
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Replication
 internal import Settings

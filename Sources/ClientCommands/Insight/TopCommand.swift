@@ -1,6 +1,7 @@
 /// `martlet top`: the busiest keys and regions of the whole cluster.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import Placement

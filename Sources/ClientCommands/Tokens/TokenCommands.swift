@@ -1,6 +1,7 @@
 /// `martlet token`: creates, shows, changes and revokes the tokens of a cluster.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import RocksStorage

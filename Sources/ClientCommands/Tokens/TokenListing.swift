@@ -1,6 +1,7 @@
 /// `martlet token list` and `martlet token show`: tokens as a table or as the node's JSON.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Settings
 internal import Terminal

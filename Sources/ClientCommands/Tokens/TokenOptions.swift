@@ -1,6 +1,7 @@
 /// The options that say what a token may do.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Settings
 internal import Terminal
 

@@ -1,4 +1,5 @@
 /// Turns signals into bytes of a pipe, so that one thread handles them in order.
+internal import ClientCore
 internal import Glibc
 
 enum CaughtSignals {

@@ -3,6 +3,7 @@
 /// A child inherits neither the signal mask of a Dispatch thread nor the ignored SIGPIPE of this
 /// program.
 internal import Base
+internal import ClientCore
 internal import Glibc
 private import Terminal
 

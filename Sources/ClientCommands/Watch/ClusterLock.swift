@@ -3,6 +3,7 @@
 /// The Python package uses the same form, so both exclude each other. A client that waits sends no
 /// request until the key changes or its value is due to expire.
 internal import Base
+internal import ClientCore
 internal import HTTP
 internal import Settings
 internal import Terminal

@@ -7,6 +7,7 @@
 /// the command kills nothing: `martlet` knows whether the lock still holds, and decides.
 internal import Base
 private import CReaper
+internal import ClientCore
 internal import Glibc
 private import Settings
 

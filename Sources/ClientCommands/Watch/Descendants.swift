@@ -1,4 +1,5 @@
 /// Finds and kills all processes below one, whichever process groups and sessions they have begun.
+internal import ClientCore
 internal import Glibc
 
 enum Descendants {

@@ -4,6 +4,7 @@
 /// It has a thread of its own, so that no request to the cluster can delay a deadline. The command
 /// gets the terminal only when it asks for it, because another program of a pipeline may need it.
 internal import Base
+internal import ClientCore
 private import Dispatch
 internal import Glibc
 

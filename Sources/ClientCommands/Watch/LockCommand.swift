@@ -2,6 +2,7 @@
 /// machine.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import Settings
 internal import Terminal

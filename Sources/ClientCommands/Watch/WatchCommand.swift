@@ -4,6 +4,7 @@
 /// stay data.
 internal import ArgumentParser
 internal import Base
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import Settings

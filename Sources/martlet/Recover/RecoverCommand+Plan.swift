@@ -3,6 +3,7 @@
 /// same `RecoveryPlan` from them.
 internal import Base
 internal import ClientCommands
+internal import ClientCore
 internal import Placement
 internal import Replication
 internal import RocksStorage

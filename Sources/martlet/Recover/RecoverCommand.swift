@@ -7,6 +7,7 @@
 internal import ArgumentParser
 internal import Base
 internal import ClientCommands
+internal import ClientCore
 internal import Raft
 internal import Replication
 internal import RocksStorage

@@ -1,6 +1,7 @@
 /// The last message of a node whose data directory cannot be used, at its start or later.
 internal import Base
 internal import ClientCommands
+internal import ClientCore
 internal import Glibc
 internal import Replication
 internal import RocksStorage

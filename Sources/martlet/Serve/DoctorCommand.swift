@@ -2,6 +2,7 @@
 /// prints a line per check. The exit status is 0 if the node would start, and 1 if not.
 internal import ArgumentParser
 internal import ClientCommands
+internal import ClientCore
 internal import Glibc
 internal import RocksStorage
 internal import Runtime

@@ -1,5 +1,6 @@
 /// Shows on a terminal how far a store that has just joined is.
 internal import ClientCommands
+internal import ClientCore
 internal import Glibc
 internal import Runtime
 internal import Settings

@@ -2,6 +2,7 @@
 internal import API
 internal import Base
 internal import ClientCommands
+internal import ClientCore
 internal import HTTP
 internal import RocksStorage
 internal import Settings

@@ -6,6 +6,7 @@
 internal import API
 internal import Base
 internal import ClientCommands
+internal import ClientCore
 internal import Failpoints
 internal import HTTP
 internal import Injection

@@ -1,6 +1,7 @@
 /// Starts a node from its settings, and converts every failure to a `StartError`.
 internal import Base
 internal import ClientCommands
+internal import ClientCore
 internal import Failpoints
 internal import Glibc
 internal import HTTP

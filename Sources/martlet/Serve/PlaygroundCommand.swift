@@ -6,6 +6,7 @@
 internal import ArgumentParser
 internal import Base
 internal import ClientCommands
+internal import ClientCore
 internal import Glibc
 internal import HTTP
 internal import Replication

@@ -4,6 +4,7 @@
 /// for a damaged store once created an empty cluster at its address, and clients wrote there.
 internal import Base
 internal import ClientCommands
+internal import ClientCore
 internal import Glibc
 internal import RocksStorage
 internal import Settings

@@ -7,7 +7,7 @@ internal import HTTP
 internal import Settings
 internal import Terminal
 
-struct Failover {
+package struct Failover {
     private let server: NodeClient
     /// When the failures since the last progress began.
     private var failingSince: ContinuousClock.Instant?
@@ -16,12 +16,14 @@ struct Failover {
 
     private static let pause = Duration.milliseconds(500)
 
-    init(_ server: NodeClient) { self.server = server }
+    package init(_ server: NodeClient) { self.server = server }
 
-    mutating func noteProgress() { (hasProgress, failingSince, failureCount) = (true, nil, 0) }
+    package mutating func noteProgress() {
+        (hasProgress, failingSince, failureCount) = (true, nil, 0)
+    }
 
     /// Selects the next node, or throws the failure.
-    mutating func goOn(after failure: CommandFailure) async throws(CommandFailure) {
+    package mutating func goOn(after failure: CommandFailure) async throws(CommandFailure) {
         let since = failingSince ?? .now
         (failingSince, failureCount) = (since, failureCount + 1)
         // Six times the default timeout is a minute.

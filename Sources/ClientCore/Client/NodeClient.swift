@@ -3,162 +3,33 @@
 ///
 /// An unreachable node is reported within a second, with the address that was tried.
 internal import API
-internal import ArgumentParser
-internal import Base
+package import Base
 internal import Glibc
-internal import HTTP
-internal import Replication
+package import HTTP
+package import Replication
 internal import Settings
 internal import Terminal
 
-struct ConnectionOptions: ParsableArguments {
-    @Option(
-        name: .customLong("url"), parsing: .singleValue,
-        help: ArgumentHelp(
-            "The node to ask. Name several nodes of a cluster with commas, or repeat the option: "
-                + "if one does not answer, the next is asked. "
-                + "[MARTLET_URL, else http://127.0.0.1:7171]", valueName: "url"))
-    var urls: [String] = []
-
-    @OptionGroup var rules: ClientRules
-
-    /// All addresses with commas between them; nil if there are none.
-    var url: String? { urls.isEmpty ? nil : urls.joined(separator: ",") }
-
-    func connect(to space: KeyRoutes = .raw) throws(CommandFailure) -> NodeClient {
-        var server = try NodeClient(url, rules)
-        server.space = space
-        return server
-    }
-}
-
-/// The options of commands that also accept the node's URL as an argument.
-struct NodeArgument: ParsableArguments {
-    @Argument(help: ArgumentHelp("The node, as with --url.", valueName: "url")) var node: String?
-    @OptionGroup var connection: ConnectionOptions
-
-    func validate() throws {
-        if node != nil, connection.url != nil { throw ValidationError("The node is given twice.") }
-    }
-
-    /// The equivalent options, for commands that a message suggests.
-    var options: ConnectionOptions {
-        var options = connection
-        if let node { options.urls = [node] }
-        return options
-    }
-
-    /// - Parameters:
-    ///   - usage: the command, to which a URL can be added.
-    ///   - isAboutOneNode: asks no other address than the first.
-    func connect(
-        _ usage: String, isAboutOneNode: Bool = false
-    ) throws(CommandFailure) -> NodeClient {
-        try NodeClient(
-            node ?? connection.url, connection.rules, usage: node == nil ? "--url" : usage,
-            isAboutOneNode: isAboutOneNode)
-    }
-}
-
-/// The timeout, token and TLS options of every client command.
-struct ClientRules: ParsableArguments {
-    @OptionGroup var token: TokenFileOptions
-    @OptionGroup var trusted: TrustOptions
-
-    @Option(
-        help: ArgumentHelp(
-            "How long to wait for each answer, and for standard input, as in 500ms or 10s. "
-                + "[MARTLET_TIMEOUT, else 10s for an answer and no limit for the input]",
-            valueName: "time"))
-    var timeout: String?
-
-    func duration() throws(CommandFailure) -> Duration {
-        guard let text = timeout ?? ClientFile.value(of: .timeout) else {
-            return .seconds(10)
-        }
-        guard let span = TimeSpan(text), span.duration > .zero else {
-            throw CommandFailure(
-                Diagnosis(
-                    .error, "invalid_timeout",
-                    "the time-out is \"\(TextTable.printable(text))\", "
-                        + "and must be a time, as in 10s",
-                    advice: "--timeout 10s"),
-                timeout == nil ? .configuration : .usage)
-        }
-        return span.duration
-    }
-
-    /// A command that asks the same node, to be pasted.
-    /// - Parameters:
-    ///   - operand: a quoted argument. It comes last, because it may contain `--`.
-    ///   - url: the URL that the user gave, if any.
-    func command(
-        _ words: String, _ operand: String? = nil, at url: String?, because reason: String? = nil
-    ) -> String {
-        let given = [
-            ("--url", url), ("--tls-ca", trusted.tlsCa), ("--timeout", timeout),
-            ("--token-file", words.contains("--token-file") ? nil : token.tokenFile),
-        ]
-        let options = given.compactMap { name, value in value.map { "\(name) \(shellQuoted($0))" } }
-        let all = ["martlet \(words)"] + options + [operand].compactMap(\.self)
-        return all.joined(separator: " ") + (reason.map { "   # \($0)" } ?? "")
-    }
-
-    /// True if the user has set a timeout.
-    var hasTimeout: Bool { timeout != nil || ClientFile.value(of: .timeout) != nil }
-}
-
-struct TrustOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "Certificates of the authorities to trust, in PEM form. Needed for https if the "
-                + "system does not trust the issuer of the node's certificate. "
-                + "[MARTLET_TLS_CA, else the system's]", valueName: "file"),
-        completion: .file())
-    var tlsCa: String?
-
-    var trust: TLSContext.Trust { authorities.map { .authorities(path: $0) } ?? .system }
-
-    private var authorities: String? { tlsCa ?? ClientFile.value(of: .tlsCA) }
-
-    /// Reports an unreadable certificate file, which would otherwise look like an unreachable node.
-    func check() throws(CommandFailure) {
-        guard authorities != nil else { return }
-        do throws(TLSFileError) {
-            _ = try TLSContext.client(trust: trust, protocols: [.http1])
-        } catch {
-            let advice =
-                switch error {
-                case .notAFile, .tooLarge: "--tls-ca FILE   # certificates in PEM form"
-                default: error.advice
-                }
-            throw CommandFailure(
-                Diagnosis(.error, "certificate_unreadable", error.description, advice: advice),
-                .notAllowed)
-        }
-    }
-}
-
-struct NodeClient {
-    let nodes: NodeAddresses
+package struct NodeClient {
+    package let nodes: NodeAddresses
     private var client: HTTPClient { nodes.current }
     /// The limit for each request; a scan sends one for each page.
-    let timeout: Duration
+    package let timeout: Duration
     /// When reading the input or writing the output has to end.
-    let deadline: ContinuousClock.Instant
+    package let deadline: ContinuousClock.Instant
     /// The URL that the user gave. Advice uses it instead of an address from `/v1/stores`, which
     /// may be the one that fails.
-    var asked: String?
+    package var asked: String?
     /// The space whose keys `target` names.
-    var space = KeyRoutes.raw
+    package var space = KeyRoutes.raw
     /// The version that a read asks for; nil for the newest state.
-    var readVersion: String?
+    package var readVersion: String?
     /// The option that takes an earlier time, for advice.
-    var momentOption = "--at"
+    package var momentOption = "--at"
     /// A store that could take over the leadership, if one is known.
-    var successor: StoreID?
+    package var successor: StoreID?
     /// The user's `Idempotency-Key`, if the command takes one.
-    var repetition: RepetitionOptions?
+    package var repetition: RepetitionOptions?
     private let rules: ClientRules
 
     /// Limits the time to connect, so that a command does not appear to hang.
@@ -168,7 +39,7 @@ struct NodeClient {
     ///   - url: one address, or several with commas between them.
     ///   - usage: the words that precede a URL in advice.
     ///   - isAboutOneNode: asks no other address than the first.
-    init(
+    package init(
         _ url: String?, _ rules: ClientRules, usage: String = "--url", isAboutOneNode: Bool = false
     ) throws(CommandFailure) {
         if url == nil { try ClientFile.check() }
@@ -210,37 +81,37 @@ struct NodeClient {
     }
 
     /// The node that answered last, or the one to be asked first.
-    var origin: Origin { client.origin }
+    package var origin: Origin { client.origin }
 
-    func command(
+    package func command(
         _ words: String, _ operand: String? = nil, because reason: String? = nil
     ) -> String {
         rules.command(words, operand, at: asked, because: reason)
     }
 
     /// - Parameter route: a path in the key space, as in `scan`, and its query.
-    func target(_ route: String) -> Bytes { Bytes("\(space.path)/\(route)".utf8) }
+    package func target(_ route: String) -> Bytes { Bytes("\(space.path)/\(route)".utf8) }
 
     /// A route with a query, whose parameters may be empty.
-    func target(_ route: String, _ query: [String]) -> Bytes {
+    package func target(_ route: String, _ query: [String]) -> Bytes {
         let parameters = query.filter { !$0.isEmpty }.joined(separator: "&")
         return target(parameters.isEmpty ? route : "\(route)?\(parameters)")
     }
 
     /// The route of one key.
-    func target(ofKey key: Bytes, _ query: [String] = []) -> Bytes {
+    package func target(ofKey key: Bytes, _ query: [String] = []) -> Bytes {
         target("kv/" + String(decoding: PercentCoding.encode(key), as: UTF8.self), query)
     }
 
     /// What a request changes. It determines the advice after a lost response.
-    enum Change {
+    package enum Change {
         case nothing, key, stores, regions, tokens
         /// A write whose command gives its own advice. Like all writes it goes to one node only.
         case unnamed
     }
 
     /// Sends a request and returns the response, whatever its status.
-    func exchange(
+    package func exchange(
         _ method: String, _ target: Bytes, headers: [ClientHeader] = [], body: Bytes? = nil,
         changes: Change = .nothing
     ) async throws(CommandFailure) -> ClientResponse {
@@ -253,7 +124,7 @@ struct NodeClient {
     }
 
     /// Sends a request without repeating it after an unknown outcome.
-    func send(
+    package func send(
         _ request: ClientRequest, changes: Change
     ) async throws(CommandFailure) -> ClientResponse {
         try await nodes.send(withTimeout(request), isWrite: changes != .nothing) {
@@ -275,14 +146,14 @@ struct NodeClient {
     }
 
     /// The message and the exit status for a request without a complete response.
-    func explain(_ error: ClientError, changes: Change = .nothing) async -> CommandFailure {
+    package func explain(_ error: ClientError, changes: Change = .nothing) async -> CommandFailure {
         let isClear = await speaksClear(error)
         return failure(isClear ? .peerSpeaksCleartext(address: authority) : error, changes: changes)
     }
 
     /// The answer of a success; anything else ends the command.
     /// - Parameter key: what the request is about. If it is missing, the other space is asked.
-    func call(
+    package func call(
         _ method: String, _ target: Bytes, headers: [ClientHeader] = [], body: Bytes? = nil,
         changes: Change = .nothing, key: NamedKey? = nil, json: Bool = false
     ) async throws(CommandFailure) -> ClientResponse {
@@ -298,7 +169,7 @@ struct NodeClient {
     }
 
     /// - Parameter advice: replaces the usual one for the problem.
-    func success(
+    package func success(
         _ response: ClientResponse, changes: Change, key: NamedKey? = nil, advice: String? = nil,
         json: Bool = false
     ) throws(CommandFailure) -> ClientResponse {
@@ -381,11 +252,11 @@ struct NodeClient {
     static let lateWriteAdvice =
         "before writing again, and use a condition: this write may still take effect"
 
-    var storesAdvice: String { command("stores", because: "before asking again") }
+    package var storesAdvice: String { command("stores", because: "before asking again") }
 
     var tokensAdvice: String { command("token list", because: "shows the tokens") }
 
-    var hasToken: Bool { rules.token.path != nil }
+    package var hasToken: Bool { rules.token.path != nil }
 
     var regionsAdvice: String { command("region list", because: "shows the regions") }
 

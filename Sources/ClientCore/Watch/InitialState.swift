@@ -4,14 +4,14 @@
 /// be resumed. History with it: (1) some entries are printed, (2) the node fails, and one of them
 /// is deleted, (3) a new snapshot lacks that key, and no event reports its deletion.
 internal import API
-internal import Base
+package import Base
 internal import HTTP
 internal import Settings
 internal import Terminal
 
-struct InitialState {
+package struct InitialState {
     /// The version of all entries; nil before the first page.
-    private(set) var version: String?
+    package private(set) var version: String?
     private let query: [String]
     private let isOneKey: Bool
     private let hasValues: Bool
@@ -21,7 +21,7 @@ struct InitialState {
     private var outage: Outage
 
     /// - Parameter query: the parameters of the watch.
-    init(_ query: [String], isOneKey: Bool, hasValues: Bool, at server: NodeClient) {
+    package init(_ query: [String], isOneKey: Bool, hasValues: Bool, at server: NodeClient) {
         self.query = query
         self.isOneKey = isOneKey
         self.hasValues = hasValues
@@ -30,7 +30,7 @@ struct InitialState {
     }
 
     /// Returns the JSON of the next event, or nil after the last. There is at least one.
-    mutating func next() async throws(CommandFailure) -> Bytes? {
+    package mutating func next() async throws(CommandFailure) -> Bytes? {
         while !isComplete {
             do throws(CommandFailure) {
                 let entries = try await isOneKey ? readKey() : readPage()

@@ -36,7 +36,7 @@ package func readFile(_ path: String, limit: Int) -> Result<[UInt8], SystemError
 }
 
 /// Reads until the end of the input, or fails with ETIMEDOUT at `deadline`.
-func readAll(
+package func readAll(
     _ descriptor: Int32, limit: Int, until deadline: ContinuousClock.Instant? = nil
 ) -> Result<[UInt8], SystemError> {
     var content: [UInt8] = []

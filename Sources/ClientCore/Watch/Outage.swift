@@ -4,7 +4,7 @@
 /// immediately. Later, failures that may pass are retried for ever, with one warning per outage.
 internal import Settings
 
-struct Outage {
+package struct Outage {
     private let server: NodeClient
     private var hasSucceeded = false
     /// The attempts that have failed since the last success.
@@ -14,18 +14,18 @@ struct Outage {
     /// The first and the longest pause between two attempts.
     private static let pauses = Duration.milliseconds(50)...Duration.seconds(1)
 
-    init(at server: NodeClient) { self.server = server }
+    package init(at server: NodeClient) { self.server = server }
 
     /// Whether an address is untried after the failure that has just happened.
-    var hasAddressLeft: Bool { failures + 1 < server.nodes.count }
+    package var hasAddressLeft: Bool { failures + 1 < server.nodes.count }
 
     /// Notes a success.
-    mutating func end() {
+    package mutating func end() {
         (hasSucceeded, failures, pause) = (true, 0, Self.pauses.lowerBound)
     }
 
     /// Returns when the next attempt may begin, at the next address, or throws the failure.
-    mutating func wait(after failure: CommandFailure) async throws(CommandFailure) {
+    package mutating func wait(after failure: CommandFailure) async throws(CommandFailure) {
         failures += 1
         guard [.unreachable, .tryAgain, .outcomeUnknown].contains(failure.status),
             hasSucceeded || (failure.status != .unreachable && failures < server.nodes.count)

@@ -4,19 +4,21 @@
 /// Otherwise (another owner, a second hard link, a mount, rights beyond the mode) it is overwritten
 /// in place, as a shell does it. A pipe or a device is written to, until the time-out of the
 /// command. Extended attributes are not checked.
-internal import Base
+package import Base
 internal import Glibc
 internal import Settings
 internal import Terminal
 
-struct OutputFile {
+package struct OutputFile {
     /// The path that the user gave.
-    let path: String
+    package let path: String
 
     /// How often to check whether a named pipe has a reader.
     private static let readerInterval = Duration.milliseconds(10)
 
-    func write(
+    package init(path: String) { self.path = path }
+
+    package func write(
         _ bytes: Bytes, until deadline: ContinuousClock.Instant
     ) -> Result<Void, SystemError> {
         // Opening a standard stream again would truncate a file, and fails for a socket.
@@ -150,7 +152,7 @@ extension SystemError {
 
 extension OutputFile {
     /// - Parameter elsewhere: a command that writes the value to another file.
-    func failure(_ error: SystemError, elsewhere: String) -> CommandFailure {
+    package func failure(_ error: SystemError, elsewhere: String) -> CommandFailure {
         func failed(_ code: String, _ fact: String, _ advice: String, _ status: ExitStatus)
             -> CommandFailure
         {

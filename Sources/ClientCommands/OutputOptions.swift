@@ -1,6 +1,7 @@
 /// The output formats of commands that print a table. `--json` is short for `--output json`.
 internal import ArgumentParser
 package import Base
+package import ClientCore
 internal import Glibc
 internal import Settings
 internal import Terminal

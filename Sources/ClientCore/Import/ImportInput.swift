@@ -5,18 +5,18 @@
 ///
 /// gzip has one checksum, at its end, and damaged data may unpack to valid entries. So a file is
 /// checked completely before its first byte is returned. A pipe cannot be read twice.
-internal import Base
+package import Base
 internal import Glibc
 internal import HTTP
 internal import Settings
 internal import Terminal
 
-struct ImportInput {
+package struct ImportInput {
     /// A file or standard input, and the command that reads it.
-    struct Source {
+    package struct Source {
         let descriptor: Int32
         /// The path that the user gave; nil for standard input.
-        let file: String?
+        package let file: String?
         /// The command with the options that say where and how to write.
         let plainCommand: String
         /// The options that say how to read the input, with a space before each.
@@ -24,7 +24,8 @@ struct ImportInput {
 
         /// Opens the file.
         /// - Parameter prompt: what to print if the input is typed.
-        init(_ path: String?, command: String, prompt: () -> String) throws(CommandFailure) {
+        package init(_ path: String?, command: String, prompt: () -> String) throws(CommandFailure)
+        {
             file = path == "-" ? nil : path
             plainCommand = command
             descriptor = file.map { open($0, O_RDONLY | O_CLOEXEC) } ?? STDIN_FILENO
@@ -71,14 +72,14 @@ struct ImportInput {
         }
 
         /// The command with all its options.
-        var command: String { plainCommand + inputOptions }
+        package var command: String { plainCommand + inputOptions }
 
         var operand: String {
             file.map { shellQuoted($0.hasPrefix("-") ? "./" + $0 : $0) } ?? "FILE"
         }
 
         /// Returns a pipeline that imports the output of `program`.
-        func command(after program: String, because reason: String? = nil) -> String {
+        package func command(after program: String, because reason: String? = nil) -> String {
             "\(program) \(operand) | \(command)" + (reason.map { "   # \($0)" } ?? "")
         }
     }
@@ -123,7 +124,7 @@ struct ImportInput {
         Format(name: "UTF-32", start: [0, 0, 0xFE, 0xFF], unpacking: "iconv -f UTF-32 -t UTF-8"),
     ]
 
-    init(_ source: Source) throws(CommandFailure) {
+    package init(_ source: Source) throws(CommandFailure) {
         self.source = source
         let offset = lseek(source.descriptor, 0, SEEK_CUR)
         var start = Bytes(repeating: 0, count: Self.gzipFormat.start.count)
@@ -139,7 +140,7 @@ struct ImportInput {
     }
 
     /// An input that has been read to its end.
-    init(exhausted source: Source) {
+    package init(exhausted source: Source) {
         self.source = source
         (isAtStart, isAtEnd) = (false, true)
     }
@@ -148,7 +149,7 @@ struct ImportInput {
     var isUnconfirmed: Bool { !isChecked && gzip?.isDone == false }
 
     /// The next piece of text, which is never empty; nil at the end.
-    mutating func next() throws(CommandFailure) -> Bytes? {
+    package mutating func next() throws(CommandFailure) -> Bytes? {
         while var piece = try isAtStart ? start() : unpacked() {
             if utf16 != nil {
                 guard let text = utf16?.utf8(piece) else { throw failed("it is not valid UTF-16") }

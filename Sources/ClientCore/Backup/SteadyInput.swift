@@ -2,9 +2,9 @@
 ///
 /// A node ends a request whose body is silent for `Limits.stallTimeout`, and a pipe cannot be sent
 /// again. So the last bytes are held back, and sent one by one while the producer pauses.
-internal import Base
+package import Base
 
-struct SteadyInput {
+package struct SteadyInput {
     private let file: BackupFile
     private var held = Bytes()
     private var isAtEnd = false
@@ -14,13 +14,13 @@ struct SteadyInput {
     private static let heldBytes = 1_024
 
     /// Waits for the first bytes, without a limit: the producer may ask for a passphrase.
-    init(_ file: BackupFile) throws(CommandFailure) {
+    package init(_ file: BackupFile) throws(CommandFailure) {
         self.file = file
         while held.count <= Self.heldBytes, !isAtEnd { try read() }
     }
 
     /// The next bytes; nil at the end.
-    mutating func next() throws(CommandFailure) -> Bytes? {
+    package mutating func next() throws(CommandFailure) -> Bytes? {
         let deadline = ContinuousClock.now + Self.pause
         while held.count <= Self.heldBytes, !isAtEnd {
             guard held.isEmpty || file.isReadable(before: deadline) else { return take(1) }

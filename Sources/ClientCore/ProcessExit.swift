@@ -21,7 +21,7 @@ package func printLine(_ text: String, before status: ExitStatus = .success) {
 
 package func leave(_ status: ExitStatus) -> Never { _exit(status.rawValue) }
 
-func leave(withStatusOfCommand status: Int32) -> Never { _exit(status) }
+package func leave(withStatusOfCommand status: Int32) -> Never { _exit(status) }
 
 /// Opens /dev/null read-only for each closed standard stream. Otherwise the next file or socket
 /// would get its descriptor and receive the output.

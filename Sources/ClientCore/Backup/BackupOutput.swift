@@ -1,6 +1,6 @@
 /// Where `martlet backup` writes. A file is written under another name, and gets its own only when
 /// it is complete and on the disk. Only its owner may read it, because it has all the data.
-internal import Base
+package import Base
 internal import Glibc
 internal import Settings
 internal import Terminal
@@ -8,14 +8,14 @@ internal import Terminal
 /// The unfinished file, which the handler of a signal removes. It is set before that is installed.
 nonisolated(unsafe) private var unfinished: UnsafeMutablePointer<CChar>?
 
-final class BackupOutput {
+package final class BackupOutput {
     private let file: OutputFile
     private let descriptor: Int32
     /// The temporary name and the final one; nil for a pipe or a device.
     private var names: (part: String, whole: String)?
 
     /// - Parameter path: `-` is standard output.
-    init(_ path: String) throws(CommandFailure) {
+    package init(_ path: String) throws(CommandFailure) {
         file = OutputFile(path: path)
         // A closed pipe is an error, and must not end the command as if it had succeeded.
         signal(SIGPIPE, SIG_IGN)
@@ -49,11 +49,11 @@ final class BackupOutput {
         }
     }
 
-    func write(_ bytes: Bytes) throws(CommandFailure) {
+    package func write(_ bytes: Bytes) throws(CommandFailure) {
         guard writeAll(bytes, to: descriptor) else { throw failure() }
     }
 
-    func complete() throws(CommandFailure) {
+    package func complete() throws(CommandFailure) {
         guard let (part, whole) = names else { return }
         guard fsync(descriptor) == 0, close(descriptor) == 0, rename(part, whole) == 0 else {
             throw failure()
@@ -68,7 +68,7 @@ final class BackupOutput {
     }
 
     /// Removes the file, unless it is complete.
-    func discard() {
+    package func discard() {
         if let names { unlink(names.part) }
     }
 

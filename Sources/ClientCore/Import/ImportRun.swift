@@ -1,56 +1,26 @@
-/// `martlet import` and `martlet kv import`: write the entries of an export or of a table.
+/// Copies the entries of an import to a node, and reports the result.
 ///
 /// Entries are sent in order, and each batch is durable before the next is sent. Writing an entry
 /// twice does no harm, so failed batches are retried and an interrupted import can be repeated.
-internal import ArgumentParser
 internal import Base
 internal import Settings
 internal import Terminal
 
-struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
-    static var configuration: CommandConfiguration {
-        let group = Space.space.group
-        let copy =
-            Space.space == .raw
-            ? "martlet export | martlet import --url http://other:7171"
-            : "martlet export | martlet kv import   # copies the keys of the raw space"
-        return CommandConfiguration(
-            commandName: "import",
-            abstract: "Store the entries of an export, or the rows of CSV or JSON.",
-            discussion: """
-                Replaces the values of keys that exist, and leaves other keys as they are. It
-                can be repeated: an entry that is stored twice is the same as one stored once.
+package struct ImportRun {
+    private let file: String?
+    private let options: ImportOptions
+    private let json: Bool
+    private let server: NodeClient
 
-                  martlet \(group)import all.ndjson
-                  martlet \(group)import users.ndjson.gz
-                  martlet \(group)import staff.csv --prefix staff/ --key-column id --types
-                  martlet \(group)import visits.tsv --prefix visits/ --row-numbers
-                  \(copy)
-
-                An entry is {"key":"a","value":"1"}. Bytes that are not text are in
-                "key_base64" and "value_base64". With "expires_at":"2026-12-24T18:00:00Z" or
-                "ttl_seconds":60 it expires. Entries may be on lines or in a JSON array, and
-                the file may be UTF-8 or UTF-16, as it is or packed by gzip.
-
-                A CSV or TSV file has a header with the columns key and value, unless
-                --key-column, --key-columns or --row-numbers gives each row a key. With
-                these, JSON is read as records with any members, and their numbers keep
-                all digits. Of several rows with the same key, only the last remains.
-                """)
+    package init(of file: String?, options: ImportOptions, json: Bool, at server: NodeClient) {
+        self.file = file
+        self.options = options
+        self.json = json
+        self.server = server
     }
 
-    @Argument(
-        help: "The file. Standard input is read if it is `-` or left out.", completion: .file())
-    var file: String?
-
-    @OptionGroup var options: ImportOptions
-
-    @Flag(help: "Print the numbers of entries and of stored keys as JSON.") var json = false
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
-        let server = try connection.connect(to: Space.space)
-        var entries = try ImportEntries(source(at: server), options: options)
+    package func run() async throws {
+        var entries = try ImportEntries(source(), options: options)
         var columns = ImportedColumns()
         let isProtected = options.rowNumbers && !options.replace
         var load = ImportLoad(server, protecting: isProtected ? NumberedRows(entries.advice) : nil)
@@ -118,7 +88,7 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
                     advice: entries.advice.keys(trying: options.keyColumn)))
         }
         var refinements = entries.refinements
-        if !json, Space.space == .versioned, let types = entries.typesAdvice {
+        if !json, server.space == .versioned, let types = entries.typesAdvice {
             refinements.append(types)
         }
         // Their commands would lose the same rows again.
@@ -170,7 +140,7 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         }
     }
 
-    private func source(at server: NodeClient) throws(CommandFailure) -> ImportInput.Source {
+    private func source() throws(CommandFailure) -> ImportInput.Source {
         let command = server.keyCommand("import" + (json ? " --json" : ""))
         var source = try ImportInput.Source(file, command: command) {
             "Type entries like {\"key\":\"a\",\"value\":\"1\"}, and Ctrl-D to end."

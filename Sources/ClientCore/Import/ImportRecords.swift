@@ -140,7 +140,7 @@ struct ImportRecords {
 
 extension [JSONText.Member] {
     /// The beginnings of the names, for messages.
-    var names: [String] {
+    package var names: [String] {
         map { TextTable.printable(Bytes($0.name.prefix(Limits.columnNameBytes))) }
     }
 

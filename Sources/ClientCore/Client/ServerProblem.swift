@@ -2,7 +2,7 @@
 internal import API
 internal import Base
 package import HTTP
-internal import Settings
+package import Settings
 internal import Terminal
 
 /// An error response: a problem document, or the response of another server than Martlet.
@@ -20,7 +20,7 @@ package struct ServerProblem {
     /// With `json` the body goes to standard output with `try` and `exit` added, as all failures
     /// have them, and there is no other message. `status` takes the place of the code's own.
     /// - Parameter cause: the fault of the cluster because of which the node is not ready.
-    func failure(
+    package func failure(
         of server: NodeClient, key: String = "KEY", changes: NodeClient.Change = .nothing,
         advice: String? = nil, json: Bool, status: ExitStatus? = nil, cause: Diagnosis? = nil
     ) -> CommandFailure {

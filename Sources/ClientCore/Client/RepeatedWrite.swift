@@ -5,20 +5,22 @@
 /// (2) the repetition got 503 during the election, (3) the command reported "try again", and the
 /// user's second increment counted twice.
 internal import API
-internal import ArgumentParser
+package import ArgumentParser
 internal import Base
-internal import HTTP
+package import HTTP
 internal import Settings
 
 /// The option of the commands whose second run would change the data again.
-struct RepetitionOptions: ParsableArguments {
+package struct RepetitionOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "For versioned keys: runs of the same command with this name take effect once "
                 + "within 24 hours.", valueName: "name"))
-    var idempotencyKey: String?
+    package var idempotencyKey: String?
 
-    func validate() throws {
+    package init() {}
+
+    package func validate() throws {
         guard let name = idempotencyKey?.utf8 else { return }
         if name.isEmpty || !name.allSatisfy({ (0x21...0x7E).contains($0) }) {
             throw ValidationError("--idempotency-key is ASCII without spaces, such as a UUID.")
@@ -26,12 +28,12 @@ struct RepetitionOptions: ParsableArguments {
     }
 }
 
-struct RepeatedWrite {
+package struct RepeatedWrite {
     private let name: String
     private let server: NodeClient
     private var request: ClientRequest
 
-    init(_ request: ClientRequest, at server: NodeClient) {
+    package init(_ request: ClientRequest, at server: NodeClient) {
         self.server = server
         self.request = request
         let random = (0..<16).map { _ in UInt8.random(in: .min ... .max) }
@@ -41,7 +43,7 @@ struct RepeatedWrite {
     }
 
     /// Returns the response, whatever its status. The repetitions get one more timeout in total.
-    func send() async throws(CommandFailure) -> ClientResponse {
+    package func send() async throws(CommandFailure) -> ClientResponse {
         var unknown = await attempt(request)
         guard Self.isUnknown(unknown) else { return try unknown.get() }
         var pauses = RetryPauses(within: server.timeout)
@@ -90,18 +92,18 @@ struct RepeatedWrite {
 }
 
 /// The growing pauses between the attempts of one request.
-struct RetryPauses {
+package struct RetryPauses {
     private let end: ContinuousClock.Instant
     private var pause = Duration.milliseconds(100)
 
     private static let pauseMax = Duration.seconds(1)
 
-    init(within limit: Duration) { end = .now + limit }
+    package init(within limit: Duration) { end = .now + limit }
 
     var remaining: Duration { max(end - .now, .milliseconds(1)) }
 
     /// Waits before the next attempt. Returns false if there is no time for one.
-    mutating func wait() async -> Bool {
+    package mutating func wait() async -> Bool {
         guard pause < remaining else { return false }
         do { try await Task.sleep(for: pause) } catch { return false }
         pause = min(pause * 2, Self.pauseMax)

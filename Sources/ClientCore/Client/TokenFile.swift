@@ -2,32 +2,34 @@
 ///
 /// A secret is never an argument or a variable, because other programs can see those. No message
 /// contains anything that was read from the file.
-internal import ArgumentParser
+package import ArgumentParser
 internal import Base
 private import Glibc
 internal import Settings
 private import Synchronization
 internal import Terminal
 
-struct TokenFileOptions: ParsableArguments {
+package struct TokenFileOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "A file with the secret of a token, if the cluster has tokens. [MARTLET_TOKEN_FILE]",
             valueName: "file"),
         completion: .file())
-    var tokenFile: String?
+    package var tokenFile: String?
 
     /// The secret that has been read. A pipe, as in `--token-file <(pass show shop)`, can be read
     /// only once, and a command may make several connections.
     private static let known = Mutex<String?>(nil)
 
     /// An empty name means no file.
-    var path: String? {
+    package var path: String? {
         (tokenFile ?? ClientFile.value(of: .tokenFile)).flatMap { $0.isEmpty ? nil : $0 }
     }
 
+    package init() {}
+
     /// The value of the `Authorization` field; nil without a file.
-    func authorization() throws(CommandFailure) -> String? {
+    package func authorization() throws(CommandFailure) -> String? {
         guard let path else { return nil }
         if let secret = Self.known.withLock({ $0 }) { return "Bearer \(secret)" }
         let secret = try SecretFile(path: path).read()

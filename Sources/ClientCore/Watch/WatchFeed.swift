@@ -3,21 +3,21 @@
 /// Only complete lines count, and a new connection continues after the last one. A watch that has
 /// not begun fails like any other command. Afterwards it waits for the cluster without a limit.
 internal import API
-internal import Base
+package import Base
 internal import HTTP
 internal import Settings
 private import Terminal
 
-struct WatchFeed {
-    struct Event {
+package struct WatchFeed {
+    package struct Event {
         /// The JSON of the event, as the node has sent it.
-        var line: Bytes
+        package var line: Bytes
         /// False for a progress event.
-        var isCommit: Bool
+        package var isCommit: Bool
     }
 
     /// The version up to which all commits have been returned.
-    private(set) var version: String?
+    package private(set) var version: String?
     private let query: [String]
     private let server: NodeClient
     private var reader: ResponseReader?
@@ -31,7 +31,7 @@ struct WatchFeed {
     private static let eventHeadBytes = 128
 
     /// - Parameter hasBegun: a snapshot has been delivered, so a failure is no reason to give up.
-    init(_ query: [String], since version: String?, hasBegun: Bool, at server: NodeClient) {
+    package init(_ query: [String], since version: String?, hasBegun: Bool, at server: NodeClient) {
         self.query = query
         self.version = version
         self.server = server
@@ -39,7 +39,7 @@ struct WatchFeed {
         if hasBegun { outage.end() }
     }
 
-    mutating func next() async throws(CommandFailure) -> Event {
+    package mutating func next() async throws(CommandFailure) -> Event {
         while true {
             do throws(CommandFailure) {
                 guard let event = try await read() else { continue }

@@ -1,11 +1,11 @@
 /// A parsed JSON response. Its members keep the server's order, in which commands print them.
 package import API
 package import Base
-internal import HTTP
+package import HTTP
 internal import Settings
-internal import Terminal
+package import Terminal
 
-enum AnswerValue {
+package enum AnswerValue {
     case text(Bytes)
     case number(UInt64)
     case boolean(Bool)
@@ -17,16 +17,16 @@ enum AnswerValue {
     var isEmptyList: Bool { if case .list(let items) = self { items.isEmpty } else { false } }
 }
 
-struct AnswerMember {
-    var name: String
-    var value: AnswerValue
+package struct AnswerMember {
+    package var name: String
+    package var value: AnswerValue
 }
 
 package struct AnswerObject {
-    let members: [AnswerMember]
+    package let members: [AnswerMember]
 
     /// Fails with `not_martlet` if the document is not a JSON object.
-    init(_ document: Bytes, of origin: Origin) throws(CommandFailure) {
+    package init(_ document: Bytes, of origin: Origin) throws(CommandFailure) {
         do throws(Problem) {
             try self.init(document)
         } catch {
@@ -43,7 +43,7 @@ package struct AnswerObject {
         }
     }
 
-    init(_ members: [AnswerMember]) { self.members = members }
+    package init(_ members: [AnswerMember]) { self.members = members }
 
     private static func members(_ value: JSONValue) throws(Problem) -> [AnswerMember] {
         var members: [AnswerMember] = []
@@ -70,13 +70,13 @@ package struct AnswerObject {
         }
     }
 
-    subscript(_ name: String) -> AnswerValue? { members.first { $0.name == name }?.value }
+    package subscript(_ name: String) -> AnswerValue? { members.first { $0.name == name }?.value }
 
-    func number(_ name: String) -> UInt64? {
+    package func number(_ name: String) -> UInt64? {
         if case .number(let number)? = self[name] { number } else { nil }
     }
 
-    func flag(_ name: String) -> Bool? {
+    package func flag(_ name: String) -> Bool? {
         if case .boolean(let flag)? = self[name] { flag } else { nil }
     }
 
@@ -88,19 +88,19 @@ package struct AnswerObject {
         }
     }
 
-    func objects(_ name: String) -> [AnswerObject] {
+    package func objects(_ name: String) -> [AnswerObject] {
         guard case .list(let items)? = self[name] else { return [] }
         return items.compactMap {
             if case .object(let members) = $0 { AnswerObject(members) } else { nil }
         }
     }
 
-    func object(_ name: String) -> AnswerObject? {
+    package func object(_ name: String) -> AnswerObject? {
         if case .object(let members)? = self[name] { AnswerObject(members) } else { nil }
     }
 
     /// The string and Boolean members as JSON. Entries and continuation requests have no others.
-    var json: JSONObject {
+    package var json: JSONObject {
         var object = JSONObject()
         for member in members {
             switch member.value {
@@ -113,7 +113,7 @@ package struct AnswerObject {
     }
 
     /// Returns the bytes of the member `name`, or of `name_base64`.
-    func bytes(_ name: String) -> Bytes? {
+    package func bytes(_ name: String) -> Bytes? {
         if case .text(let bytes)? = self[name] { return bytes }
         guard case .text(let encoded)? = self[name + "_base64"] else { return nil }
         do throws(DecodeError) { return try Base64.decode(encoded) } catch { return nil }

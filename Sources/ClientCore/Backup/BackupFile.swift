@@ -1,14 +1,14 @@
 /// A backup that a command reads: a file, a pipe, or standard input.
-internal import API
+package import API
 internal import Base
 internal import Glibc
 internal import Settings
 internal import Terminal
 
-final class BackupFile {
-    let path: String
+package final class BackupFile {
+    package let path: String
     /// The size of a plain file, which can be read more than once; nil for a pipe.
-    let byteCount: Int?
+    package let byteCount: Int?
     private let descriptor: Int32
     /// Where the backup begins. Standard input may be in the middle of a file.
     private let start: off_t
@@ -17,7 +17,7 @@ final class BackupFile {
     private static let pieceBytes = Limits.streamWindowBytes
 
     /// - Parameter path: `-` is standard input.
-    init(_ path: String) throws(CommandFailure) {
+    package init(_ path: String) throws(CommandFailure) {
         self.path = path
         descriptor = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
         var status = stat()
@@ -30,13 +30,13 @@ final class BackupFile {
 
     deinit { close(descriptor) }
 
-    static func all(_ paths: [String]) throws(CommandFailure) -> [BackupFile] {
+    package static func all(_ paths: [String]) throws(CommandFailure) -> [BackupFile] {
         var files: [BackupFile] = []
         for path in paths { files.append(try BackupFile(path)) }
         return files
     }
 
-    var name: String { Self.name(path) }
+    package var name: String { Self.name(path) }
 
     private static func name(_ path: String) -> String {
         path == "-" ? "standard input" : TextTable.printable(path)
@@ -54,18 +54,18 @@ final class BackupFile {
         }
     }
 
-    func isReadable(before deadline: ContinuousClock.Instant) -> Bool {
+    package func isReadable(before deadline: ContinuousClock.Instant) -> Bool {
         awaitReadiness(descriptor, POLLIN, until: deadline)
     }
 
     /// Returns to the beginning of a plain file.
-    func rewind() throws(CommandFailure) {
+    package func rewind() throws(CommandFailure) {
         guard byteCount != nil, lseek(descriptor, start, SEEK_SET) < 0 else { return }
         throw Self.failure(.last, path)
     }
 
     /// How far a command is in this file.
-    func progress(_ verb: String, _ done: Int) -> String {
+    package func progress(_ verb: String, _ done: Int) -> String {
         let share = byteCount.map { " (\(done * 100 / max($0, 1)) %)" } ?? ""
         return "\(name): \(ByteSize(bytes: done)) \(verb)\(share)"
     }
@@ -73,7 +73,7 @@ final class BackupFile {
     // MARK: Checks
 
     /// Reads and checks the whole file.
-    func verify() throws(CommandFailure) -> (header: BackupHeader, BackupReader.Progress) {
+    package func verify() throws(CommandFailure) -> (header: BackupHeader, BackupReader.Progress) {
         var line = ProgressLine()
         defer { line.clear() }
         return try check { reader in
@@ -83,7 +83,7 @@ final class BackupFile {
     }
 
     /// Reads the file only up to its first checksum.
-    func header() throws(CommandFailure) -> BackupHeader {
+    package func header() throws(CommandFailure) -> BackupHeader {
         try check { $0.checked.header != nil }.header
     }
 
@@ -112,7 +112,7 @@ final class BackupFile {
     }
 
     /// Fails unless this file can be restored directly after another one.
-    func check(
+    package func check(
         _ header: BackupHeader, follows earlier: (file: BackupFile, header: BackupHeader)
     ) throws(CommandFailure) {
         guard let cause = header.obstacle(toFollowing: earlier.header) else { return }

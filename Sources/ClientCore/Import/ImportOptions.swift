@@ -3,7 +3,7 @@ internal import ArgumentParser
 internal import Settings
 internal import Terminal
 
-struct ImportOptions: ParsableArguments {
+package struct ImportOptions: ParsableArguments {
     enum DecimalMark: String, CaseIterable, ExpressibleByArgument {
         case point, comma
     }
@@ -73,7 +73,9 @@ struct ImportOptions: ParsableArguments {
     /// The digits of a number of 128 bits.
     private static let digitsMax = 39
 
-    func validate() throws {
+    package init() {}
+
+    package func validate() throws {
         func require(_ condition: Bool, _ message: String) throws {
             if !condition { throw ValidationError(message) }
         }

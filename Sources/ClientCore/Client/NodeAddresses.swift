@@ -4,32 +4,32 @@
 /// write, unless an `Idempotency-Key` prevents that (`RepeatedWrite`).
 internal import API
 internal import Base
-internal import HTTP
+package import HTTP
 internal import Settings
 
-final class NodeAddresses {
+package final class NodeAddresses {
     private let clients: [HTTPClient]
     private var index = 0
     /// A write was sent to this node and its outcome is unknown.
     private var isBound = false
 
     /// - Parameter clients: at least one.
-    init(_ clients: [HTTPClient]) { self.clients = clients }
+    package init(_ clients: [HTTPClient]) { self.clients = clients }
 
     /// The node that answered last, or the first one.
-    var current: HTTPClient { clients[index] }
+    package var current: HTTPClient { clients[index] }
 
-    var count: Int { clients.count }
+    package var count: Int { clients.count }
 
     /// Continues with the next node, for a write that takes effect only once.
-    func moveOn() {
+    package func moveOn() {
         isBound = false
         index = (index + 1) % clients.count
     }
 
     /// The answer of the first node that gives one.
     /// - Parameter failed: called for each node that gives none, while it is the current one.
-    func send(
+    package func send(
         _ request: ClientRequest, isWrite: Bool, failed: (ClientError) async -> CommandFailure
     ) async throws(CommandFailure) -> ClientResponse {
         let response = try await ask(isWrite: isWrite, failed: failed) {

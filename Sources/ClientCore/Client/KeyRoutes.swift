@@ -1,0 +1,45 @@
+/// How commands name key spaces and keys, in requests and in messages.
+package import API
+package import Base
+
+package enum KeyRoutes {
+    case raw, versioned
+
+    /// The path prefix. The routes below it are the same in both spaces.
+    package var path: String { self == .raw ? "/v1/raw" : "/v1" }
+
+    /// The words between `martlet` and the name of a command.
+    package var group: String { self == .raw ? "" : "kv " }
+
+    package var name: String { self == .raw ? "raw space" : "versioned space" }
+
+    package var other: KeyRoutes { self == .raw ? .versioned : .raw }
+}
+
+/// A key that a command is about.
+package struct NamedKey {
+    package var bytes: Bytes
+    /// The key as the user gave it, quoted for a command line.
+    package var word: String
+
+    package init(bytes: Bytes, word: String) {
+        self.bytes = bytes
+        self.word = word
+    }
+}
+
+package func percentEncoded(_ text: String) -> String {
+    String(decoding: PercentCoding.encode(Bytes(text.utf8)), as: UTF8.self)
+}
+
+/// A number with its noun, as in `1 key` and `2 keys`.
+package func counted(_ count: some BinaryInteger, _ one: String = "key", _ many: String = "keys")
+    -> String
+{
+    "\(count) \(count == 1 ? one : many)"
+}
+
+extension ScanCursor {
+    /// The space whose scan it continues: only versioned scans have a version.
+    package var space: KeyRoutes { version == nil ? .raw : .versioned }
+}
