@@ -9,23 +9,13 @@ package import Transactions
 package enum Operation: Hashable, Sendable {
     case commands(CommandRequest)
     indirect case watch(WatchRequest)
-    case limits(pretty: Bool)
-    case status(pretty: Bool)
-    case root(pretty: Bool)
-    case openAPI(OpenAPIForm)
-    indirect case page(PageRequest)
-    case liveness
+    case service(ServiceRequest)
     case readiness(verbose: Bool, serving: Bool)
     case metrics(ExpositionFormat)
-    case problem(ProblemCode)
     indirect case backup(BackupOperation)
     indirect case stores(StoreCommand, pretty: Bool)
     indirect case tokens(TokenCommand, pretty: Bool)
     indirect case failpoints(FailpointCommand, pretty: Bool)
-}
-
-package enum OpenAPIForm: Hashable, Sendable {
-    case yaml, json
 }
 
 /// The commands of a request in their order, and the format of the response.

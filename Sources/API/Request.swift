@@ -154,7 +154,7 @@ extension Request {
     // Hot path: every request, as far as the guard.
     package var isLargeTransaction: Bool {
         guard body?.count ?? 0 > Limits.transactionBytesParsedInline else { return false }
-        let route = Route.of(target.prefix { $0 != UInt8(ascii: "?") }).route
+        let route = Route(target: target)
         return route != .value && route != .rawValue && !method.isSafe
     }
 

@@ -139,7 +139,7 @@ import Testing
 
     @Test func everyVersionedWriteButABatchTakesAnIdempotencyKey() throws {
         let paths = try #require(document["paths"] as? [String: [String: [String: Any]]])
-        for route in Route.allCases where route.versioned != nil {
+        for route in Route.allCases where route.kind == .versioned {
             for method in route.methods where method != .head {
                 let isExpected =
                     method != .get && ![.batch, .query].contains(route)

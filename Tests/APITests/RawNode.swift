@@ -40,19 +40,20 @@ struct RawNode {
         case .success(.watch(let watch)) where watch.format.wait != nil:
             return watch.format.answer([], through: state.oracle.last, byteLimit: 1, requestID: id)
         case .success(.watch(let watch)): return watch.format.head(requestID: id)
-        case .success(.limits(let pretty)): return .limits(pretty: pretty, requestID: id)
-        case .success(.root(let pretty)):
+        case .success(.service(.limits(let pretty))): return .limits(pretty: pretty, requestID: id)
+        case .success(.service(.root(let pretty))):
             return .root(version: "0.1.0", pretty: pretty, requestID: id)
-        case .success(.status(let pretty)): return .status(report, pretty: pretty, requestID: id)
-        case .success(.openAPI(let form)): return .openAPI(form, requestID: id)
-        case .success(.page(let request)): return .page(request, requestID: id)
+        case .success(.service(.status(let pretty))):
+            return .status(report, pretty: pretty, requestID: id)
+        case .success(.service(.openAPI(let form))): return .openAPI(form, requestID: id)
+        case .success(.service(.page(let request))): return .page(request, requestID: id)
         case .success(.backup): return Response(.tooManyBackups, requestID: id)
-        case .success(.liveness): return .liveness(requestID: id)
+        case .success(.service(.liveness)): return .liveness(requestID: id)
         case .success(.readiness(let verbose, _)):
             return .readiness(report.checks, verbose: verbose, requestID: id)
         case .success(.metrics(let format)):
             return .metrics(Bytes("# EOF\n".utf8), format, requestID: id)
-        case .success(.problem(let code)): return .explanation(of: code, requestID: id)
+        case .success(.service(.problem(let code))): return .explanation(of: code, requestID: id)
         case .success(.stores(.settings(let change, let rest), _)):
             state.placement = state.placement.applying(change)
             let rest = rest.adding(state.placement, hasChanged: !change.isEmpty)

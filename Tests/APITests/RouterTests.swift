@@ -82,6 +82,23 @@ import Transactions
         }
     }
 
+    @Test(arguments: [
+        ("/v1/regions/merge", Route.merge), ("/v1/regions/merge/split", .split),
+        ("/v1/regions/split", .region), ("/v1/regions//split", .split), ("/v1/regions/", .region),
+        ("/v1/txns/commit", .outcome), ("/v1/txns/a/commit?x=/rollback", .commitOpen),
+        ("/v1/kv/a/commit", .value), ("/v1/kv/", .value), ("/v1/kv", .unknown),
+        ("/v1/txn/", .unknown), ("/ui", .page), ("/ui/a.js", .page), ("/uix", .unknown),
+        ("", .unknown),
+    ])
+    func theMostSpecificTemplateWins(target: String, route: Route) {
+        #expect(Route(target: Bytes(target.utf8)) == route)
+    }
+
+    @Test(arguments: FieldName.allCases) func aNameIsFoundAndFitsIntoASet(name: FieldName) {
+        #expect(Bytes(name.text.utf8).withUnsafeBytes { FieldName($0) } == name)
+        #expect(name.rawValue < UInt128.bitWidth)
+    }
+
     /// The document of a missing key is kept ready, and is the one that its problem would give.
     @Test(arguments: ["1", "01JD9Q7M3W-00000001", "a_b.c:d"]) func aMissingKeyIsAProblem(id: String)
     {

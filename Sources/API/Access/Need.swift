@@ -1,6 +1,6 @@
-/// What each route and each operation needs of a token.
+/// What each operation needs of a token, beyond the `Need` in the row of its route.
 ///
-/// No switch here has a `default`, so a new route or operation does not compile without its right.
+/// No switch here has a `default`, so a new operation does not compile without its right.
 /// The demands come from the decoded commands, so a forged cursor gains nothing. They do not come
 /// from `extent` or `footprint`: the first has one key of an undo, the second no key of an
 /// inspection.
@@ -38,40 +38,6 @@ package enum Demand: Hashable, Sendable {
     case role(TokenRole)
 }
 
-extension Route {
-    package func need(_ method: Method) -> Need {
-        switch self {
-        case .root, .liveness, .readiness, .openAPIYAML, .openAPIJSON, .problem, .limits, .page,
-            .unknown:
-            .nothing
-        case .version, .ownToken, .outcome, .rollback, .keepalive: .token
-        case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
-            .rawCompareAndSwap, .rawTouch, .rawIncrement, .value, .entry, .scan, .count, .batch,
-            .transaction, .commit, .deleteRange, .touch, .increment, .undo, .storedVersions,
-            .query, .columns, .ranges:
-            .keys
-        case .watch, .changes, .begin, .commitOpen: .keys
-        case .metrics, .status: .role(.monitor)
-        case .backup: .role(.backup)
-        case .restores: .role(.monitor)
-        case .restore, .restoreByID: .role(.admin)
-        case .sizes: .keys
-        // It names keys.
-        case .load: .role(.operator)
-        case .settings: .role(method.isSafe ? .monitor : .operator)
-        // A store that joins receives data and the peer secret.
-        case .stores: .role(method.isSafe ? .monitor : .admin)
-        case .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move, .moves,
-            .locks:
-            .role(.operator)
-        case .tokens, .token, .failpoints, .failpoint: .role(.admin)
-        }
-    }
-
-    /// The route of a request of which only the head has arrived.
-    package init(target: Bytes) { self = Route.of(target.prefix { $0 != UInt8(ascii: "?") }).route }
-}
-
 extension Operation {
     /// Visits everything that the operation may do beyond the need of its route.
     // Hot path: every request with a token.
@@ -84,9 +50,7 @@ extension Operation {
             for range in query.ranges { visit(.range(.read, query.space, range)) }
         case .readiness(let verbose, _): if verbose { visit(.role(.monitor)) }
         case .backup(let operation): if operation.savesTokens { visit(.role(.admin)) }
-        case .limits, .status, .root, .openAPI, .page, .liveness, .metrics, .problem, .stores,
-            .failpoints, .tokens:
-            break
+        case .service, .metrics, .stores, .failpoints, .tokens: break
         }
     }
 
@@ -97,9 +61,7 @@ extension Operation {
         case .commands(let request): request.isStreamed
         case .watch: true
         case .backup: true
-        case .limits, .status, .root, .openAPI, .page, .liveness, .readiness, .metrics, .problem,
-            .stores, .failpoints, .tokens:
-            false
+        case .service, .readiness, .metrics, .stores, .failpoints, .tokens: false
         }
     }
 

@@ -42,23 +42,17 @@ extension Router {
     private static let rightNames = FieldNames(.space, .prefix, .prefixBase64, .read, .write)
 
     func tokens(
-        _ route: Route, _ request: Request, tail: ArraySlice<UInt8>, query: ArraySlice<UInt8>?
+        _ route: Route, _ request: Request, _ fields: Fields, _ tail: ArraySlice<UInt8>
     ) throws(Problem) -> Operation {
-        guard request.headers[.idempotencyKey] == nil else {
-            throw .mistake(
-                .idempotencyUnsupported, at: HeaderName.idempotencyKey.rawValue,
-                "This request can be repeated as it is. Leave it out.")
-        }
         let mustBeNew = try Self.mustBeNew(request)
         guard route != .tokens else {
-            let fields = try Fields(query: query, allowed: FieldNames(.pretty, .limit, .cursor))
             let limit = try fields.integer(.limit, in: 1...UInt64(Limits.tokensPerPage))
             let after = try fields.text(.cursor) { String(decoding: $0, as: UTF8.self) }
             return .tokens(
                 .list(after: after, limit: limit.map { Int($0) } ?? Limits.tokensPerPage),
-                pretty: try fields.flag(.pretty) ?? false)
+                pretty: try fields.isPretty())
         }
-        let pretty = try pretty(query)
+        let pretty = try fields.isPretty()
         guard route == .token else { return .tokens(.own, pretty: pretty) }
         let name = try Self.tokenName(tail)
         let command: TokenCommand =
@@ -71,7 +65,7 @@ extension Router {
     }
 
     /// A condition that was ignored would let a change replace the wrong token.
-    private static func mustBeNew(_ request: Request) throws(Problem) -> Bool {
+    static func mustBeNew(_ request: Request) throws(Problem) -> Bool {
         let condition = request.headers[.ifNoneMatch]
         let isAllowed = condition == nil || request.method == .put && condition == Bytes("*".utf8)
         guard isAllowed, request.headers[.ifMatch] == nil else {

@@ -15,23 +15,16 @@ package enum BackupOperation: Hashable, Sendable {
     }
 
     init(
-        _ route: Route, _ request: Request, tail: ArraySlice<UInt8>, query: ArraySlice<UInt8>?
+        _ route: Route, _ request: Request, _ fields: Fields, _ tail: ArraySlice<UInt8>
     ) throws(Problem) {
-        guard request.headers[.idempotencyKey] == nil else {
-            throw .mistake(
-                .idempotencyUnsupported, at: HeaderName.idempotencyKey.rawValue,
-                "Backups and restores store no idempotency keys. Leave it out.")
-        }
         switch route {
-        case .backup: self = .backup(try BackupRequest(query: query))
-        case .restore: self = .restore(try RestoreRequest(request, query: query))
+        case .backup: self = .backup(try BackupRequest(fields))
+        case .restore: self = .restore(try RestoreRequest(request, fields))
         case .restoreByID:
-            _ = try Fields(query: query, allowed: [])
             guard let id = UInt64(decimal: tail) else { throw .restoreNotFound }
             self = .abandon(Timestamp(rawValue: id))
         default:
-            let fields = try Fields(query: query, allowed: FieldNames(.pretty))
-            self = .list(pretty: try fields.flag(.pretty) ?? false)
+            self = .list(pretty: try fields.isPretty())
         }
     }
 }
@@ -45,9 +38,7 @@ package struct BackupRequest: Hashable, Sendable {
 
     package init() {}
 
-    fileprivate init(query: ArraySlice<UInt8>?) throws(Problem) {
-        let allowed = Fields.boundNames.union(FieldNames(.space, .at, .since, .withTokens, .cursor))
-        let fields = try Fields(query: query, allowed: allowed)
+    fileprivate init(_ fields: Fields) throws(Problem) {
         if let text = try fields.text(.cursor, { Bytes($0) }) {
             if let other = fields.names.subtracting(FieldNames(.cursor)).names.first {
                 throw fields.mistake(.cursorMismatch, other, "The cursor alone is enough.")
@@ -90,11 +81,11 @@ package struct RestoreRequest: Hashable, Sendable {
 
     package init() {}
 
-    fileprivate init(_ request: Request, query: ArraySlice<UInt8>?) throws(Problem) {
-        let allowed = FieldNames(
-            .prefix, .prefixBase64, .replace, .more, .dryRun, .withSettings, .withTokens,
-            .ignoreClock, .restoreID, .space)
-        let fields = try Fields(query: query, allowed: allowed)
+    static let parameters = FieldNames(
+        .prefix, .prefixBase64, .replace, .more, .dryRun, .withSettings, .withTokens,
+        .ignoreClock, .restoreID, .space)
+
+    fileprivate init(_ request: Request, _ fields: Fields) throws(Problem) {
         range = try fields.bounds()?.range ?? .all
         spaces = try fields.backupSpaces()
         replaces = try fields.flag(.replace) ?? false

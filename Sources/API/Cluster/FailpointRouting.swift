@@ -4,9 +4,9 @@ package import Failpoints
 
 extension Router {
     func failpoints(
-        _ route: Route, _ request: Request, tail: ArraySlice<UInt8>, query: ArraySlice<UInt8>?
+        _ route: Route, _ request: Request, _ fields: Fields, _ tail: ArraySlice<UInt8>
     ) throws(Problem) -> Operation {
-        let pretty = try pretty(query)
+        let pretty = try fields.isPretty()
         guard route == .failpoint else {
             return .failpoints(request.method == .delete ? .clearAll : .list, pretty: pretty)
         }

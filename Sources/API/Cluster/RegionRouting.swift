@@ -50,10 +50,8 @@ package enum RegionQuery: Hashable, Sendable {
 }
 
 extension Router {
-    static func regions(_ query: ArraySlice<UInt8>?) throws(Problem) -> Operation {
-        let fields = try Fields(
-            query: query, allowed: FieldNames(.pretty, .key, .keyBase64, .space, .limit, .cursor))
-        let pretty = try fields.flag(.pretty) ?? false
+    static func regions(_ fields: Fields) throws(Problem) -> Operation {
+        let pretty = try fields.isPretty()
         let limit = try fields.integer(.limit, in: 1...UInt64(RegionQuery.limitMax))
         let from = try position(fields)
         let space = try space(fields)

@@ -5,6 +5,21 @@ internal import Placement
 package import Telemetry
 internal import Transactions
 
+/// A request that a gateway answers at once, and that needs no more rights than its route.
+package enum ServiceRequest: Hashable, Sendable {
+    case limits(pretty: Bool)
+    case status(pretty: Bool)
+    case root(pretty: Bool)
+    case openAPI(OpenAPIForm)
+    indirect case page(PageRequest)
+    case liveness
+    case problem(ProblemCode)
+}
+
+package enum OpenAPIForm: Hashable, Sendable {
+    case yaml, json
+}
+
 extension Response {
     /// Links for the first request of a new user.
     package static func root(version: String, pretty: Bool, requestID: Bytes) -> Response {
@@ -25,22 +40,22 @@ extension Response {
             json.member("compare_and_swap", Route.rawCompareAndSwap.template)
             json.member("touch", Route.rawTouch.template)
             json.member("increment", Route.rawIncrement.template)
-            json.member("versioned_value", VersionedRoute.value.rawValue)
-            json.member("versioned_entry", VersionedRoute.entry.rawValue + "?key=")
-            json.member("versioned_scan", VersionedRoute.scan.rawValue + "?prefix=")
-            json.member("versioned_count", VersionedRoute.count.rawValue + "?prefix=")
+            json.member("versioned_value", Route.value.template)
+            json.member("versioned_entry", Route.entry.template + "?key=")
+            json.member("versioned_scan", Route.scan.template + "?prefix=")
+            json.member("versioned_count", Route.count.template + "?prefix=")
             json.member("watch", Route.watch.template + "?prefix=")
             json.member("changes", Route.changes.template + "?prefix=&since=")
-            json.member("query", VersionedRoute.query.rawValue + "?select=_key&prefix=")
-            json.member("columns", VersionedRoute.columns.rawValue + "?prefix=")
-            json.member("ranges", VersionedRoute.ranges.rawValue + "?prefix=")
-            json.member("current_version", VersionedRoute.version.rawValue)
-            json.member("transaction", VersionedRoute.transaction.rawValue)
-            json.member("undo", VersionedRoute.undo.rawValue)
-            json.member("settings", VersionedRoute.settings.rawValue)
-            json.member("commit", VersionedRoute.commit.rawValue)
-            json.member("locks", VersionedRoute.locks.rawValue)
-            json.member("stored_versions", VersionedRoute.storedVersions.rawValue + "?key=")
+            json.member("query", Route.query.template + "?select=_key&prefix=")
+            json.member("columns", Route.columns.template + "?prefix=")
+            json.member("ranges", Route.ranges.template + "?prefix=")
+            json.member("current_version", Route.version.template)
+            json.member("transaction", Route.transaction.template)
+            json.member("undo", Route.undo.template)
+            json.member("settings", Route.settings.template)
+            json.member("commit", Route.commit.template)
+            json.member("locks", Route.locks.template)
+            json.member("stored_versions", Route.storedVersions.template + "?key=")
             json.member("stores", Route.stores.template)
             json.member("regions", Route.regions.template)
             json.member("moves", Route.moves.template)

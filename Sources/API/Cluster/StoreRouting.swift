@@ -45,26 +45,20 @@ package enum StoreCommand: Hashable, Sendable {
 
 extension Router {
     func stores(
-        _ route: Route, _ request: Request, tail: ArraySlice<UInt8>, query: ArraySlice<UInt8>?
+        _ route: Route, _ request: Request, _ fields: Fields, _ tail: ArraySlice<UInt8>
     ) throws(Problem) -> Operation {
-        guard route != .regions else { return try Self.regions(query) }
-        guard route != .load else { return try Self.load(query) }
-        guard route != .stores || request.method == .post else {
-            return try Self.list(query, request.headers)
-        }
-        let pretty = try pretty(query)
+        let pretty = try fields.isPretty()
         return .stores(try Self.command(route, request, tail: tail), pretty: pretty)
     }
 
-    private static func list(
-        _ query: ArraySlice<UInt8>?, _ headers: RequestHeaders
+    static func listStores(
+        _ fields: Fields, _ headers: RequestHeaders
     ) throws(Problem) -> Operation {
         let isBare = headers[.accept] == nil && headers[.acceptEncoding] == nil
-        let fields = try Fields(query: query, allowed: FieldNames(.pretty, .safeToStop))
         let store = try fields.integer(.safeToStop, in: 1...UInt64(UInt32.max))
         return .stores(
             store.map { .mayStop(StoreID(UInt32($0))) } ?? .list(isBare: isBare),
-            pretty: try fields.flag(.pretty) ?? false)
+            pretty: try fields.isPretty())
     }
 
     private static func command(

@@ -17,12 +17,11 @@ package struct SizeQuery: Hashable, Sendable {
 }
 
 extension Router {
-    static func load(_ query: ArraySlice<UInt8>?) throws(Problem) -> Operation {
-        let fields = try Fields(query: query, allowed: FieldNames(.pretty, .limit))
+    static func load(_ fields: Fields) throws(Problem) -> Operation {
         let limit = try fields.integer(.limit, in: 0...UInt64(Limits.busyKeysMax))
         return .stores(
             .load(keyCount: limit.map { Int($0) } ?? Limits.busyKeysDefault),
-            pretty: try fields.flag(.pretty) ?? false)
+            pretty: try fields.isPretty())
     }
 
     static func sizeQuery(_ request: Request) throws(Problem) -> SizeQuery {

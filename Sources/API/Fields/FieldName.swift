@@ -218,10 +218,12 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         }
     }
 
-    /// The length and the first eight bytes of each name, by raw value.
-    private static let signatures: [(count: Int, head: UInt64)] = allCases.map { name in
+    /// The names with their first eight bytes, by their length.
+    private static let byLength: [[(name: FieldName, head: UInt64)]] = allCases.reduce(into: []) {
+        table, name in
         let text = Bytes(name.text.utf8)
-        return (text.count, text.withUnsafeBytes { head($0) })
+        while table.count <= text.count { table.append([]) }
+        table[text.count].append((name, text.withUnsafeBytes { head($0) }))
     }
 
     private static func head(_ text: UnsafeRawBufferPointer) -> UInt64 {
@@ -230,13 +232,12 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         return word
     }
 
-    // Hot path: for every member of every operation of a batch. It compares two integers per name,
-    // and the bytes only if both are equal.
+    // Hot path: for every member of every operation of a batch. It compares one integer per name
+    // of the same length, and the bytes only if that is equal.
     package init?(_ text: UnsafeRawBufferPointer) {
+        guard text.count < Self.byLength.count else { return nil }
         let wanted = Self.head(text)
-        for (raw, signature) in Self.signatures.enumerated()
-        where signature.head == wanted && signature.count == text.count {
-            let name = Self.allCases[raw]
+        for (name, head) in Self.byLength[text.count] where head == wanted {
             if text.count <= 8 || name.text.utf8.elementsEqual(text) {
                 self = name
                 return
@@ -253,12 +254,13 @@ struct FieldNames: OptionSet, Sendable {
     init(rawValue: UInt128) { self.rawValue = rawValue }
 
     init(_ names: FieldName...) {
-        rawValue = names.reduce(0) { $0 | 1 << UInt128($1.rawValue) }
+        rawValue = names.reduce(0) { $0 | 1 &<< UInt128($1.rawValue) }
     }
 
-    func contains(_ name: FieldName) -> Bool { rawValue & 1 << UInt128(name.rawValue) != 0 }
+    @inline(__always)
+    func contains(_ name: FieldName) -> Bool { rawValue & 1 &<< UInt128(name.rawValue) != 0 }
 
-    mutating func insert(_ name: FieldName) { rawValue |= 1 << UInt128(name.rawValue) }
+    mutating func insert(_ name: FieldName) { rawValue |= 1 &<< UInt128(name.rawValue) }
 
     var names: [FieldName] { rawValue == 0 ? [] : FieldName.allCases.filter { contains($0) } }
 }

@@ -50,7 +50,13 @@ struct Fields {
     /// Members with the value null, which count as omitted: generated clients send every member of
     /// a schema.
     private(set) var nulls = FieldNames()
-    private var values: [(name: FieldName, value: Value)] = []
+    /// Only one of the two lists is used. Members have no references, so their list is cheap to
+    /// fill and clear for each operation of a body.
+    private var members: [(name: FieldName, value: JSONValue)] = []
+    private var parameters: [(name: FieldName, text: Bytes)] = []
+
+    /// A query or an operation seldom has more fields.
+    private static let usualCountMax = 4
 
     init(_ place: Place) { self.place = place }
 
@@ -67,6 +73,7 @@ struct Fields {
     ) throws(Problem) {
         self.init(.query)
         guard let query, !query.isEmpty else { return }
+        parameters.reserveCapacity(Self.usualCountMax)
         for pair in query.split(separator: UInt8(ascii: "&")) {
             let equals = pair.firstIndex(of: UInt8(ascii: "=")) ?? pair.endIndex
             let name = try Self.decoded(pair[..<equals], of: "a parameter's name")
@@ -82,7 +89,9 @@ struct Fields {
                     "This parameter occurs twice. Name the further ones \(further.text).")
             }
             if repeatable.contains(known) { names.subtract(FieldNames(known)) }
-            try add(known, .parameter(value))
+            try refuseRepetition(of: known)
+            names.insert(known)
+            parameters.append((known, value))
         }
     }
 
@@ -107,7 +116,8 @@ struct Fields {
         self.place = place
         names = FieldNames()
         nulls = FieldNames()
-        values.removeAll(keepingCapacity: true)
+        members.removeAll(keepingCapacity: true)
+        members.reserveCapacity(Self.usualCountMax)
         guard object.kind == .object else {
             let pointer =
                 switch place {
@@ -126,23 +136,21 @@ struct Fields {
             guard let name = FieldName(text), allowed.union(unnamed).contains(name) else {
                 throw Self.unknown(Bytes(text), at: place, allowed: allowed)
             }
-            try add(name, .member(value))
+            try refuseRepetition(of: name)
+            guard value.kind != .null else { return nulls.insert(name) }
+            names.insert(name)
+            members.append((name, value))
         }
     }
 
     private typealias FieldError = Problem.FieldError
 
-    private mutating func add(_ name: FieldName, _ value: Value) throws(Problem) {
+    private func refuseRepetition(of name: FieldName) throws(Problem) {
         guard !names.union(nulls).contains(name) else {
             throw .mistake(
                 .invalidArgument, at: place.pointer(to: name.text),
                 "This \(place.noun) occurs twice. Send it once.")
         }
-        if case .member(let json) = value, json.kind == .null { return nulls.insert(name) }
-        names.insert(name)
-        // An operation seldom has more members.
-        if values.isEmpty { values.reserveCapacity(4) }
-        values.append((name, value))
     }
 
     private static func unknown(_ name: Bytes, at place: Place, allowed: FieldNames) -> Problem {
@@ -186,7 +194,8 @@ struct Fields {
 
     private func value(_ name: FieldName) -> Value? {
         guard names.contains(name) else { return nil }
-        return values.first { $0.name == name }?.value
+        for member in members where member.name == name { return .member(member.value) }
+        return parameters.first { $0.name == name }.map { .parameter($0.text) }
     }
 
     /// The conditions of a write. A client that lost the value sends null. If null counted as
@@ -194,9 +203,13 @@ struct Fields {
     private static let conditions = FieldNames(
         .ifEntityTag, .ifVersion, .previousValue, .previousValueBase64, .compare, .until)
 
+    @inline(__always)
     func refuseLostCondition(_ name: FieldName) throws(Problem) {
-        guard nulls.intersection(Self.conditions).contains(name) else { return }
-        throw .mistake(
+        if nulls.contains(name), Self.conditions.contains(name) { throw lostCondition(name) }
+    }
+
+    private func lostCondition(_ name: FieldName) -> Problem {
+        .mistake(
             .invalidArgument, at: place.pointer(to: name.text),
             "Must be \(name == .compare ? "an array" : "a string"). null is refused here, since it "
                 + "could be a value that was lost. "
@@ -206,9 +219,9 @@ struct Fields {
     }
 
     /// Refuses names that are valid in this kind of object, but not together with its other fields.
-    func allowOnly(_ allowed: FieldNames, with what: String) throws(Problem) {
+    func allowOnly(_ allowed: FieldNames, with what: @autoclosure () -> String) throws(Problem) {
         guard let stray = names.subtracting(allowed).names.first else { return }
-        throw mistake(.unknownField, stray, "Does not go with \(what).")
+        throw mistake(.unknownField, stray, "Does not go with \(what()).")
     }
 
     /// Returns `true` or `false`, or nil if the field is absent.
@@ -230,6 +243,8 @@ struct Fields {
                 "Must be true or false, as in \(name.text)=true.")
         }
     }
+
+    func isPretty() throws(Problem) -> Bool { try flag(.pretty) ?? false }
 
     func integer(_ name: FieldName, in range: ClosedRange<UInt64>) throws(Problem) -> UInt64? {
         let number: UInt64?
@@ -301,16 +316,14 @@ struct Fields {
 
     /// Returns all values of a repeatable parameter.
     func parameters(_ name: FieldName) -> [Bytes] {
-        values.compactMap {
-            if $0.name == name, case .parameter(let text) = $0.value { text } else { nil }
-        }
+        parameters.compactMap { $0.name == name ? $0.text : nil }
     }
 
     /// Returns each occurrence of these repeatable parameters, as if it were the only field.
     func occurrences(of wanted: FieldNames) -> [Fields] {
-        values.filter { wanted.contains($0.name) }.map { field in
+        parameters.filter { wanted.contains($0.name) }.map { field in
             var single = Fields(place)
-            (single.names, single.values) = (FieldNames(field.name), [field])
+            (single.names, single.parameters) = (FieldNames(field.name), [field])
             return single
         }
     }
@@ -331,7 +344,7 @@ struct Fields {
     /// Returns the bytes of `name` or of its base64 variant; nil if neither is present.
     func bytes(_ name: FieldName) throws(Problem) -> Bytes? {
         let plain: Bytes? =
-            if case .parameter(let text)? = value(name) {
+            if !parameters.isEmpty, case .parameter(let text)? = value(name) {
                 text
             } else {
                 try text(name) { Bytes($0) }

@@ -33,6 +33,7 @@ extension Fields {
     }
 
     func timeout() throws(Problem) -> Duration? {
+        guard names.contains(.timeout) else { return nil }
         let longest = Limits.requestTimeoutMax.wholeNanoseconds / 1_000_000
         return try integer(.timeout, in: 1...longest).map { .milliseconds(Int64($0)) }
     }
@@ -54,31 +55,10 @@ extension Fields {
 }
 
 extension Route {
-    /// Whether the route can be a read. For a batch this depends on its operations.
-    private func mayRead(_ method: Method) -> Bool {
-        switch self {
-        case .load, .sizes: false
-        case .rawScan, .rawCount, .rawBatch: true
-        case .rawValue, .rawEntry: method == .get || method == .head
-        case .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement, .watch, .changes: false
-        case .backup, .begin, .commitOpen, .rollback, .keepalive, .restore, .restores, .restoreByID:
-            false
-        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
-            .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .query,
-            .columns, .ranges, .limits,
-            .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
-            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move,
-            .moves,
-            .tokens, .token, .ownToken, .failpoints,
-            .failpoint, .page, .unknown:
-            false
-        }
-    }
-
     /// Parameters that clients often send to the wrong method, or that belong in a header field.
     /// They are refused with an explanation.
-    func misplacedParameters(_ method: Method) -> FieldNames {
-        if mayRead(method) { return [] }
+    func misplacedParameters(beside allowed: FieldNames) -> FieldNames {
+        if allowed.isSuperset(of: Fields.ruleNames) { return [] }
         return self == .rawValue
             ? Fields.ruleNames.union(FieldNames(.ifEntityTag, .ifAbsent)) : Fields.ruleNames
     }

@@ -45,8 +45,7 @@ package enum ContentCoding: Hashable, Sendable {
         switch method {
         case .post, .patch: true
         case .put:
-            [.rawEntry, .failpoint].contains(
-                Route.of(target.prefix { $0 != UInt8(ascii: "?") }).route)
+            [.rawEntry, .failpoint].contains(Route(target: target))
         case .get, .head, .delete, .options, .other: false
         }
     }

@@ -21,8 +21,8 @@ package enum CrossOrigin {
 
     package static func isOpen(_ method: Method, _ target: Bytes) -> Bool {
         if method.isSafe { return true }
-        let route = Route.of(target.prefix { $0 != UInt8(ascii: "?") }).route
-        return route.isRaw || (route.versioned != nil && route != .settings)
+        let route = Route(target: target)
+        return route.kind == .raw || (route.kind == .versioned && route != .settings)
     }
 
     /// Whether a browser asks which requests a page may send.

@@ -8,7 +8,7 @@ internal import Commands
 internal import Transactions
 
 extension CommandRequest {
-    mutating func identify(by request: Request, orByAliasOn route: VersionedRoute) throws(Problem) {
+    mutating func identify(by request: Request, orByAliasOn route: Route) throws(Problem) {
         guard let alias = request.headers[.xIdempotencyKey], request.headers[.idempotencyKey] == nil
         else { return try identify(by: request) }
         // An unset variable leaves an empty name, which different requests would share.

@@ -5,7 +5,7 @@ internal import Transactions
 
 extension Router {
     func call(
-        _ route: VersionedRoute, _ request: Request, _ query: Fields, _ tail: ArraySlice<UInt8>
+        _ route: Route, _ request: Request, _ query: Fields, _ tail: ArraySlice<UInt8>
     ) throws(Problem) -> CommandRequest {
         try request.refuseIdempotencyKeyOfStep()
         var call = OpenCall(route == .batch ? .step : .begin, OpenID(anchor: .least))
@@ -161,7 +161,7 @@ extension Request {
     /// Whether it begins, continues or commits an open transaction.
     // Hot path: every request over HTTP/1.
     package var mayWaitForLock: Bool {
-        if method == .post, target.starts(with: VersionedRoute.begin.rawValue.utf8) {
+        if method == .post, Route.begin.isPrefix(of: target) {
             return [.begin, .commitOpen].contains(Route(target: target))
         }
         guard let query = target.firstIndex(of: UInt8(ascii: "?")) else { return false }

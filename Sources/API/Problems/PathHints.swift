@@ -80,7 +80,7 @@ extension Route {
         if route("/v1/raw/" + name) == .rawCompareAndSwap {
             return "For the keys of /v1/kv, use If-Match, or compare in /v1/txn."
         }
-        let known = allCases.filter { $0 != .unknown && $0.isRaw == isRaw }.map(\.template)
+        let known = allCases.filter { $0 != .unknown && ($0.kind == .raw) == isRaw }.map(\.template)
         for base in bases {
             let own = known.filter { path in bases.first(where: path.hasPrefix) == base }
             let names = own.map { String($0.dropFirst(base.count)) }

@@ -4,54 +4,23 @@ internal import Commands
 internal import Raw
 private import Telemetry
 
-extension Router {
-    func rawRequest(
-        _ route: Route, _ request: Request, tail: ArraySlice<UInt8>, query: ArraySlice<UInt8>?
-    ) throws(Problem) -> CommandRequest {
-        let preconditions = try Self.preconditions(route, request)
-        try Self.refuseCodings(request)
-        let misplaced = route.misplacedParameters(request.method)
-        let fields = try Fields(
-            query: query, allowed: Self.parameters(route, request.method).union(misplaced),
-            unnamed: misplaced)
-        try fields.refuse(misplaced)
-        var raw =
-            switch route {
-            case .rawValue: try value(request, fields, tail, preconditions)
-            case .rawEntry: try entry(request, fields, preconditions)
-            case .rawScan: try scan(request, fields)
-            case .rawCount: try count(fields)
-            case .rawBatch: try batch(request)
-            case .rawDeleteRange: try alone(.deleteRange, request)
-            case .rawCompareAndSwap: try alone(.compareAndSwap, request)
-            case .rawTouch: try alone(.touch, request)
-            case .rawIncrement: try alone(.increment, request)
-            case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
-                .watch, .changes, .query, .columns, .ranges,
-                .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions,
-                .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness,
-                .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
-                .split, .merge, .move, .moves, .tokens, .token, .ownToken, .failpoints, .failpoint,
-                .page,
-                .backup, .begin, .commitOpen, .rollback, .keepalive, .restore, .restores,
-                .restoreByID, .load, .sizes, .unknown:
-                throw Problem(.internal, "\(route.template) does not belong to the raw space.")
-            }
-        raw.answer.isPretty = try fields.flag(.pretty) ?? false
-        raw.answer.forcesBase64 = try fields.forcesBase64()
-        try raw.checkTakesRule(fields)
-        raw.rule = try fields.readRule()
-        raw.timeout = try fields.timeout()
-        guard raw.timeout == nil || request.headers[.requestTimeout] == nil else {
-            throw fields.mistake(
-                .invalidArgument, .timeout, "Give timeout_ms or Request-Timeout, not both.")
-        }
-        return raw
+extension CommandRequest {
+    /// Reads the parameters that the routes of the raw space have in common.
+    mutating func takeRawOptions(_ fields: Fields) throws(Problem) {
+        guard !fields.names.isEmpty else { return }
+        answer.isPretty = try fields.isPretty()
+        answer.forcesBase64 = try fields.forcesBase64()
+        try checkTakesRule(fields)
+        rule = try fields.readRule()
     }
+}
+
+extension Router {
+    private static let jsonType = Bytes(ContentType.json.rawValue.utf8)
 
     /// Reads the conditional header fields. Other routes than a value and the writes of an entry
     /// would ignore them, so they are refused there.
-    private static func preconditions(
+    static func rawPreconditions(
         _ route: Route, _ request: Request
     ) throws(Problem) -> Preconditions {
         let preconditions = try Preconditions(request.headers)
@@ -88,48 +57,9 @@ extension Router {
         }
     }
 
-    private static func parameters(_ route: Route, _ method: Method) -> FieldNames {
-        ownParameters(route, method).union(Fields.ruleNames).union(FieldNames(.timeout))
-    }
-
-    private static func ownParameters(_ route: Route, _ method: Method) -> FieldNames {
-        let shown = FieldNames(.pretty, .encoding)
-        switch route {
-        case .rawValue:
-            return switch method {
-            case .put: shown.union(FieldNames(.timeToLive, .returnPrevious))
-            case .delete: shown.union(FieldNames(.returnPrevious))
-            case .get, .head, .post, .options, .patch, .other: []
-            }
-        case .rawEntry:
-            let key = FieldNames(.key, .keyBase64)
-            return switch method {
-            case .put: shown
-            case .delete: shown.union(key).union(FieldNames(.ifEntityTag, .returnPrevious))
-            case .get, .head, .post, .options, .patch, .other: shown.union(key)
-            }
-        case .rawScan: return shown.union(Fields.scanNames)
-        case .rawCount: return Fields.boundNames.union(FieldNames(.pretty))
-        // These responses contain neither keys nor values.
-        case .rawDeleteRange, .rawTouch, .rawIncrement: return FieldNames(.pretty)
-        case .rawBatch, .rawCompareAndSwap: return shown
-        case .backup, .begin, .commitOpen, .rollback, .keepalive, .restore, .restores, .restoreByID:
-            return []
-        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
-            .watch, .changes, .query, .columns, .ranges,
-            .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
-            .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
-            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move,
-            .moves,
-            .tokens, .token, .ownToken, .load, .sizes, .failpoints,
-            .failpoint, .page, .unknown:
-            return []
-        }
-    }
-
     // MARK: Values as bodies
 
-    private func value(
+    func rawValue(
         _ request: Request, _ fields: Fields, _ tail: ArraySlice<UInt8>,
         _ preconditions: Preconditions
     ) throws(Problem) -> CommandRequest {
@@ -201,7 +131,7 @@ extension Router {
 
     // MARK: JSON bodies
 
-    private func entry(
+    func rawEntry(
         _ request: Request, _ fields: Fields, _ preconditions: Preconditions
     ) throws(Problem) -> CommandRequest {
         switch request.method {
@@ -242,7 +172,7 @@ extension Router {
         return preconditions.writeCondition()
     }
 
-    private func scan(_ request: Request, _ fields: Fields) throws(Problem) -> CommandRequest {
+    func rawScan(_ request: Request, _ fields: Fields) throws(Problem) -> CommandRequest {
         let (scan, cursor) = try fields.scan()
         let isLines = Self.prefers(.ndjson, request.headers)
         return CommandRequest(
@@ -264,13 +194,13 @@ extension Router {
         }
     }
 
-    private func count(_ fields: Fields) throws(Problem) -> CommandRequest {
+    func rawCount(_ fields: Fields) throws(Problem) -> CommandRequest {
         CommandRequest(
             commands: [.raw(.count(try fields.bounds()?.range ?? .all))],
             answer: AnswerFormat(.json(.count)))
     }
 
-    private func batch(_ request: Request) throws(Problem) -> CommandRequest {
+    func rawBatch(_ request: Request) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: FieldNames(.operations)) {
             (body, fields) throws(Problem) in
             try RawOperation.batch(body, fields)
@@ -278,7 +208,7 @@ extension Router {
     }
 
     /// Reads an operation with its own path, which has the same fields as in a batch.
-    private func alone(
+    func rawAlone(
         _ operation: RawOperation, _ request: Request
     ) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: operation.names) { (_, fields) throws(Problem) in
@@ -301,7 +231,7 @@ extension Router {
         try request.refuseForm()
         let mediaType = request.headers[.contentType]?.prefix { $0 != UInt8(ascii: ";") }
         let isJSON = mediaType.map {
-            $0.trimmingSpace.elementsEqual("application/json".utf8) { $0 == $1 || $0 | 0x20 == $1 }
+            $0.trimmingSpace.elementsEqual(jsonType) { $0 == $1 || $0 | 0x20 == $1 }
         }
         guard isJSON == true else {
             var problem = Problem.mistake(

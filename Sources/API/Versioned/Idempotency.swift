@@ -53,7 +53,10 @@ extension Request {
     /// indentation of the response may differ when the request is repeated.
     fileprivate var fingerprint: Fingerprint {
         let question = target.firstIndex(of: UInt8(ascii: "?")) ?? target.endIndex
-        var text = Bytes(method.name.utf8) + target[..<question]
+        // The capacity suffices for the method and the fingerprint of the body.
+        var text = Bytes(capacity: target.count + 32)
+        text += method.name.utf8
+        text += target[..<question]
         let parameters = target[question...].dropFirst().split(separator: UInt8(ascii: "&"))
         for parameter in parameters {
             let name = parameter.prefix { $0 != UInt8(ascii: "=") }
@@ -71,18 +74,26 @@ extension Request {
     }
 }
 
-extension VersionedRoute {
-    /// Every write of keys or settings except a batch accepts the key.
-    func refuseIdempotencyKey(_ request: Request) throws(Problem) {
-        guard request.headers[.idempotencyKey] != nil,
-            request.method.isSafe || self == .batch || self == .outcome || self == .query
-        else { return }
-        throw .mistake(
-            .idempotencyUnsupported, at: HeaderName.idempotencyKey.rawValue,
-            self == .batch
-                ? "A batch is many transactions, so no single outcome could be recorded. Use "
-                    + "/v1/txn, which carries out all operations or none."
-                : "This request can be repeated as it is. Leave it out.")
+extension Route {
+    /// Every write of versioned keys or settings except a batch accepts the key. The routes of the
+    /// service ignore it.
+    func refuseIdempotencyKey(_ method: Method) throws(Problem) {
+        let reason: String
+        switch kind {
+        case .raw:
+            reason =
+                "The raw space does not store idempotency keys. "
+                + "Leave it out; If-None-Match: * or If-Match make a retry safe."
+        case .versioned where self == .batch:
+            reason =
+                "A batch is many transactions, so no single outcome could be recorded. Use "
+                + "/v1/txn, which carries out all operations or none."
+        case .versioned where method.isSafe || self == .outcome || self == .query, .tokens:
+            reason = "This request can be repeated as it is. Leave it out."
+        case .backup: reason = "Backups and restores store no idempotency keys. Leave it out."
+        case .versioned, .watch, .service, .failpoints, .page: return
+        }
+        throw .mistake(.idempotencyUnsupported, at: HeaderName.idempotencyKey.rawValue, reason)
     }
 }
 

@@ -13,25 +13,31 @@ enum VersionedOperation: String, CaseIterable {
     case touch
     case increment
 
+    // The sets of the frequent operations are built once, not for each element of a body.
+    private static let keyNames = FieldNames(.key, .keyBase64)
+    private static let putNames = keyNames.union(
+        FieldNames(.value, .valueBase64, .timeToLive, .returnPrevious))
+    private static let deleteNames = keyNames.union(FieldNames(.returnPrevious))
+    private static let conditionNames = FieldNames(.ifVersion, .ifAbsent)
+
     /// The fields of its object, less `op`.
     private var names: FieldNames {
-        let key = FieldNames(.key, .keyBase64)
-        return switch self {
-        case .get: key
-        case .put: key.union(FieldNames(.value, .valueBase64, .timeToLive, .returnPrevious))
-        case .delete: key.union(FieldNames(.returnPrevious))
+        switch self {
+        case .get: Self.keyNames
+        case .put: Self.putNames
+        case .delete: Self.deleteNames
         case .scan: Fields.scanNames.subtracting(FieldNames(.cursor))
         case .count: Fields.boundNames
         case .deleteRange: Fields.boundNames.union(FieldNames(.all, .dryRun))
-        case .touch: key.union(FieldNames(.timeToLive, .persist))
-        case .increment: key.union(FieldNames(.delta, .timeToLive))
+        case .touch: Self.keyNames.union(FieldNames(.timeToLive, .persist))
+        case .increment: Self.keyNames.union(FieldNames(.delta, .timeToLive))
         }
     }
 
     /// Conditions on the one key that a write changes. In a transaction `compare` has them.
     private var conditionNames: FieldNames {
         switch self {
-        case .put, .delete, .touch, .increment: FieldNames(.ifVersion, .ifAbsent)
+        case .put, .delete, .touch, .increment: Self.conditionNames
         case .get, .scan, .count, .deleteRange: []
         }
     }
@@ -199,21 +205,26 @@ extension Fields {
     /// An element of `compare`.
     func comparison() throws(Problem) -> Transaction.Comparison {
         let key = try key()
-        var found: [Transaction.Comparison.Expectation] = []
-        if let exists = try flag(.exists) { found.append(exists ? .present : .absent) }
-        if let version = try timestamp(.version) { found.append(.version(version)) }
-        if let value = try optionalValue(.value) { found.append(.value(value)) }
-        if let value = try optionalValue(.notEqual) { found.append(.otherValue(than: value)) }
-        for (name, order) in Self.orders {
-            if let bound = try signedInteger(name) { found.append(.number(order, bound)) }
+        var found: Transaction.Comparison.Expectation?
+        var count = 0
+        func add(_ expectation: Transaction.Comparison.Expectation) {
+            found = expectation
+            count += 1
         }
-        guard found.count == 1 else {
+        if let exists = try flag(.exists) { add(exists ? .present : .absent) }
+        if let version = try timestamp(.version) { add(.version(version)) }
+        if let value = try optionalValue(.value) { add(.value(value)) }
+        if let value = try optionalValue(.notEqual) { add(.otherValue(than: value)) }
+        for (name, order) in Self.orders where names.contains(name) {
+            if let bound = try signedInteger(name) { add(.number(order, bound)) }
+        }
+        guard let found, count == 1 else {
             throw mistake(
                 .invalidArgument, .exists,
                 "Give one of exists, version, value, not_equal, less, at_most, greater and "
                     + "at_least. Two conditions on one key are two elements of compare.")
         }
-        return .init(key, found[0])
+        return .init(key, found)
     }
 
     private static let orders: [(FieldName, Transaction.Comparison.Order)] = [

@@ -4,64 +4,35 @@ internal import Base
 internal import Commands
 internal import Transactions
 
+extension CommandRequest {
+    /// Reads the parameters and header fields that the versioned routes have in common.
+    mutating func takeVersionedOptions(
+        _ route: Route, _ request: Request, _ fields: Fields, _ preconditions: Preconditions
+    ) throws(Problem) {
+        if fields.isStep(on: route) || route == .scan && cursor?.transaction != nil {
+            try becomeStep(request, fields)
+        }
+        answer.alteredVersions = preconditions.ifMatch?.alteredVersions ?? []
+        try identify(by: request, orByAliasOn: route)
+        answer.isPretty = try fields.isPretty()
+        answer.forcesBase64 = try fields.forcesBase64()
+        if route == .batch { try readBatch(at: fields.asOf(), fields) }
+        try takeReplicaOptions(fields)
+        if route == .scan { keepScanOnReplicas(fields) }
+    }
+}
+
 extension Router {
-    func versionedRequest(
-        _ route: VersionedRoute, _ request: Request, tail: ArraySlice<UInt8>,
-        query: ArraySlice<UInt8>?
-    ) throws(Problem) -> CommandRequest {
+    static func versionedPreconditions(
+        _ route: Route, _ request: Request
+    ) throws(Problem) -> Preconditions {
         let preconditions = try Preconditions(request.headers)
         guard preconditions.isEmpty || route == .value || route == .entry else {
             throw .mistake(
                 .invalidArgument, at: HeaderName.ifMatch.rawValue,
                 "Conditions in header fields go with one key; put them into compare of /v1/txn.")
         }
-        try Self.refuseCodings(request)
-        let fields = try Fields(
-            query: query, allowed: route.parameters(request.method),
-            repeatable: FieldNames(.conditions))
-        let isStep = !fields.names.isDisjoint(with: route.stepParameters(request.method))
-        var made =
-            switch route {
-            case .value: try value(request, fields, tail, preconditions)
-            case .entry: try entry(request, fields, preconditions)
-            case .scan: try scan(request, fields)
-            case .count:
-                Self.alone(
-                    .count(try fields.bounds()?.range ?? .all), .count, at: try fields.asOf())
-            case .query: try self.query(request, fields)
-            case .columns: try columns(fields)
-            case .ranges: try ranges(fields)
-            case .version: try version(fields)
-            case .batch where isStep, .begin, .commitOpen, .rollback, .keepalive:
-                try call(route, request, fields, tail)
-            case .batch: try batch(request)
-            case .transaction: try transaction(request)
-            case .commit: try commit(request)
-            case .outcome: try outcome(tail)
-            case .deleteRange: try alone(.deleteRange, request)
-            case .touch: try alone(.touch, request)
-            case .increment: try alone(.increment, request)
-            case .undo: try undo(request)
-            case .settings: try settings(request)
-            case .locks: try inspection(of: nil, fields)
-            case .storedVersions: try inspection(of: fields.key(), fields)
-            }
-        if isStep || route == .scan && made.cursor?.transaction != nil {
-            try made.becomeStep(request, fields)
-        }
-        made.answer.alteredVersions = preconditions.ifMatch?.alteredVersions ?? []
-        try made.identify(by: request, orByAliasOn: route)
-        made.answer.isPretty = try fields.flag(.pretty) ?? false
-        made.answer.forcesBase64 = try fields.forcesBase64()
-        if route == .batch { try made.readBatch(at: fields.asOf(), fields) }
-        try made.takeReplicaOptions(fields)
-        if route == .scan { made.keepScanOnReplicas(fields) }
-        made.timeout = try fields.timeout()
-        guard made.timeout == nil || request.headers[.requestTimeout] == nil else {
-            throw fields.mistake(
-                .invalidArgument, .timeout, "Give timeout_ms or Request-Timeout, not both.")
-        }
-        return made
+        return preconditions
     }
 
     private static func alone(
@@ -77,7 +48,7 @@ extension Router {
 
     // MARK: One key
 
-    private func value(
+    func value(
         _ request: Request, _ fields: Fields, _ tail: ArraySlice<UInt8>,
         _ preconditions: Preconditions
     ) throws(Problem) -> CommandRequest {
@@ -109,7 +80,7 @@ extension Router {
         return alone(operation, .written(isCreation: isCreation), comparisons: comparisons)
     }
 
-    private func entry(
+    func entry(
         _ request: Request, _ fields: Fields, _ preconditions: Preconditions
     ) throws(Problem) -> CommandRequest {
         switch request.method {
@@ -146,7 +117,7 @@ extension Router {
     }
 
     /// An operation that has a path of its own, with the same fields as in a batch.
-    private func alone(
+    func alone(
         _ operation: VersionedOperation, _ request: Request,
         _ preconditions: Preconditions = Preconditions()
     ) throws(Problem) -> CommandRequest {
@@ -159,7 +130,7 @@ extension Router {
 
     // MARK: Many keys
 
-    private func scan(_ request: Request, _ fields: Fields) throws(Problem) -> CommandRequest {
+    func scan(_ request: Request, _ fields: Fields) throws(Problem) -> CommandRequest {
         let (scan, cursor) = try fields.scan(ofVersions: true)
         let at = try fields.timestamp(.at)
         if let at, let pinned = cursor.version, at != pinned {
@@ -184,14 +155,18 @@ extension Router {
             use: use)
     }
 
-    private func version(_ fields: Fields) throws(Problem) -> CommandRequest {
+    func count(_ fields: Fields) throws(Problem) -> CommandRequest {
+        Self.alone(.count(try fields.bounds()?.range ?? .all), .count, at: try fields.asOf())
+    }
+
+    func version(_ fields: Fields) throws(Problem) -> CommandRequest {
         CommandRequest(
             commands: [.transaction(Transaction(then: [], asOf: try fields.pastState()))],
             answer: AnswerFormat(.versioned(.version)))
     }
 
     /// Operations that are independent of each other, in order.
-    private func batch(_ request: Request) throws(Problem) -> CommandRequest {
+    func batch(_ request: Request) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: FieldNames(.operations)) {
             (body, fields) throws(Problem) in
             var commands: [Command] = []
@@ -215,7 +190,7 @@ extension Router {
         }
     }
 
-    private func transaction(_ request: Request) throws(Problem) -> CommandRequest {
+    func transaction(_ request: Request) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: FieldNames(.compare, .then, .otherwise)) {
             (body, fields) throws(Problem) in
             var transaction = Transaction(comparisons: try Self.compare(body, fields), then: [])
@@ -238,7 +213,7 @@ extension Router {
     }
 
     /// What became of a request whose response was lost.
-    private func outcome(_ id: ArraySlice<UInt8>) throws(Problem) -> CommandRequest {
+    func outcome(_ id: ArraySlice<UInt8>) throws(Problem) -> CommandRequest {
         let identity = try TransactionIdentity(id: id)
         if let open = OpenID(anchor: identity.anchor, name: identity.name) {
             var call = OpenCall(.status, open)
@@ -313,10 +288,11 @@ extension Router {
         _ take: (Transaction.Operation, Fields) throws(Problem) -> Void
     ) throws(Problem) {
         var element = Fields(.body)
+        let unnamed = FieldNames(.cursor)
         try forEachElement(of: body, name, fields) { (value, index) throws(Problem) in
             try element.read(
                 value, at: .element(name, index), allowed: VersionedOperation.allNames,
-                unnamed: FieldNames(.cursor))
+                unnamed: unnamed)
             let operation = try VersionedOperation.read(element, inTransaction: inTransaction).1
             try take(operation, element)
         }
@@ -355,6 +331,14 @@ extension Router {
 }
 
 extension Fields {
+    private static let stepNames = FieldNames(.transaction, .wait, .lock)
+
+    /// Whether the parameters make the request a step of an open transaction. The requests that
+    /// begin and commit one have a `wait_seconds` of their own.
+    func isStep(on route: Route) -> Bool {
+        !names.isDisjoint(with: Self.stepNames) && route != .begin && route != .commitOpen
+    }
+
     /// The state that a read is to see.
     func asOf() throws(Problem) -> Transaction.AsOf {
         try timestamp(.at).map { .version($0) } ?? .latest

@@ -51,21 +51,14 @@ package struct WatchRequest: Hashable, Sendable {
 
 extension Router {
     func watch(
-        _ route: Route, _ request: Request, query: ArraySlice<UInt8>?
+        _ route: Route, _ request: Request, _ fields: Fields
     ) throws(Problem) -> WatchRequest {
-        let own = route == .watch ? FieldNames(.initial) : FieldNames(.wait, .pretty)
-        let shared = FieldNames(.key, .keyBase64, .since, .keysOnly, .previous, .encoding)
-        let fields = try Fields(
-            query: query,
-            allowed: Fields.boundNames.union(shared).union(own).union(Fields.furtherKeys),
-            repeatable: Fields.furtherKeys)
-
         var format = WatchFormat(Self.prefers(.ndjson, request.headers) ? .lines : .events)
         if route == .changes {
             let seconds = try fields.integer(.wait, in: 0...Limits.changesWaitSecondsMax)
             format.form = .answer(
                 wait: .seconds(seconds ?? Limits.changesWaitSecondsDefault),
-                isPretty: try fields.flag(.pretty) ?? false)
+                isPretty: try fields.isPretty())
         }
         format.detail.hasValues = try fields.flag(.keysOnly) != true
         format.detail.hasPrevious = try fields.flag(.previous) ?? false
@@ -95,7 +88,7 @@ extension Router {
 }
 
 extension Fields {
-    fileprivate static let furtherKeys = FieldNames(
+    static let furtherKeys = FieldNames(
         .orKey, .orKeyBase64, .orPrefix, .orPrefixBase64)
 
     fileprivate func watchedRanges() throws(Problem) -> [KeyRange] {
@@ -140,6 +133,6 @@ extension Fields {
 extension Request {
     /// Whether the response may take minutes although nothing is wrong.
     package var isLongPoll: Bool {
-        target.starts(with: Route.changes.template.utf8)
+        Route.changes.isPrefix(of: target)
     }
 }

@@ -164,7 +164,7 @@ extension HTTP2Session {
             slab[index].target = Bytes(value)
         case (10, UInt8(ascii: "a")):
             slab[index].hasAuthority = true
-            if let approved = approvedAuthority, value.elementsEqual(approved) { return }
+            if let approved = approvedAuthority, equalBytes(value, approved) { return }
             slab[index].authority = Bytes(value)
         default: break
         }

@@ -72,3 +72,8 @@ func lowered(_ byte: UInt8) -> UInt8 {
 func equalIgnoringCase(_ a: some Collection<UInt8>, _ b: some Collection<UInt8>) -> Bool {
     a.count == b.count && zip(a, b).allSatisfy { lowered($0) == lowered($1) }
 }
+
+/// `elementsEqual` would compare byte by byte.
+func equalBytes(_ a: UnsafeBufferPointer<UInt8>, _ b: Bytes) -> Bool {
+    b.withUnsafeBytes { compareBytes(UnsafeRawBufferPointer(a), $0) == 0 }
+}

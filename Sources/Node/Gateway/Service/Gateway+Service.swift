@@ -12,6 +12,22 @@ extension Gateway {
     ) -> Response {
         let requestID = context.requestID
         switch operation {
+        case .service(let request): return response(to: request, requestID, at: now)
+        case .readiness(let verbose, let serving):
+            let leader = routing.leader(of: .first)
+            let checks =
+                serving ? health.servingChecks(leader: leader) : health.checks(leader: leader)
+            return access.allows(.monitor, to: context)
+                ? .readiness(checks, verbose: verbose, requestID: requestID)
+                : .concealedReadiness(checks, requestID: requestID)
+        case .backup, .commands, .watch, .metrics, .failpoints, .stores, .tokens:
+            invariant(false, "\(context.route) is not answered by the gateway alone")
+            return Response(Problem(.internal, "No answer."), requestID: requestID)
+        }
+    }
+
+    private func response(to request: ServiceRequest, _ requestID: Bytes, at now: Now) -> Response {
+        switch request {
         case .limits(let pretty): return .limits(pretty: pretty, requestID: requestID)
         case .status(let pretty):
             let report = health.report(on: info, leader: routing.leader(of: .first), at: now)
@@ -21,17 +37,7 @@ extension Gateway {
         case .openAPI(let form): return .openAPI(form, requestID: requestID)
         case .page(let request): return .page(request, requestID: requestID)
         case .liveness: return .liveness(requestID: requestID)
-        case .readiness(let verbose, let serving):
-            let leader = routing.leader(of: .first)
-            let checks =
-                serving ? health.servingChecks(leader: leader) : health.checks(leader: leader)
-            return access.allows(.monitor, to: context)
-                ? .readiness(checks, verbose: verbose, requestID: requestID)
-                : .concealedReadiness(checks, requestID: requestID)
         case .problem(let code): return .explanation(of: code, requestID: requestID)
-        case .backup, .commands, .watch, .metrics, .failpoints, .stores, .tokens:
-            invariant(false, "\(context.route) is not answered by the gateway alone")
-            return Response(Problem(.internal, "No answer."), requestID: requestID)
         }
     }
 

@@ -54,7 +54,7 @@ package struct AnyRequests: SteadyWorkload {
             let words = text.split { "?&={}[],:\"".utf8.contains($0) }
             used.formUnion(words.map { String(decoding: $0, as: UTF8.self) })
         }
-        let paths = Route.allCases.filter { $0.versioned != nil || $0.template.contains("/raw/") }
+        let paths = Route.allCases.filter { $0.kind == .versioned || $0.kind == .raw }
             .map(\.template).filter { !$0.contains("{") }
         return (paths + FieldName.allCases.map(\.text)).filter { !used.contains($0) }
     }

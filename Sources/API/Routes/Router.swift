@@ -29,12 +29,12 @@ package struct Router: Sendable {
                     result: .success(.commands(CommandRequest(reading: try Self.pathKey(tail)))))
             }
             guard route != .unknown else { throw Route.notFound(path) }
-            guard hasFailpoints || !route.isDebug else {
+            guard hasFailpoints || route.kind != .failpoints else {
                 throw Problem(
                     .routeNotFound,
                     "Failpoints are disabled; start the node with --enable-failpoints.")
             }
-            guard route.methods.contains(request.method) else {
+            guard let allowed = route.parameters(request.method) else {
                 let advice =
                     (route == .rawValue || route == .value) && request.method == .post
                     ? " PUT writes a value (curl: -T FILE, or -X PUT -d TEXT)." : ""
@@ -48,23 +48,12 @@ package struct Router: Sendable {
                     "This header field occurs twice. Send it once.")
             }
             if let field = request.headers[.requestTimeout] { timeout = try Self.timeout(field) }
-            try route.versioned?.refuseIdempotencyKey(request)
-            if route.isRaw, request.headers[.idempotencyKey] != nil {
-                throw .mistake(
-                    .idempotencyUnsupported, at: HeaderName.idempotencyKey.rawValue,
-                    "The raw space does not store idempotency keys. "
-                        + "Leave it out; If-None-Match: * or If-Match make a retry safe.")
+            if request.headers[.idempotencyKey] != nil {
+                try route.refuseIdempotencyKey(request.method)
             }
-            let operation = try operation(route, request, tail: tail, query: query)
-            if case .commands(let made) = operation {
-                timeout = made.timeout ?? timeout
-                if let call = made.commands[0].call {
-                    timeout = min(timeout + call.wait, Limits.requestTimeoutMax)
-                }
-            }
-            if case .stores(.settings(_, let rest), _) = operation {
-                timeout = rest.timeout ?? timeout
-            }
+            let conditions = try Self.checkHeaders(of: request, on: route)
+            let fields = try Self.fields(query, allowed: allowed, on: route)
+            let operation = try operation(route, request, tail, fields, conditions, &timeout)
             return Routed(
                 route: route, requestID: requestID, timeout: timeout, result: .success(operation))
         } catch {
@@ -73,57 +62,134 @@ package struct Router: Sendable {
         }
     }
 
+    /// Refuses the header fields that the route does not take, and returns the conditions on a key.
+    private static func checkHeaders(
+        of request: Request, on route: Route
+    ) throws(Problem) -> Preconditions {
+        switch route.kind {
+        case .raw, .versioned:
+            let conditions =
+                try route.kind == .raw
+                ? rawPreconditions(route, request) : versionedPreconditions(route, request)
+            try refuseCodings(request)
+            return conditions
+        case .tokens: _ = try mustBeNew(request)
+        case .watch, .backup, .service, .failpoints, .page: break
+        }
+        return Preconditions()
+    }
+
+    private static let repeatable = Fields.furtherKeys.union(FieldNames(.conditions))
+
+    private static func fields(
+        _ query: ArraySlice<UInt8>?, allowed: FieldNames, on route: Route
+    ) throws(Problem) -> Fields {
+        guard let query, route.kind != .page else { return Fields(.query) }
+        let misplaced = route.kind == .raw ? route.misplacedParameters(beside: allowed) : []
+        let fields = try Fields(
+            query: query, allowed: allowed.union(misplaced), unnamed: misplaced,
+            repeatable: repeatable)
+        try fields.refuse(misplaced)
+        return fields
+    }
+
+    /// Calls the parser of the route. The routes for keys then get their common parameters.
     private func operation(
-        _ route: Route, _ request: Request, tail: ArraySlice<UInt8>, query: ArraySlice<UInt8>?
+        _ route: Route, _ request: Request, _ tail: ArraySlice<UInt8>, _ fields: Fields,
+        _ conditions: Preconditions, _ timeout: inout Duration
     ) throws(Problem) -> Operation {
+        let made: CommandRequest
         switch route {
-        case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
-            .rawCompareAndSwap, .rawTouch, .rawIncrement:
-            return .commands(try rawRequest(route, request, tail: tail, query: query))
-        case .value, .entry, .scan, .count, .query, .columns, .ranges, .version, .batch,
-            .transaction, .commit, .outcome, .begin, .commitOpen, .rollback, .keepalive,
-            .deleteRange, .touch, .increment, .undo, .settings,
-            .locks, .storedVersions:
-            guard let versioned = route.versioned else { throw Route.notFound(tail) }
-            let made = try versionedRequest(versioned, request, tail: tail, query: query)
-            return versioned == .settings ? try settings(request, then: made) : .commands(made)
-        case .watch, .changes: return .watch(try watch(route, request, query: query))
-        case .limits: return .limits(pretty: try pretty(query))
-        case .status: return .status(pretty: try pretty(query))
-        case .root: return .root(pretty: try pretty(query))
-        case .openAPIYAML:
-            _ = try Fields(query: query, allowed: [])
-            return .openAPI(.yaml)
-        case .openAPIJSON:
-            _ = try Fields(query: query, allowed: [])
-            return .openAPI(.json)
-        case .page: return .page(try PageRequest(tail: tail))
-        case .liveness:
-            _ = try Fields(query: query, allowed: [])
-            return .liveness
-        case .metrics:
-            _ = try Fields(query: query, allowed: [])
-            let accepted = request.headers.fields.filter { $0.name == .accept }.map(\.value)
-            return .metrics(ExpositionFormat(accept: accepted))
-        case .problem:
-            _ = try Fields(query: query, allowed: [])
-            return .problem(try Self.problemCode(tail))
-        case .readiness:
-            let fields = try Fields(query: query, allowed: FieldNames(.verbose, .serving))
-            return .readiness(
-                verbose: try fields.flag(.verbose) ?? false,
-                serving: try fields.flag(.serving) ?? false)
-        case .stores, .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move,
-            .moves,
-            .load, .sizes:
-            return try stores(route, request, tail: tail, query: query)
-        case .tokens, .token, .ownToken: return try tokens(route, request, tail: tail, query: query)
+        case .rawValue: made = try rawValue(request, fields, tail, conditions)
+        case .rawEntry: made = try rawEntry(request, fields, conditions)
+        case .rawScan: made = try rawScan(request, fields)
+        case .rawCount: made = try rawCount(fields)
+        case .rawBatch: made = try rawBatch(request)
+        case .rawDeleteRange: made = try rawAlone(.deleteRange, request)
+        case .rawCompareAndSwap: made = try rawAlone(.compareAndSwap, request)
+        case .rawTouch: made = try rawAlone(.touch, request)
+        case .rawIncrement: made = try rawAlone(.increment, request)
+        case .value: made = try value(request, fields, tail, conditions)
+        case .entry: made = try entry(request, fields, conditions)
+        case .scan: made = try scan(request, fields)
+        case .count: made = try count(fields)
+        case .query: made = try query(request, fields)
+        case .columns: made = try columns(fields)
+        case .ranges: made = try ranges(fields)
+        case .version: made = try version(fields)
+        case .batch where fields.isStep(on: route), .begin, .commitOpen, .rollback, .keepalive:
+            made = try call(route, request, fields, tail)
+        case .batch: made = try batch(request)
+        case .transaction: made = try transaction(request)
+        case .commit: made = try commit(request)
+        case .outcome: made = try outcome(tail)
+        case .deleteRange: made = try alone(.deleteRange, request)
+        case .touch: made = try alone(.touch, request)
+        case .increment: made = try alone(.increment, request)
+        case .undo: made = try undo(request)
+        case .settings: made = try settings(request)
+        case .locks: made = try inspection(of: nil, fields)
+        case .storedVersions: made = try inspection(of: fields.key(), fields)
+        case .watch, .changes: return .watch(try watch(route, request, fields))
         case .backup, .restore, .restores, .restoreByID:
-            return .backup(try BackupOperation(route, request, tail: tail, query: query))
-        case .failpoints, .failpoint:
-            return try failpoints(route, request, tail: tail, query: query)
+            return .backup(try BackupOperation(route, request, fields, tail))
+        case .stores where request.method.isSafe:
+            return try Self.listStores(fields, request.headers)
+        case .stores, .store, .drain, .region, .transferLeader, .split, .merge, .move, .moves,
+            .sizes:
+            return try stores(route, request, fields, tail)
+        case .regions: return try Self.regions(fields)
+        case .load: return try Self.load(fields)
+        case .tokens, .token, .ownToken: return try tokens(route, request, fields, tail)
+        case .failpoints, .failpoint: return try failpoints(route, request, fields, tail)
+        case .limits: return .service(.limits(pretty: try fields.isPretty()))
+        case .status: return .service(.status(pretty: try fields.isPretty()))
+        case .root: return .service(.root(pretty: try fields.isPretty()))
+        case .openAPIYAML: return .service(.openAPI(.yaml))
+        case .openAPIJSON: return .service(.openAPI(.json))
+        case .liveness: return .service(.liveness)
+        case .readiness: return try Self.readiness(fields)
+        case .metrics: return Self.metrics(request.headers)
+        case .problem: return .service(.problem(try Self.problemCode(tail)))
+        case .page: return .service(.page(try PageRequest(tail: tail)))
         case .unknown: throw Problem(.routeNotFound, "Nothing is here.")
         }
+        return try complete(made, route, request, fields, conditions, &timeout)
+    }
+
+    /// Adds the common parameters to a request for keys. Only a valid request changes the timeout.
+    private func complete(
+        _ made: consuming CommandRequest, _ route: Route, _ request: Request, _ fields: Fields,
+        _ conditions: Preconditions, _ timeout: inout Duration
+    ) throws(Problem) -> Operation {
+        if route.kind == .raw {
+            try made.takeRawOptions(fields)
+        } else {
+            try made.takeVersionedOptions(route, request, fields, conditions)
+        }
+        made.timeout = try fields.timeout()
+        guard made.timeout == nil || request.headers[.requestTimeout] == nil else {
+            throw fields.mistake(
+                .invalidArgument, .timeout, "Give timeout_ms or Request-Timeout, not both.")
+        }
+        var total = made.timeout ?? timeout
+        if let call = made.commands[0].call {
+            total = min(total + call.wait, Limits.requestTimeoutMax)
+        }
+        let operation = route == .settings ? try settings(request, then: made) : .commands(made)
+        timeout = total
+        return operation
+    }
+
+    private static func readiness(_ fields: Fields) throws(Problem) -> Operation {
+        .readiness(
+            verbose: try fields.flag(.verbose) ?? false,
+            serving: try fields.flag(.serving) ?? false)
+    }
+
+    private static func metrics(_ headers: RequestHeaders) -> Operation {
+        let accepted = headers.fields.filter { $0.name == .accept }.map(\.value)
+        return .metrics(ExpositionFormat(accept: accepted))
     }
 
     private static func problemCode(_ tail: ArraySlice<UInt8>) throws(Problem) -> ProblemCode {
@@ -146,10 +212,6 @@ package struct Router: Sendable {
         } catch {
             return String(decoding: tail, as: UTF8.self)
         }
-    }
-
-    func pretty(_ query: ArraySlice<UInt8>?) throws(Problem) -> Bool {
-        try Fields(query: query, allowed: FieldNames(.pretty)).flag(.pretty) ?? false
     }
 
     /// Reads Request-Timeout: seconds, with an optional decimal fraction.
