@@ -61,11 +61,16 @@ struct ImportLoad {
                     headers: [ClientHeader("content-type", "application/json")], body: body,
                     changes: .unnamed)
                 let answer = try AnswerObject(response.body, of: server.origin)
+                var existing: [ImportEntry] = []
                 for (entry, result) in zip(sent, answer.objects("results")) {
-                    if let problem = result.object("error") {
+                    guard let problem = result.object("error") else { continue }
+                    guard problem.text("code") == "precondition_failed" else {
                         return Self.failure(problem, entry.line)
                     }
+                    existing.append(entry)
                 }
+                // Another import may have written these rows since the first check.
+                try await numbered?.check(existing, at: server)
             }
             for entry in sent where !keys.insert(entry.key) { repeated = repeated ?? entry }
             imported += sent.count
@@ -90,6 +95,7 @@ struct ImportLoad {
             json.member("op", "put")
             json.twin("key", "key_base64", entry.key, alwaysBase64: true)
             json.twin("value", "value_base64", entry.value, alwaysBase64: true)
+            if numbered != nil { json.member("if_absent", true) }
             if let timeToLive { json.member("ttl_seconds", timeToLive) }
             json.endObject()
             sent.append(entry)

@@ -4,6 +4,7 @@ import json
 import re
 
 import pytest
+from harness.proxy import Proxy
 
 IMPORT = "martlet kv import --prefix t/"
 PRICES = "symbol,day,price\nA,1,row1\nA,2,row2\nB,1,row3\n"
@@ -132,3 +133,18 @@ def test_numbered_rows_do_not_replace_those_of_another_file(martlet, shell, tmp_
     assert re.findall(r':"(.)"', shell(f"{martlet} scan months/").text) == list("abac")
     shell(f"{command} june.csv --replace")
     assert shell(f"{martlet} get months/0000000002").text == '{"name":"c"}'
+
+
+def test_a_numbered_row_that_appears_after_the_check_is_kept(node, shell, tmp_path):
+    def write_before_the_second_batch(request):
+        if request.command == "POST" and len(proxy.writes) == 1:
+            node.succeed("PUT", "/v1/kv/t/0000000001", b"other")
+        return request.command == "POST"
+
+    (tmp_path / "f").write_text("name\na\n")
+    with Proxy(node) as proxy:
+        proxy.is_write = write_before_the_second_batch
+        refusal = shell(f"{IMPORT} f --row-numbers --url {proxy.url}", 65)
+        proxy.shutdown()
+    assert "row_exists" in refusal.messages
+    assert stored(node) == {"0000000001": "other"}
