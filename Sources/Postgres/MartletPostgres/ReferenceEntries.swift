@@ -86,6 +86,19 @@ func lockReference(
     }
 }
 
+@_cdecl("martlet_hold_parents")
+func holdParents(
+    _ pointer: UnsafePointer<MartletLink>, _ references: UnsafePointer<UnsafePointer<MartletCell>>,
+    _ count: Int32
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (link, transaction) = try backend.open(pointer.pointee)
+        let values = UnsafeBufferPointer(start: references, count: Int(count))
+            .map(pointer.pointee.values)
+        try transaction.holdParents(of: values, in: link, at: Stamp(current: 0))
+    }
+}
+
 @_cdecl("martlet_check_reference")
 func checkReference(
     _ pointer: UnsafePointer<MartletLink>, _ cells: UnsafePointer<MartletCell>,

@@ -128,6 +128,43 @@ extension SQLTransaction {
         return links.written[link.key.id]?.parents.contains(key) == false
     }
 
+    /// Locks and finds the parents of many references, so that their checks need no requests. It
+    /// stops at a parent that is missing or needs a wait, and leaves the rest to these checks.
+    package func holdParents(
+        of references: [[SQLCell]], in link: TableLink, at stamp: Stamp
+    ) throws(SQLError) {
+        var seen = Set<Key>()
+        var keys = references.map(link.parentKey).filter {
+            $0.bytes.count <= Limits.keyBytes && buffer.change(of: $0) == nil
+                && !buffer.parents.contains($0) && seen.insert($0).inserted
+        }
+        guard keys.count > 1 else { return }
+        if let locks = locks(of: link.parent) {
+            keys = Array(keys.prefix(try locks.shareAhead(references: keys)))
+        }
+        guard !keys.isEmpty else { return }
+        let missing: Int?
+        if isolation == .readCommitted {
+            let exist = keys.map { Comparison(key: $0, expectation: .present) }
+            missing = try askNewest(exist, [], of: link.parent).failure
+        } else {
+            missing = try firstMissing(of: keys, in: link.parent)
+        }
+        for key in keys.prefix(missing ?? keys.count) {
+            try buffer.append(.parent(link, key), at: stamp)
+        }
+    }
+
+    /// Reads a few rows at a time, because they may be large.
+    private func firstMissing(of keys: [Key], in table: Table) throws(SQLError) -> Int? {
+        for start in stride(from: 0, to: keys.count, by: Limits.sqlLookupsAtOnce) {
+            let part = Array(keys[start...].prefix(Limits.sqlLookupsAtOnce))
+            let rows = try reader().get(part, of: table, in: view(), before: .max)
+            if let position = rows.firstIndex(of: nil) { return start + position }
+        }
+        return nil
+    }
+
     /// Checks that a key which the transaction has taken from a parent has no children. As in
     /// PostgreSQL, it searches the newest rows at every isolation level.
     package func checkRemoval(

@@ -24,7 +24,7 @@ typedef struct {
     int *arbiters, arbiter_count;
     // The rows after which COPY commits, and how many it has written.
     int64 batch_size, copied;
-    // Whether such a COPY checks references in place of their trigger, and its first pending check.
+    // Whether a COPY checks references in place of their trigger, and its first pending check.
     bool checks_references;
     int first_check;
     // Whether the insert trigger was turned off for a row that ON CONFLICT has updated.
@@ -304,7 +304,12 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
     target->ri_FdwState = writer;
     martlet_note_storing_statement();
     writer->batch_size = batch_rows;
-    writer->checks_references = batch_rows > 0 && replace_child_trigger(target->ri_TrigDesc);
+    // Only an AFTER trigger could notice that the checks of all rows run together.
+    bool is_observed =
+        has_user_trigger(target->ri_RelationDesc, TRIGGER_TYPE_AFTER, TRIGGER_TYPE_INSERT) ||
+        (target->ri_TrigDesc && target->ri_TrigDesc->trig_insert_after_statement);
+    writer->checks_references =
+        (batch_rows > 0 || !is_observed) && replace_child_trigger(target->ri_TrigDesc);
     writer->first_check = count_pending_checks();
 }
 

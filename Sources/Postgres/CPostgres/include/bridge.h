@@ -315,6 +315,8 @@ bool martlet_check_table(int64_t table, MartletTexts *differences);
 bool martlet_list_foreign_keys(int64_t table, MartletForeignKey *NULLABLE *NONNULL keys);
 bool martlet_has_foreign_key(int64_t table, const MartletForeignKey *key, bool *has_equal_key);
 bool martlet_lock_reference(const MartletLink *link, const MartletCell *values, bool is_shared);
+bool martlet_hold_parents(const MartletLink *link,
+                          const MartletCell *NONNULL const *NONNULL references, int count);
 bool martlet_check_reference(const MartletLink *link, const MartletCell *values,
                              MartletReferenceCheck check, bool *holds);
 bool martlet_find_orphan(const MartletLink *link, bool is_rewritten,

@@ -99,6 +99,26 @@ extension RowLocks {
         }
     }
 
+    /// Shares referenced values with one request, up to the first that may need a wait.
+    /// - Returns: how many of them need no further attempt.
+    func shareAhead(references keys: [Key]) throws(SQLError) -> Int {
+        let gates = keys.map { $0.companion("r") }
+        let seed = Fingerprint(of: cluster.transport.uniqueName()).low
+        let slots = gates.prefix(max(0, Limits.sqlLocksForKeys - remote.count))
+            .map { $0.slot(Int(seed % UInt64(Limits.sqlSharedHolders))) }
+        let earlier = Set(slots.filter(remote.holds))
+        _ = mark()
+        let grants = slots.isEmpty ? nil : try remote.tryToLock(slots)?.grants
+        var kept = 0
+        for gate in gates.prefix(grants?.firstIndex(of: .busy) ?? gates.count) {
+            let name = LockName(key: gate, isShared: true)
+            guard try mirrors.take(name, isExplicit: false, milliseconds: 0) else { break }
+            kept += 1
+        }
+        try remote.unlock(slots.dropFirst(kept).filter { !earlier.contains($0) })
+        return kept
+    }
+
     /// Locks all free slots, and returns the one to keep. A holder without one has only its mirror.
     private func takeSlot(behind gate: Key) throws(SQLError) -> Key? {
         let slots = gate.slots
@@ -117,9 +137,9 @@ extension Key {
     /// The stem of the slots, and the mirror, for `FOR KEY SHARE` of this row.
     var keyShare: Key { companion("k") }
 
-    fileprivate var slots: [Key] {
-        (0..<Limits.sqlSharedHolders).map { Key(bytes + "\($0)".utf8) }
-    }
+    fileprivate var slots: [Key] { (0..<Limits.sqlSharedHolders).map(slot) }
+
+    fileprivate func slot(_ number: Int) -> Key { Key(bytes + "\(number)".utf8) }
 }
 
 extension Table {

@@ -268,7 +268,7 @@ extension SQLTransaction {
     }
 
     /// nil for rows that no other transaction can see.
-    private func locks(of table: Table) -> RowLocks? { original(of: table) == nil ? nil : locks }
+    func locks(of table: Table) -> RowLocks? { original(of: table) == nil ? nil : locks }
 
     private func descriptionReads(of table: Table) -> [HTTPCall] {
         hasDefined(table) ? [] : [.entry(table.descriptionKey)]

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from harness import until
 from migrating import expire_leases
+from relay import Relay
 from sessions import LEVELS, PATIENCE, REFRESH, STATEMENTS, Session, psql, request
 
 INSERT, DELETE = "INSERT INTO c VALUES (1, 1)", "DELETE FROM p WHERE id = 1"
@@ -266,3 +267,36 @@ def test_key_of_version_1_0_is_unenforced_until_it_is_added_again(sql, schema, c
     assert sql.outcome("INSERT INTO c VALUES (9, 9)") == "23503"
     (key,) = json.loads(request("GET", path).body)["foreign_keys"]
     assert key["name"] == "c_p_fkey"
+
+
+def copy_children(first, last):
+    return f"COPY c (id, p) FROM PROGRAM 'seq {first} {last} | sed p | paste - -'"
+
+
+@pytest.mark.parametrize("key", ["REFERENCES p", "REFERENCES p (code) INITIALLY DEFERRED"])
+def test_copy_checks_its_parents_together(sql, proxy, create, key):
+    create(key, "INSERT INTO p SELECT n, n FROM generate_series(3, 1100) n")
+    proxy.faults += [Relay.forward] * 100
+    sql.run(copy_children(1, 1100))
+    assert len(proxy.disturbed) <= 11
+
+
+@pytest.mark.parametrize("level", LEVELS[:2])
+def test_copy_and_the_deletion_of_a_parent_wait_for_each_other(sql, rival, create, level):
+    create(more="INSERT INTO p VALUES (3)")
+    begin, delete = f"BEGIN ISOLATION LEVEL {level}", "DELETE FROM p WHERE id = 2"
+    assert "(p)=(4)" in str(sql.error(f"{begin}; {copy_children(1, 5)}"))
+    rival.run(f"BEGIN; {delete}")
+    sql.run("ROLLBACK")
+    assert rival.blocks(sql, f"{begin}; {copy_children(1, 3)}")
+    assert rival.outcome("ROLLBACK") == sql.outcome() == []
+    sql.run(f"ROLLBACK; {begin}; {copy_children(1, 3)}")
+    assert sql.blocks(rival, delete)
+    assert (sql.outcome("COMMIT"), rival.outcome()) == ([], "23503")
+
+
+def test_copy_without_locks_leaves_no_orphan(sql, other, lost_locks, create):
+    create()
+    sql.run(f"BEGIN; {copy_children(1, 2)}")
+    other.run(DELETE)
+    assert sql.outcome("COMMIT") == "40001"
