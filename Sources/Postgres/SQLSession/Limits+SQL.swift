@@ -83,7 +83,7 @@ extension Limits {
     static let sqlStorageSuffixBytes = 16
     /// How long other servers wait for a migration that is idle or has crashed.
     static let sqlLeaseSeconds = 15
-    /// The same during its commit, which checks whole tables and cannot renew a lease.
+    /// The same during a commit that checks whole tables, because a commit cannot renew a lease.
     static let sqlCommitLeaseSeconds = 120
     /// The time between two renewals. The rest of a lease allows for a slow request.
     static let sqlLeaseRenewalMilliseconds = 3_000

@@ -21,7 +21,7 @@ extension SQLTransaction {
             if !isPart { try confirmUnlockedReads() }
             // The commit checks the guards, so a renewal or an expiry would be a conflict.
             do {
-                try begunMigration.renew(seconds: Limits.sqlCommitLeaseSeconds) {
+                try begunMigration.renew(seconds: commitLeaseSeconds) {
                     () throws(SQLError) in
                     try begunMigration.locks.addChecks(to: &buffer, isPart: isPart)
                     try sendBuffer()
@@ -39,6 +39,21 @@ extension SQLTransaction {
                 seconds: Limits.sqlLeaseSeconds, before: migration.locks.requireLeases)
         }
         reset()
+    }
+
+    /// Other servers wait this long if the backend is killed. Only a commit that is large or checks
+    /// whole ranges may outlast the usual lease.
+    private var commitLeaseSeconds: Int {
+        let hasRanges = buffer.entries.contains {
+            switch $0 {
+            case .watch, .removal, .clear: true
+            default: false
+            }
+        }
+        let isShort =
+            !hasRanges && !migration.locks.hasReads && reads.isEmpty
+            && buffer.count <= Limits.sqlKeysPerBatch
+        return isShort ? Limits.sqlLeaseSeconds : Limits.sqlCommitLeaseSeconds
     }
 
     private func sendBuffer() throws(SQLError) {

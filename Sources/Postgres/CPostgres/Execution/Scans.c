@@ -35,6 +35,8 @@ static void choose_columns(TableScan *state, List *needed) {
 // statement with the query that has called it.
 static bool is_only_read(const ForeignScan *scan, const PlannedStmt *whole,
                          const Statement *statement) {
+    // A copy needs a version, in case its transaction then drops the source.
+    if (whole->commandType == CMD_INSERT) return false;
     const Plan *top = whole->planTree;
     while (IsA(top, Limit) || IsA(top, LockRows) || IsA(top, ModifyTable)) top = outerPlan(top);
     return top == &scan->scan.plan && whole->subplans == NIL && whole->invalItems == NIL &&

@@ -181,6 +181,8 @@ static bool is_local_setting(const AlterTableCmd *action) {
     case AT_SetStatistics:
     case AT_SetOptions:
     case AT_ResetOptions:
+    case AT_SetRelOptions:
+    case AT_ResetRelOptions:
     case AT_EnableTrig:
     case AT_EnableTrigAll:
     case AT_EnableTrigUser:
@@ -193,7 +195,10 @@ static bool is_local_setting(const AlterTableCmd *action) {
 
 static void perform(Alteration *alteration, AlterTableCmd *action) {
     if (is_local_setting(action)) {
-        run_action(alteration, action);
+        if (action->subtype == AT_SetRelOptions || action->subtype == AT_ResetRelOptions)
+            ignore_clause("the storage parameters of a table");
+        else
+            run_action(alteration, action);
         return;
     }
     alteration->has_dropped_column |= action->subtype == AT_DropColumn;
@@ -211,8 +216,6 @@ static void perform(Alteration *alteration, AlterTableCmd *action) {
         require_no_sequence(alteration->relation, action->name);
         adopt_columns(alteration->relation, NULL, NULL);
         break;
-    case AT_SetRelOptions:
-    case AT_ResetRelOptions: ignore_clause("the storage parameters of a table"); break;
     case AT_ValidateConstraint:
     case AT_AlterConstraint: break;
     case AT_DropColumn:
@@ -278,11 +281,10 @@ static void refuse_inheritance(AlterTableStmt *statement) {
     }
 }
 
-// Each server has its own owners and statistics, and a validation allows writes.
-static bool excludes_writers(const AlterTableCmd *action) {
-    AlterTableType type = action->subtype;
-    return type != AT_ChangeOwner && type != AT_SetStatistics && type != AT_SetOptions &&
-           type != AT_ResetOptions && type != AT_ValidateConstraint;
+// Each server has its own owners.
+static bool excludes_writers(AlterTableCmd *action) {
+    return action->subtype != AT_ChangeOwner &&
+           AlterTableGetLockLevel(list_make1(action)) >= ShareLock;
 }
 
 // VALIDATE CONSTRAINT takes the exclusive lock only after it has read the rows.

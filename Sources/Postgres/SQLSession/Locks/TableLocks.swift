@@ -32,6 +32,7 @@ final class TableLocks {
     }
 
     var isEmpty: Bool { locks.isEmpty }
+    var hasReads: Bool { locks.contains { $0.readVersion != nil } }
     var hasStrictLock: Bool { locks.contains(where: \.isStrict) }
 
     /// Whether the rows of a table are locked, also under an earlier name.

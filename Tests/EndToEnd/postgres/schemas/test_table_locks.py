@@ -3,6 +3,7 @@
 import pytest
 from harness import until
 from migrating import count_keys, expire_leases, fill
+from relay import Relay
 from sessions import LEVELS, REFRESH, Session, psql
 
 INSERT = "INSERT INTO t (id, v) VALUES (0, 7)"
@@ -30,6 +31,7 @@ def test_statements_that_make_writers_wait(sql, other, level):
     strong += ["CREATE TABLE n (a int REFERENCES t)", "LOCK u, t", "LOCK outside"]
     weak = ["LOCK t IN SHARE UPDATE EXCLUSIVE MODE", "DROP TRIGGER IF EXISTS h ON t", "ANALYZE t"]
     weak += ["SAVEPOINT s; LOCK t; ROLLBACK TO s", "ALTER TABLE t ALTER v SET STATISTICS 5"]
+    weak += ["ALTER TABLE t SET (fillfactor = 50)"]
     for statement in strong + weak:
         sql.run(f"BEGIN ISOLATION LEVEL {level}; {statement}")
         assert len(other.run("TABLE t")) == 2
@@ -70,6 +72,7 @@ def test_write_without_the_lock_fails_the_migration(sql, other, level, before, a
         (COPY, "INSERT INTO t (id) VALUES (0)", "ALTER TABLE t DROP v", False),
         (COPY, INSERT, "LOCK t; SAVEPOINT s; DROP TABLE t; ROLLBACK TO s", False),
         (f"{COPY} WHERE v = 2", WRITES[1], "TRUNCATE t", False),
+        (f"{COPY} WHERE id = 1", WRITES[1], "DROP TABLE t", True),
         (f"{COPY} WHERE v = 7", WRITES[1], "TRUNCATE t", True),
         (COPY, INSERT, "ALTER TABLE t RENAME v TO x; ALTER TABLE t DROP x", True),
         ("CREATE TABLE n AS SELECT sum(v) FROM t", WRITES[1], "TRUNCATE t", True),
@@ -147,6 +150,13 @@ def test_commit_after_one_lock_obeys_the_next(sql, other, proxy, level):
     other.run("BEGIN; LOCK t; COMMIT")
     proxy.spares_reads, proxy.faults = True, [lock]
     assert sql.outcome("COMMIT") == "55P03"
+
+
+@pytest.mark.parametrize(("change", "is_long"), [(ADD, False), (f"{ADD}; TABLE t", True)])
+def test_only_a_long_commit_prolongs_its_lease(sql, proxy, change, is_long):
+    proxy.faults += [Relay.forward] * 100
+    sql.run(change)
+    assert any(b'"ttl_seconds":120' in body for _, _, body, _ in proxy.disturbed) == is_long
 
 
 def test_waiter_for_a_table_frees_its_rows(sql, other):
