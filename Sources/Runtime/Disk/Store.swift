@@ -53,7 +53,7 @@ struct Store: Sendable {
     ) {
         self.engine = engine
         self.log = log
-        presence = DirectoryPresence(of: directory)
+        presence = DirectoryPresence(of: directory, log: log)
         reserve = directory.reserve
         reserveBytes = options.reserveBytes
         memoryBound = options.storeMemoryBound + Limits.openBytesPerNode
