@@ -182,6 +182,7 @@ def test_a_read_that_outlasts_a_restore_sees_no_part_of_it(new_node):
     monday = backup(source, space="raw")
     put(source, "raw", {b"b": b"2"})
     tuesday = backup(source, space="raw", since=header(monday)["version"])
+    goal.finish_first_searches()
     begin, end = (f"/v1/debug/failpoints/read.{step}" for step in ("begin", "end"))
 
     def hold_next_reader(failpoint):

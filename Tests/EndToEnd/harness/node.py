@@ -155,6 +155,18 @@ class Node:
             return self.send("GET", "/readyz").status == 200
         return False
 
+    def finish_first_searches(self):
+        """Keeps a new node's own reads away from counted failpoints, for the next minute.
+
+        Its first version starts three searches: for expiries, old versions and old outcomes.
+        """
+        failpoint = "/v1/debug/failpoints/read.end"
+        self.succeed("PUT", failpoint, {"actions": "yield"})
+        self.succeed("PUT", "/v1/kv/first", b"")
+        until(lambda: self.get(failpoint)["hits"] >= 3, "the first searches")
+        self.succeed("DELETE", failpoint)
+        self.succeed("DELETE", "/v1/kv/first")
+
     # Measurements
 
     def metric(self, name, labels="", is_optional=False):

@@ -182,12 +182,15 @@ def stopped_commit(node):
     """Three parts of two keys. Each is locked on a reader thread, and the last one pauses there."""
     puts = [{"op": "put", "key": f"<k{number}>", "value": "v" * 400_000} for number in range(6)]
     failpoint = "/v1/debug/failpoints/read.begin"
-    hits = node.get(failpoint)["hits"]
-    assert node.send("PUT", failpoint, {"actions": "2*off->1*pause"}).status == 200
+    # The first write starts the searches for expiries and for garbage. Each has one read at a time,
+    # so they stay in the first two pauses and take no step of the commit.
+    node.succeed("PUT", failpoint, {"actions": "2*pause->2*off->1*pause"})
+    node.succeed("PUT", "/v1/kv/first", b"1")
+    until(lambda: node.get(failpoint)["hits"] == 2, "both searches pause")
     with ThreadPoolExecutor() as pool:
         commit = pool.submit(node.send, "POST", "/v1/txn?timeout_ms=300000", {"then": puts})
         try:
-            until(lambda: node.get(failpoint)["hits"] > hits, "a read pauses")
+            until(lambda: node.get(failpoint)["hits"] == 3, "the last part pauses")
             yield
         finally:
             node.send("DELETE", failpoint)
@@ -196,19 +199,11 @@ def stopped_commit(node):
 
 def test_the_locks_of_a_waiting_transaction_are_listed(page, start):
     node = start("--enable-failpoints")
-    page.open(f"{node.url}/ui/#/transactions")
-    page.wait("#history", "10 min")
-
-    def shows_locks():
-        until(lambda: not node.get("/v1/locks")["locks"], "no commit is left")
-        with stopped_commit(node):
-            # The cleanup reads on the same threads, and may have taken a step of the failpoint.
-            if len(node.get("/v1/locks")["locks"]) != 2:
-                return False
-            page.wait("#locks td:nth-child(5)", "<k0>")
-            return True
-
-    until(shows_locks, "a commit stops at its last part")
+    with stopped_commit(node):
+        # The page opens only now, because its reads would take steps of the failpoint too.
+        page.open(f"{node.url}/ui/#/transactions")
+        page.wait("#history", "10 min")
+        page.wait("#locks td:nth-child(5)", "<k0>")
     page.wait("#locks", "No locks")
 
 

@@ -14,40 +14,35 @@ import Testing
                 in: folder, port: freePort(), "--join", leader.url)
             defer { follower.program.kill() }
             let isServing = try poll(.seconds(30)) {
-                try follower.ask("GET", "/v1/locks")?.status == 200
+                try follower.ask("GET", "/v1/kv/k/10001")?.status == 200
             }
             try #require(isServing)
             try body(follower)
         }
     }
 
-    /// The cleanup reads on the same threads. If one of its reads takes a step of the failpoint,
-    /// the commit does not stop at its last part, and the test begins again with new nodes.
     @Test func locksAreShownWhileReadsWaitForThem() throws {
-        let hasStopped = try (1...4).contains { _ in try checkStoppedCommit() }
-        #expect(hasStopped)
-    }
-
-    /// - Returns: false if the commit has not stopped with two locks.
-    private func checkStoppedCommit() throws -> Bool {
-        var isLocked = false
         try withFailpointNode { leader, folder in
+            // The first write starts the searches for expiries and for garbage. Each has one read
+            // at a time, so they stay in the first two pauses and take no step of the commit.
+            try leader.set("read.begin", "2*pause->2*off->1*pause")
             try #require(try leader.ask("PUT", "/v1/kv/k/10001", "-d", "old")?.status == 200)
+            try leader.waitForHit(of: "read.begin", after: 1)
             try withFollower(of: leader) { follower in
                 // Three parts of two keys. Each prewrite runs on a reader thread; the last stops.
                 let puts = try savePuts(6, valueBytes: 400_000, in: folder)
-                try leader.set("read.begin", "2*off->1*pause")
-                let client = try follower.curl("POST", "/v1/txn", puts).start()
+                let client = try follower.curl("POST", "/v1/txn?timeout_ms=300000", puts).start()
                 defer { client.kill() }
-                try leader.waitForHit(of: "read.begin")
-                isLocked = try poll(.seconds(15)) {
+                try leader.waitForHit(of: "read.begin", after: 2)
+                let isLocked = try poll(.seconds(15)) {
                     try (leader.ask("GET", "/v1/locks")?.member("locks") as? [Any])?.count == 2
                 }
-                guard isLocked else { return }
-                let reader = try follower.curl("GET", "/v1/count").start()
+                try #require(isLocked)
+                let reader = try follower.curl("GET", "/v1/count?timeout_ms=300000").start()
                 defer { reader.kill() }
                 let isWaiting = try poll(.seconds(15)) {
-                    try leader.ask("GET", "/metrics")?.body.contains("lock_waits_total 1") == true
+                    let metrics = try leader.ask("GET", "/metrics")?.body
+                    return metrics?.contains(/lock_waits_total [1-9]/) == true
                 }
                 try #require(isWaiting)
                 for node in [leader, follower] { try checkLocks(at: node) }
@@ -66,7 +61,6 @@ import Testing
                 #expect(key?.member("pending_write") as? Bool == false)
             }
         }
-        return isLocked
     }
 
     private func sizes(in answer: FaultyNode.Answer?) -> [Int]? {

@@ -203,8 +203,9 @@ import Testing
         try withFolder { folder in
             let node = try FaultyNode(in: folder, "--cores", "1")
             defer { node.program.kill() }
-            try node.set("core.inbox", "1*sleep(400)")
+            // A report of the free space may begin the sleep as soon as the failpoint is set.
             let start = ContinuousClock.now
+            try node.set("core.inbox", "1*sleep(400)")
             #expect(try node.put("k", "v")?.status == 200)
             #expect(try node.value("k") == "v")
             #expect(ContinuousClock.now - start >= .milliseconds(400))
