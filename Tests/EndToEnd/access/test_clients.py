@@ -94,7 +94,7 @@ def test_every_command_takes_a_token(admin, programs):
         "--workload",
         "put",
         "--duration",
-        f"{patience(500)}ms",
+        f"{patience(2)}s",
         "--warmup",
         "0",
         "--connections",

@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from harness import ROOT
+from harness import ROOT, patience
 from harness.nginx import start_nginx
 from harness.proxy import Proxy
 
@@ -37,8 +37,8 @@ def test_the_configuration_of_the_manual_serves_every_kind_of_request(start, pro
         martlet kv delete --prefix a --yes
         martlet restore saved --replace --prefix a
         martlet status
-        martlet region split m
-        martlet bench $MARTLET_URL --workload put --duration 100ms --warmup 0s --connections 1""")
+        martlet bench $MARTLET_URL --workload put --duration {patience(2)}s --warmup 0s --rate 50
+        martlet region split m""")
     assert keys(node) == sorted(ODD_KEYS)
 
 

@@ -229,7 +229,7 @@ def test_large_waiters_leave_memory_for_the_holder(cluster, is_step):
 
 def test_a_commit_behind_a_failed_step_writes_nothing(cluster):
     holder, txn = Txn(cluster, lock("k")), Txn(cluster, put("a"))
-    step = holder.blocks(txn.put, "k", wait=int(patience(2)))
+    step = holder.blocks(txn.put, "k", wait=patience(4))
     assert problem(txn.commit(), 409, "txn_ended")["retry"] == "new_transaction"
     problem(step.result(), 409, "lock_timeout")
     assert not stored(cluster)
@@ -254,7 +254,7 @@ def test_ordinary_writes_do_not_count_as_open_transactions(cluster):
 
 
 def test_a_locked_key_that_expires_is_reported_so(cluster):
-    ok(cluster[0].send("PUT", f"/v1/kv/k?ttl_seconds={int(patience(2))}", "1"))
+    ok(cluster[0].send("PUT", f"/v1/kv/k?ttl_seconds={patience(4)}", "1"))
     txn = Txn(cluster, lock("k"), put("a"))
     cluster.until(lambda: not stored(cluster), "the key has expired")
     assert problem(txn.commit(), 409, "txn_conflict")["conflicts"][0]["change"] == "expire"

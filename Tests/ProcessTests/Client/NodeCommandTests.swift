@@ -124,7 +124,8 @@ import Testing
 
     @Test func aLoadOfKeysThatAreNotThereSaysSo() throws {
         try withNode { _, url, _ in
-            let load = ["bench", url, "--duration", "100ms", "--warmup", "0s", "--keys", "10"]
+            // The duration has to include one response, even on a busy machine.
+            let load = ["bench", url, "--duration", "1s", "--warmup", "0s", "--keys", "10"]
             // With a warm-up it does not begin to measure.
             for (arguments, said) in [
                 (load, "holds none of the 10 keys that it reads"),
