@@ -18,6 +18,11 @@ let strict: [SwiftSetting] = [
 let mutable: [SwiftSetting] =
     strict + [.define("MARTLET_MUTATIONS", .when(configuration: .debug))]
 
+/// For the targets whose small functions and generic types every request uses. Other targets may
+/// inline and specialise `package` declarations only if their symbols are visible, which is what
+/// this flag does. It saves 5 % of a request.
+let inlined: [SwiftSetting] = [.unsafeFlags(["-enable-testing"], .when(configuration: .release))]
+
 /// For code that takes longer to optimise than to run: most tests, and the start of the program.
 /// Tests that compute a lot, such as `RaftTests`, do not use these flags. The second flag saves the
 /// separate compiler pass for the module's interface, which no target imports.
@@ -103,28 +108,29 @@ let package = Package(
             ]),
 
         // 9: keys, ranges, instants, randomness, cursors, limits, invariant().
-        library("Base"),
+        library("Base", settings: strict + inlined),
         // 8: failpoint scripts (pure), the storage interface and small services.
         library("Failpoints", ["Base"]),
-        library("Telemetry", ["Base"]),
+        library("Telemetry", ["Base"], settings: strict + inlined),
         // Queries over JSON values: types, conditions, groups, and rows as JSON or Arrow; pure.
         library("Rows", ["Base"]),
-        library("Storage", ["Base", collections]),
+        library("Storage", ["Base", collections], settings: strict + inlined),
         library("Settings", ["Base", "Failpoints"]),
         library("Terminal", ["Base", "CArguments", log]),
         // 7: rules, pure.
-        library("Raft", ["Base"], settings: mutable),
-        library("Raw", ["Base", "Storage"]),
-        library("Transactions", ["Base", "Rows", "Storage"]),
+        library("Raft", ["Base"], settings: mutable + inlined),
+        library("Raw", ["Base", "Storage"], settings: strict + inlined),
+        library("Transactions", ["Base", "Rows", "Storage"], settings: strict + inlined),
         // 6: replicated machines, pure.
         .target(
             name: "Replication",
             dependencies: ["Base", "Rows", "Storage", "Raft", "Raw", "Transactions", collections],
-            exclude: ["Records/records.proto"], swiftSettings: strict),
+            exclude: ["Records/records.proto"], swiftSettings: strict + inlined),
         // What a gateway asks of a region, and the reads that answer it; pure.
         library(
             "Commands",
-            ["Base", "Rows", "Storage", "Raft", "Raw", "Transactions", "Replication", collections]),
+            ["Base", "Rows", "Storage", "Raft", "Raw", "Transactions", "Replication", collections],
+            settings: strict + inlined),
         // 5: the client side of reads, scans and batches, pure.
         .target(
             name: "Placement",
@@ -146,19 +152,38 @@ let package = Package(
         library("Injection", ["Base", "Failpoints"]),
         // 3: the node as values, RocksDB, HTTP and TLS.
         library(
-            "Node",
+            "Messages",
             [
                 "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raft",
-                "Raw",
-                "Replication", "Commands", "Coordination", "API", "Rows", collections,
+                "Replication", "Commands", "API", collections,
             ],
-            settings: mutable),
+            settings: mutable + inlined),
+        // The two kinds of units know only each other's messages, and compile side by side.
+        library(
+            "Gateways",
+            [
+                "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raft",
+                "Raw", "Replication", "Commands", "Coordination", "API", "Rows", "Messages",
+                collections,
+            ], settings: mutable),
+        library(
+            "Shards",
+            [
+                "Base", "Placement", "Telemetry", "Storage", "Transactions", "Raft", "Raw",
+                "Replication", "Commands", "API", "Messages", collections,
+            ], settings: mutable),
+        library(
+            "Node",
+            [
+                "Base", "Placement", "Telemetry", "Storage", "Raft", "Replication", "API",
+                "Messages", "Gateways", "Shards", collections,
+            ], settings: mutable),
         // The protocol between stores, pure.
         .target(
             name: "Peers",
             dependencies: [
                 "Base", "Placement", "Storage", "Transactions", "Raft", "Raw", "Replication",
-                "Commands", "Node", "Rows",
+                "Commands", "Messages", "Rows",
             ],
             exclude: ["access.proto", "peers.proto"], swiftSettings: strict),
         library(

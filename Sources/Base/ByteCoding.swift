@@ -74,7 +74,7 @@ package struct ByteCursor: Sendable {
 
     package mutating func readPrefixed(_ what: String = "bytes") throws(DecodeError) -> Bytes {
         let start = offset
-        let count = try readVarint("the length of \(what)")
+        let count = try readVarint("a length")
         guard count <= UInt64(remaining) else {
             throw DecodeError(expected: "\(count) \(what)", offset: start)
         }
@@ -88,8 +88,7 @@ package struct ByteCursor: Sendable {
 
 extension Bytes {
     package init(capacity: Int) {
-        self.init()
-        reserveCapacity(capacity)
+        self.init(unsafeUninitializedCapacity: capacity) { _, count in count = 0 }
     }
 
     package mutating func appendUInt64(_ value: UInt64) {
@@ -105,7 +104,7 @@ extension Bytes {
         append(UInt8(rest))
     }
 
-    package mutating func appendPrefixed(_ bytes: some Collection<UInt8>) {
+    package mutating func appendPrefixed(_ bytes: Bytes) {
         appendVarint(UInt64(bytes.count))
         append(contentsOf: bytes)
     }

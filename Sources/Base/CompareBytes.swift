@@ -4,7 +4,11 @@
 /// comparison, and a loop in Swift is slower.
 private import Glibc
 
-@usableFromInline
+@inline(never)
+package func compareBytes(_ a: Bytes, _ b: Bytes) -> Int {
+    a.withUnsafeBytes { x in b.withUnsafeBytes { y in compareBytes(x, y) } }
+}
+
 package func compareBytes(_ a: UnsafeRawBufferPointer, _ b: UnsafeRawBufferPointer) -> Int {
     let shared = min(a.count, b.count)
     if shared > 0, let x = a.baseAddress, let y = b.baseAddress {

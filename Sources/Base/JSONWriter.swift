@@ -16,8 +16,13 @@ package struct JSONWriter: Sendable {
 
     package init(pretty: Bool = false, reservingCapacity capacity: Int = 256) {
         isPretty = pretty
-        bytes = []
-        bytes.reserveCapacity(capacity)
+        bytes = Bytes(capacity: capacity)
+    }
+
+    /// Makes room for so many further bytes. The capacity at least doubles, as with `append`.
+    package mutating func reserve(_ count: Int) {
+        guard bytes.capacity - bytes.count < count else { return }
+        bytes.reserveCapacity(bytes.count + max(count, bytes.count))
     }
 
     // MARK: Structure
@@ -33,7 +38,9 @@ package struct JSONWriter: Sendable {
         startValue()
         bytes.append(UInt8(ascii: "\""))
         appendLiteral(name)
-        appendLiteral(isPretty ? "\": " : "\":")
+        bytes.append(UInt8(ascii: "\""))
+        bytes.append(UInt8(ascii: ":"))
+        if isPretty { bytes.append(UInt8(ascii: " ")) }
         isAfterName = true
     }
 
@@ -209,64 +216,24 @@ package struct JSONWriter: Sendable {
                 start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
 
-    /// Input of one step, so that what it may become stays on the stack.
+    /// Bytes of output of one step: the most that Swift keeps on the stack.
     private static let escapedAtOnce = 1 << 10
 
-    // Hot path: a value of a few MiB may be all escapes. What is plain is copied as it is, and
-    // between two such runs each byte is looked up.
+    // Hot path: a value of a few MiB may be all escapes, and JSON as a string has one in ten bytes.
     private mutating func appendEscaped(_ text: UnsafeRawBufferPointer) {
         var rest = text
         let start = bytes.count
         while !rest.isEmpty {
             if bytes.capacity - bytes.count < rest.count {
-                reserve(rest.count, as: start, of: text)
+                // By the growth so far. Doubling alone would copy megabytes several times.
+                let (taken, written) = (text.count - rest.count, bytes.count - start)
+                reserve(rest.count * (taken == 0 ? 1 : (written + taken - 1) / taken))
             }
-            let plain = TextScan.plainPrefix(rest, isASCIIOnly: false)
-            bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: rest[..<plain]))
-            rest = UnsafeRawBufferPointer(rebasing: rest[plain...])
-            let step = UnsafeRawBufferPointer(rebasing: rest.prefix(Self.escapedAtOnce))
-            rest = UnsafeRawBufferPointer(rebasing: rest[appendEscapes(step)...])
-        }
-    }
-
-    /// Reserves memory for the rest of a text according to the growth so far. Doubling the capacity
-    /// would copy megabytes several times.
-    private mutating func reserve(
-        _ count: Int, as start: Int, of text: UnsafeRawBufferPointer
-    ) {
-        let (taken, written) = (text.count - count, bytes.count - start)
-        let growth = taken == 0 ? 1 : (written + taken - 1) / taken
-        bytes.reserveCapacity(bytes.count + max(count * growth, Self.escapedAtOnce))
-    }
-
-    /// Stops at a run of plain bytes that is worth a copy.
-    /// - Returns: how many it has taken.
-    private mutating func appendEscapes(_ text: UnsafeRawBufferPointer) -> Int {
-        guard let source = text.baseAddress else { return 0 }
-        return withUnsafeTemporaryAllocation(
-            byteCount: text.count * JSONEscapes.longest, alignment: 1
-        ) { buffer in
-            guard let target = buffer.baseAddress else { return 0 }
-            var (taken, written, plain) = (0, 0, 0)
-            while taken < text.count, plain < 32 {
-                let byte = source.load(fromByteOffset: taken, as: UInt8.self)
-                let letter = JSONEscapes.letter(of: byte)
-                target.storeBytes(
-                    of: letter == 0 ? byte : UInt8(ascii: "\\"), toByteOffset: written,
-                    as: UInt8.self)
-                taken += 1
-                written += 1
-                plain = letter == 0 ? plain + 1 : 0
-                guard letter != 0 else { continue }
-                target.storeBytes(of: letter, toByteOffset: written, as: UInt8.self)
-                written += 1
-                guard letter == UInt8(ascii: "u") else { continue }
-                target.storeBytes(
-                    of: JSONEscapes.digits(of: byte), toByteOffset: written, as: UInt32.self)
-                written += 4
+            withUnsafeTemporaryAllocation(byteCount: Self.escapedAtOnce, alignment: 1) { buffer in
+                let (taken, written) = JSONEscapes.escape(rest, into: buffer)
+                bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: buffer[..<written]))
+                rest = UnsafeRawBufferPointer(rebasing: rest[taken...])
             }
-            bytes.append(contentsOf: UnsafeRawBufferPointer(start: target, count: written))
-            return taken
         }
     }
 }
@@ -275,6 +242,37 @@ package struct JSONWriter: Sendable {
 enum JSONEscapes {
     /// The length of the longest escape, `\u001f`.
     static let longest = 6
+
+    /// Escapes as much of the text as the buffer has room for. It copies eight bytes at a time, and
+    /// keeps those before the first escape.
+    static func escape(_ text: UnsafeRawBufferPointer, into buffer: UnsafeMutableRawBufferPointer)
+        -> (taken: Int, written: Int)
+    {
+        guard let source = text.baseAddress, let target = buffer.baseAddress else { return (0, 0) }
+        let (lastWord, room) = (text.count - 8, buffer.count - 8 - longest)
+        var (taken, written) = (0, 0)
+        while taken < text.count, written <= room {
+            if taken <= lastWord {
+                let word = source.loadUnaligned(fromByteOffset: taken, as: UInt64.self)
+                target.storeBytes(of: word, toByteOffset: written, as: UInt64.self)
+                let plain = TextScan.escapes(in: word.littleEndian).trailingZeroBitCount >> 3
+                (taken, written) = (taken + plain, written + plain)
+                if plain == 8 { continue }
+            }
+            let byte = source.load(fromByteOffset: taken, as: UInt8.self)
+            let letter = letter(of: byte)
+            target.storeBytes(
+                of: letter == 0 ? byte : UInt8(ascii: "\\"), toByteOffset: written, as: UInt8.self)
+            (taken, written) = (taken + 1, written + 1)
+            guard letter != 0 else { continue }
+            target.storeBytes(of: letter, toByteOffset: written, as: UInt8.self)
+            written += 1
+            guard letter == UInt8(ascii: "u") else { continue }
+            target.storeBytes(of: digits(of: byte), toByteOffset: written, as: UInt32.self)
+            written += 4
+        }
+        return (taken, written)
+    }
 
     /// The character after the backslash, `u` for control characters without a short escape. 0
     /// means that a byte needs no escape.

@@ -8,17 +8,22 @@ package typealias Bytes = [UInt8]
 package struct Key: Hashable, Sendable, Comparable {
     package var bytes: Bytes
 
-    @inlinable package init(_ bytes: Bytes) { self.bytes = bytes }
+    package init(_ bytes: Bytes) { self.bytes = bytes }
 
     package init(utf8 string: String) { bytes = Bytes(string.utf8) }
 
     /// The smallest key. As the start of a range it means "unbounded".
     package static let least = Key([])
 
-    @inlinable package static func < (a: Key, b: Key) -> Bool {
-        a.bytes.withUnsafeBytes { x in
-            b.bytes.withUnsafeBytes { y in compareBytes(x, y) < 0 }
-        }
+    package static func < (a: Key, b: Key) -> Bool { compareBytes(a.bytes, b.bytes) < 0 }
+
+    // An array would compare and hash byte by byte.
+    package static func == (a: Key, b: Key) -> Bool {
+        a.bytes.count == b.bytes.count && compareBytes(a.bytes, b.bytes) == 0
+    }
+
+    package func hash(into hasher: inout Hasher) {
+        bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
     }
 
     /// The smallest key that is greater than this one.
@@ -86,4 +91,15 @@ extension KeyRange {
 
     /// The size of its bounds.
     package var byteCount: Int { start.bytes.count + (end?.bytes.count ?? 0) }
+}
+
+extension [Key] {
+    /// The keys in ascending order, each once. Keys that ascend already cost one comparison each.
+    package var ascending: [Key] {
+        if indices.dropFirst().allSatisfy({ self[$0 - 1] < self[$0] }) { return self }
+        var distinct: [Key] = []
+        distinct.reserveCapacity(count)
+        for key in sorted() where key != distinct.last { distinct.append(key) }
+        return distinct
+    }
 }

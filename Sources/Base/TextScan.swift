@@ -14,11 +14,7 @@ package enum TextScan {
         var index = 0
         while index + 8 <= bytes.count {
             let word = bytes.loadUnaligned(fromByteOffset: index, as: UInt64.self)
-            let quote = word ^ (ones &* 0x22)
-            let backslash = word ^ (ones &* 0x5C)
-            let control = (word &- ones &* 0x20) & ~word
-            let found = control | (quote &- ones) & ~quote | (backslash &- ones) & ~backslash
-            if found & highBits | word & refused != 0 { break }
+            if escapes(in: word) | word & refused != 0 { break }
             index += 8
         }
         while index < bytes.count {
@@ -28,6 +24,14 @@ package enum TextScan {
             index += 1
         }
         return index
+    }
+
+    /// Has the high bit of each byte that JSON escapes. Above the lowest one it may have more.
+    @inline(__always)
+    static func escapes(in word: UInt64) -> UInt64 {
+        let quote = word ^ (ones &* 0x22)
+        let backslash = word ^ (ones &* 0x5C)
+        return ((word &- ones &* 0x20) | (quote &- ones) | (backslash &- ones)) & ~word & highBits
     }
 
     /// Well-formed UTF-8 (Unicode, table 3-7): no overlong forms, no surrogates, nothing above

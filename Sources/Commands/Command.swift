@@ -7,9 +7,9 @@ package import Transactions
 
 package enum Command: Hashable, Sendable {
     case raw(RawCommand)
-    // Indirect: otherwise every get and put would have the size of the largest command.
     /// Any operation on versioned keys.
-    indirect case transaction(Transaction)
+    case transaction(Transaction)
+    // Indirect: otherwise every get and put would have the size of the largest command.
     /// A step of two-phase commit, which only gateways create.
     indirect case commitStep(CommitStep)
     /// A read of the change feed, which only gateways create. It is alone in its request.

@@ -56,6 +56,10 @@ extension RegionMap {
         if let key = command.rawKey ?? command.rawRange?.start {
             return route(ofStored: RawSpace.key(key))
         }
+        // Only a prewrite has other keys than the anchor of its part.
+        if case .commitStep(let step) = command, step.isRepeatable, dividesVersionedKeys {
+            return step.lock.map { route(ofVersioned: $0.anchor) } ?? .first
+        }
         return dividedExtent(of: command).map { route(ofVersioned: $0.start) } ?? .first
     }
 
@@ -87,7 +91,7 @@ extension RegionMap {
     /// that the transaction needs there. The regions between its keys cost nothing.
     package func visits(of transaction: Transaction) -> [(region: RegionDescriptor, key: Key)] {
         var visits: [(region: RegionDescriptor, key: Key)] = []
-        for extent in transaction.extents.sorted(by: { $0.start < $1.start }) {
+        for extent in transaction.extents {
             var rest = VersionedSpace.range(extent)
             if let visited = visits.last?.region.range {
                 guard let end = visited.end else { break }
@@ -111,18 +115,6 @@ extension RegionMap {
     }
 }
 
-extension Transaction {
-    /// The ranges whose hull is `extent`. None is empty.
-    fileprivate var extents: [KeyRange] {
-        var keys =
-            comparisons.map(\.key) + (readSet?.keys ?? []) + (identity.map { [$0.anchor] } ?? [])
-        if let hold { keys += hold.keys.lazy.map(\.key) }
-        let ranges = (then + otherwise).compactMap(\.extent) + (readSet?.ranges ?? [])
-        return keys.map { KeyRange(only: $0) }
-            + ranges.map { $0.isEmpty ? KeyRange(only: $0.start) : $0 }
-    }
-}
-
 extension RegionKeys {
     /// Whether the region has every key of the command.
     // Hot path: commands on one raw key allocate nothing.
@@ -132,9 +124,13 @@ extension RegionKeys {
             return extent.isEmpty || extent.intersection(raw) == extent
         }
         if group == .first, versioned == .all { return true }
+        if case .commitStep(let step) = command, step.isRepeatable, let lock = step.lock {
+            return versioned.contains(lock.anchor)
+        }
         guard !command.hasSettingsOutcome, let extent = command.versionedExtent else {
             return group == .first
         }
-        return extent.intersection(versioned) == extent
+        return versioned.start <= extent.start
+            && versioned.end.map { end in extent.end.map { $0 <= end } ?? false } ?? true
     }
 }

@@ -4,7 +4,7 @@
 /// commands themselves. `RawTraits` has the rows of the raw commands.
 package import Base
 package import Raw
-package import Replication
+internal import Replication
 internal import Rows
 internal import Transactions
 
@@ -122,16 +122,16 @@ extension Transaction {
     /// A program of a lower level would skip the fields that it does not know, and commit without
     /// the check that they ask for.
     fileprivate var level: ProgramLevel {
-        if hold != nil { return .health }
-        if restoringUndo != nil || identity?.subject != nil { return .services }
-        if query?.comparesLocalTimeWithZ == true { return .zones }
-        if let query { return query.isBeyondFirstRelease ? .health : .services }
+        var level: ProgramLevel =
+            hold != nil ? .health : identity?.subject != nil ? .services : .regions
+        for operation in then { level = max(level, operation.traits.level) }
+        for operation in otherwise { level = max(level, operation.traits.level) }
         for comparison in comparisons {
             switch comparison.expectation {
-            case .otherValue, .number: return .services
+            case .otherValue, .number: level = max(level, .services)
             case .present, .absent, .value, .anyVersion, .noVersion: break
             }
         }
-        return .regions
+        return level
     }
 }

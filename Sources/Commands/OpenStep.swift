@@ -13,17 +13,16 @@ package enum OpenStep: Hashable, Sendable {
     case renew(KeyRange, [LeaseRenewal])
     /// Releases these locks, or without any all that the region of the range has.
     case release(OpenID, KeyRange, [Key])
-    /// Makes or renews a reservation, for one lease.
+    /// Makes or renews a reservation, for one lease. If that stops writes, the leader reports
+    /// `open` once no other writer is left in the range.
     case reserve(RangeReservation)
     case unreserve(OpenID, KeyRange)
     /// Asks the leader of the key whom the transaction waits for.
     case findBlocker(KeyUse)
-    /// Stands for a commit that only another thread may cut into parts. It is never sent.
-    case planned
 
     var extent: KeyRange? {
         switch self {
-        case .call, .planned: nil
+        case .call: nil
         case .renew(let range, _): range
         case .release, .reserve, .unreserve: changedKeys
         case .findBlocker(let waiter): KeyRange(only: waiter.key)
@@ -35,7 +34,7 @@ package enum OpenStep: Hashable, Sendable {
         switch self {
         case .release(_, let range, _), .unreserve(_, let range): range
         case .reserve(let reservation): reservation.range
-        case .call, .planned, .renew, .findBlocker: nil
+        case .call, .renew, .findBlocker: nil
         }
     }
 
@@ -44,9 +43,11 @@ package enum OpenStep: Hashable, Sendable {
         switch self {
         case .release(let id, _, let keys): .release(id, piece, keys)
         case .reserve(let whole):
-            .reserve(RangeReservation(piece, by: whole.owner, cutoff: whole.cutoff))
+            .reserve(
+                RangeReservation(
+                    piece, by: whole.owner, cutoff: whole.cutoff, stopsWrites: whole.stopsWrites))
         case .unreserve(let id, _): .unreserve(id, piece)
-        case .call, .planned, .renew, .findBlocker: self
+        case .call, .renew, .findBlocker: self
         }
     }
 
@@ -55,7 +56,7 @@ package enum OpenStep: Hashable, Sendable {
         case .call(let call): call.kind == .search ? .zones : .health
         case .renew(_, let renewals): renewals.count > 1 ? .zones : .health
         case .reserve, .unreserve: .zones
-        case .release, .findBlocker, .planned: .health
+        case .release, .findBlocker: .health
         }
     }
 }
@@ -79,18 +80,19 @@ package struct OpenCall: Hashable, Sendable {
     package var work = Transaction(then: [])
     /// The places of the gets that lock their keys.
     package var lockingReads: Set<Int> = []
-    /// The places of the operations that release a lock. Each is a count of its one key.
-    package var unlocks: Set<Int> = []
     package var wait = Duration.seconds(Limits.keyWaitSeconds)
     /// The options of `begin`, which stays on its core.
     package var idleSeconds = Limits.openIdleSeconds
     package var endsWithConnection = false
+    package var reserved: [KeyRange] = []
 
     package init(_ kind: Kind, _ id: OpenID) { (self.kind, self.id) = (kind, id) }
 
     /// An unlock is none. History: (1) it is delayed, (2) the client repeats it, and locks and
     /// reads the key again, (3) the first one arrives, and the commit does not check that read.
-    package var isRead: Bool { kind == .step && !work.isWrite && unlocks.isEmpty }
+    package var isRead: Bool {
+        kind == .step && !work.isWrite && !work.then.contains { $0.traits.scope == .openStep }
+    }
 
     /// Identifies the body of a commit. A commit without one repeats any other.
     package var body: Fingerprint? {

@@ -1,7 +1,7 @@
 /// The outcome of a `Command`: one case for each kind of command, or a refusal.
-internal import Base
+package import Base
 package import Raw
-package import Replication
+internal import Replication
 package import Transactions
 
 package enum Outcome: Hashable, Sendable {
@@ -52,6 +52,10 @@ extension Outcome {
     package var letsSendAgain: Bool {
         if case .refused(let refusal) = self { refusal.letsSendAgain } else { false }
     }
+
+    package var refusal: Refusal? { if case .refused(let refusal) = self { refusal } else { nil } }
+
+    package var isRefused: Bool { if case .refused = self { true } else { false } }
 
     package var isUnknown: Bool { if case .refused(.outcomeUnknown) = self { true } else { false } }
 

@@ -45,6 +45,10 @@ package enum Refusal: Error, Hashable, Sendable {
     /// A leader has given up the queue of a lock, and the command has to find its place at the next
     /// one. Earlier programs read it as `noLeader`.
     case dismissed
+    /// The region takes no such write while it splits or merges. Other stores get `noLeader`.
+    case rangeChanging
+    /// The write needs the cluster's time, which is not known yet. Other stores get `noLeader`.
+    case timeUnknown
     /// The data of this replica may be older than the read allows, or has not reached the required
     /// version. The text contains the details.
     case replicaTooStale(String)
@@ -85,7 +89,7 @@ package enum Refusal: Error, Hashable, Sendable {
     /// by a newer map of the regions.
     package var letsSendAgain: Bool {
         switch self {
-        case .noLeader, .dismissed, .staleRoute: true
+        case .noLeader, .dismissed, .rangeChanging, .timeUnknown, .staleRoute: true
         case .diskFull, .overloaded, .replicaTooStale, .notFollower, .versionUnknown,
             .versionExpired, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown,
             .storageFailed, .notUnderstood, .rangeClosed, .locked, .keyLocked, .restoring:
@@ -98,7 +102,7 @@ package enum Refusal: Error, Hashable, Sendable {
         switch self {
         case .diskFull, .overloaded, .noLeader, .replicaTooStale, .notFollower, .versionUnknown,
             .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown, .storageFailed,
-            .locked, .keyLocked, .dismissed:
+            .locked, .keyLocked, .dismissed, .rangeChanging, .timeUnknown:
             .first
         case .notUnderstood, .versionExpired, .staleRoute, .rangeClosed: .regions
         case .restoring: .services

@@ -14,10 +14,8 @@ package import Transactions
 package struct CommitLocks: Sendable {
     /// The rounds in which it takes one more key.
     private static let cautiousRounds = 3
-    /// The ranges that it reserves. More are joined, with the keys between them.
-    private static let rangesMax = 16
     /// The first pause is longer than most transactions take.
-    private static let firstPause = Duration.milliseconds(500)
+    static let firstPause = Duration.milliseconds(500)
 
     private let written: KeySet
     private var roundCount = 0
@@ -39,8 +37,9 @@ package struct CommitLocks: Sendable {
             wide.append(KeyRange(start: first, end: last.successor))
         }
         ranges =
-            wide.count > Self.rangesMax
-            ? NamedRanges.covering(wide, limit: Self.rangesMax) : KeySet(.init(ranges: wide)).ranges
+            wide.count > Limits.reservedRanges
+            ? NamedRanges.covering(wide, limit: Limits.reservedRanges)
+            : KeySet(.init(ranges: wide)).ranges
     }
 
     /// Returns the locks to release, which the buffer forgets, and then the ascending keys to take.

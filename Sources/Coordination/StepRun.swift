@@ -39,7 +39,7 @@ package struct StepRun: Sendable {
     private var keysToRead: Set<Key> = []
     private var values: [Key: OperationResult] = [:]
     private var busyKeys: Set<Key> = []
-    private var newLocks: Set<Key> = []
+    private var newLocks = KeyList()
     /// The keys of its unlocks, unless it has read them again.
     private var unlocked: Set<Key> = []
 
@@ -53,25 +53,21 @@ package struct StepRun: Sendable {
         until waitEnd: Instant
     ) {
         (self.call, self.limits, self.waitEnd) = (call, limits, waitEnd)
-        var (required, written): (Set<Key>, Set<Key>) = ([], [])
+        var (required, written): (Set<Key>, KeyList) = ([], KeyList())
         for (place, operation) in call.work.then.enumerated() {
-            switch operation {
-            case .put(let key, _, _, _), .delete(let key, _): written.insert(key)
-            case .get(let key)
-            where call.lockingReads.contains(place) || buffer.lock(of: key) != nil:
-                if buffer.lock(of: key) == nil { required.insert(key) }
-                if buffer.writes[key] == nil, !written.contains(key) { keysToRead.insert(key) }
-            default: break
-            }
+            if operation.isWrite, let key = operation.key { written.add(key) }
+            guard case .get(let key) = operation,
+                call.lockingReads.contains(place) || buffer.lock(of: key) != nil
+            else { continue }
+            if buffer.lock(of: key) == nil { required.insert(key) }
+            if buffer.writes[key] == nil, !written.contains(key) { keysToRead.insert(key) }
         }
         let room = max(0, limits.locks - buffer.locks.count) - required.count
         if room < 0 { failure = OpenReport(.tooManyLocks) }
-        var keys = required.union(keysToRead)
-        if room > 0 {
-            let others = written.filter { !keys.contains($0) && buffer.lock(of: $0) == nil }
-            keys.formUnion(others.sorted().prefix(room))
-        }
-        wanted = keys.sorted().map { buffer.lock(of: $0) ?? LockedKey($0) }[...]
+        let read = required.union(keysToRead)
+        let others = written.keys.filter { !read.contains($0) && buffer.lock(of: $0) == nil }
+        let keys = Array(read) + others.ascending.prefix(max(0, room))
+        wanted = keys.ascending.map { buffer.lock(of: $0) ?? LockedKey($0) }[...]
     }
 
     /// A run that only takes the locks that have stopped a commit. The keys ascend.
@@ -104,8 +100,8 @@ package struct StepRun: Sendable {
     /// Returns the locks that it has taken, or may have.
     package func takeBack(in buffer: inout OpenBuffer) -> [LockedKey] {
         for (key, write) in replaced.reversed() { buffer.replace(key, by: write) }
-        buffer.forgetLocks(newLocks)
-        return newLocks.sorted().map { LockedKey($0) }
+        buffer.forgetLocks(Set(newLocks.keys))
+        return newLocks.keys.ascending.map { LockedKey($0) }
     }
 
     /// Returns the locks to release after a success. A written key keeps its lock.
@@ -125,7 +121,7 @@ package struct StepRun: Sendable {
         let waits = call.wait > .zero
         awaited =
             rest.takePiece(by: regions, limit: waits ? Self.keysAtOnce : Self.commandsAtOnce) ?? []
-        for lock in awaited where buffer.lock(of: lock.key) == nil { newLocks.insert(lock.key) }
+        for lock in awaited where buffer.lock(of: lock.key) == nil { newLocks.add(lock.key) }
         return (waits ? [Array(awaited)] : awaited.map { [$0] }).map { locks in
             var take = Transaction(
                 then: locks.filter { keysToRead.contains($0.key) }.map { .get($0.key) })
@@ -224,9 +220,9 @@ package struct StepRun: Sendable {
             }
             unlocked.remove(key)
             add(known)
-        case (.count(let range), _) where call.unlocks.contains(place):
-            unlocked.insert(range.start)
-            add(.deleted(previous: nil))
+        case (.unlock(let key), _):
+            unlocked.insert(key)
+            add(.unlocked)
         case (.scan(let scan), nil) where !buffer.writtenKeys(in: scan.range, limit: 1).isEmpty:
             if !buffer.mayRead(1, limits) { failure = OpenReport(.tooLarge) }
             rangeRead = .scan(MergedScan(scan))
@@ -244,7 +240,9 @@ package struct StepRun: Sendable {
             rangeRead = .count(count + puts, KeyRange(start: last.successor, end: rest.end))
             return keys.map { .count(KeyRange(only: $0)) }
         case (.scan, _), (.count, _): return [operation]
-        default: failure = OpenReport(.storageFailed("a step has an operation of another kind"))
+        case (.deleteRange, _), (.increment, _), (.touch, _), (.undo, _), (.configure, _),
+            (.expire, _), (.inspect, _), (.query, _):
+            failure = OpenReport(.storageFailed("a step has an operation of another kind"))
         }
         return nil
     }

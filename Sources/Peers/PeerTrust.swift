@@ -5,7 +5,8 @@
 /// then on only one with the peer secret. With TLS a stream is accepted only if its connection has
 /// presented a certificate that an authority of `--peer-ca` signed. A store with TLS but without
 /// `--peer-ca` trusts no other store.
-package import Replication
+package import Base
+internal import Replication
 
 package enum PeerTrust: Hashable, Sendable {
     case anyStore

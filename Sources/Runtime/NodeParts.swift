@@ -238,6 +238,9 @@ struct NodeParts {
         // The event loops end one after the other, so events for closed loops are dropped.
         switchboard.disconnect()
         peers.end()
+        // History: (1) a loop has found the node running, (2) all loops close, (3) it passes its
+        // event on. The first round waits for such events, and the second for their answers.
+        for core in cores + cores { try await core.loop.submit {}.get() }
         try await group.shutdownGracefully()
         await cluster.finish()
         await tokens.finish()

@@ -38,8 +38,10 @@ package struct SortedMap: Sendable {
             chunks.append([Entry(key: key, value: value)])
             return
         }
-        let chunk = chunkCovering(key)
-        let offset = offset(atOrAfter: key, in: chunk)
+        // Ascending keys need no search.
+        let isLast = chunks.last?.last.map { $0.key < key } == true
+        let chunk = isLast ? chunks.count - 1 : chunkCovering(key)
+        let offset = isLast ? chunks[chunk].count : offset(atOrAfter: key, in: chunk)
         if offset < chunks[chunk].count, chunks[chunk][offset].key == key {
             chunks[chunk][offset].value = value
             return

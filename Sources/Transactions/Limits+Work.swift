@@ -29,8 +29,12 @@ extension Limits {
     /// write of the region is compared with each of them.
     package static let wideTransactions = 1_024
     /// Maximum size of the writes of one part that its leader keeps in memory until the commit.
-    /// Beside larger ones, reading them back costs little.
-    package static let keptIntentBytes = 8 << 10
+    /// Its finish then needs no read, and takes an event loop as long as a commit in one phase.
+    package static let keptIntentBytes = bytesPerPart
+    /// Bytes of the parts of a region above which its leader keeps only the writes of small ones.
+    package static let keptIntentBytesPerRegion = 8 << 20
+    /// Bytes of the values of a small part. A reader thread encodes the prewrite of a larger one.
+    package static let smallPartBytes = 8 << 10
     /// Number of decisions after which a transaction that expiries have overtaken each time takes
     /// locks. Outside region 1 the first decision uses the time of an earlier grant.
     package static let decisionsWithoutLocks = 3

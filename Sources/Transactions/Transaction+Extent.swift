@@ -1,59 +1,44 @@
 /// Which keys a transaction needs, for finding its regions and for cutting it at their borders.
 package import Base
-internal import Rows
-
-extension Transaction.Operation {
-    /// The keys that the operation's region must have; nil for records of the cluster.
-    package var extent: KeyRange? {
-        switch self {
-        case .get(let key), .put(let key, _, _, _), .delete(let key, _), .increment(let key, _, _),
-            .touch(let key, _):
-            KeyRange(only: key)
-        case .scan(let scan): scan.range
-        case .query(let step): step.range
-        case .count(let range), .deleteRange(let range, _): range
-        // An undo ends at the end of its region, and its result names the rest.
-        case .undo(let undo): KeyRange(only: undo.range.start)
-        case .expire(let entry): KeyRange(only: entry.key)
-        case .inspect(let inspection): inspection.extent
-        case .configure: nil
-        }
-    }
-
-    package var isReverseScan: Bool {
-        if case .scan(let scan) = self { scan.reverse } else { false }
-    }
-
-    /// The same operation on a piece of its range.
-    package func restricted(to piece: KeyRange) -> Transaction.Operation {
-        switch self {
-        case .scan(var scan):
-            scan.range = piece
-            return .scan(scan)
-        case .count: return .count(piece)
-        case .query(let step): return .query(QueryStep(step.work, over: piece))
-        case .deleteRange(_, let dryRun): return .deleteRange(piece, dryRun: dryRun)
-        case .undo(var undo):
-            undo.range = piece
-            return .undo(undo)
-        case .inspect(var inspection):
-            if inspection.key == nil { inspection.range = piece }
-            return .inspect(inspection)
-        case .get, .put, .delete, .increment, .touch, .expire, .configure: return self
-        }
-    }
-}
 
 extension Transaction {
     /// The smallest range with all keys of the transaction and its outcome; nil if it has none.
-    package var extent: KeyRange? {
-        var hull = identity.map { KeyRange(only: $0.anchor) }
-        for comparison in comparisons { hull.extend(by: KeyRange(only: comparison.key)) }
-        for operation in then { hull.extend(by: operation.extent) }
-        for operation in otherwise { hull.extend(by: operation.extent) }
-        for key in readSet?.keys ?? [] { hull.extend(by: KeyRange(only: key)) }
-        if let hold { for lock in hold.keys { hull.extend(by: KeyRange(only: lock.key)) } }
-        for range in readSet?.ranges ?? [] { hull.extend(by: range) }
+    package var extent: KeyRange? { hull.range }
+
+    /// The start of `extent`.
+    package var leastKey: Key? { hull.least }
+
+    /// Visits everything in `extent`. An empty range belongs to the region of its start.
+    @inline(__always)
+    private func visit(key visitKey: (Key) -> Void, range visitRange: (KeyRange) -> Void) {
+        func visit(_ range: KeyRange?) {
+            guard let range else { return }
+            if range.isEmpty { visitKey(range.start) } else { visitRange(range) }
+        }
+        func visit(_ operation: Operation) {
+            if let key = operation.key { visitKey(key) } else { visit(operation.extent) }
+        }
+        if let anchor = identity?.anchor { visitKey(anchor) }
+        for comparison in comparisons { visitKey(comparison.key) }
+        for operation in then { visit(operation) }
+        for operation in otherwise { visit(operation) }
+        if let hold { for lock in hold.keys { visitKey(lock.key) } }
+        guard let readSet else { return }
+        for key in readSet.keys { visitKey(key) }
+        for range in readSet.ranges { visit(range) }
+    }
+
+    /// The ranges whose hull is `extent`, by their starts. None is empty.
+    package var extents: [KeyRange] {
+        var (keys, ranges): ([Key], [KeyRange]) = ([], [])
+        visit(key: { keys.append($0) }, range: { ranges.append($0) })
+        let points = keys.ascending.map { KeyRange(only: $0) }
+        return ranges.isEmpty ? points : (points + ranges).sorted { $0.start < $1.start }
+    }
+
+    fileprivate var hull: Hull {
+        var hull = Hull()
+        visit(key: { hull.add($0) }, range: { hull.ofRanges = $0.hull(with: hull.ofRanges) })
         return hull
     }
 }
@@ -61,19 +46,33 @@ extension Transaction {
 extension CommitStep {
     /// nil for a step that asks for timestamps.
     package var extent: KeyRange? {
-        var hull = lock.map { KeyRange(only: $0.anchor) }
-        if case .prewrite(let prewrite) = self { hull.extend(by: prewrite.work.extent) }
-        return hull
+        guard case .prewrite(let prewrite) = self else {
+            return lock.map { KeyRange(only: $0.anchor) }
+        }
+        var hull = prewrite.work.hull
+        hull.add(prewrite.id.anchor)
+        return hull.range
     }
 }
 
-extension KeyRange? {
-    fileprivate mutating func extend(by range: KeyRange?) {
-        guard var range else { return }
-        // An empty range belongs to the region of its start.
-        if range.isEmpty { range = KeyRange(only: range.start) }
-        guard let known = self else { return self = range }
-        let end = known.end.flatMap { first in range.end.map { max(first, $0) } }
-        self = KeyRange(start: min(known.start, range.start), end: end)
+/// Keeps single keys apart from ranges, because the end of a key's range is an allocation.
+private struct Hull {
+    var ofKeys: (least: Key, greatest: Key)?
+    var ofRanges: KeyRange?
+
+    mutating func add(_ key: Key) {
+        guard let known = ofKeys else { return ofKeys = (key, key) }
+        if known.greatest < key {
+            ofKeys?.greatest = key
+        } else if key < known.least {
+            ofKeys?.least = key
+        }
+    }
+
+    var least: Key? { ofRanges == nil ? ofKeys?.least : range?.start }
+
+    var range: KeyRange? {
+        guard let ofKeys else { return ofRanges }
+        return KeyRange(start: ofKeys.least, end: ofKeys.greatest.successor).hull(with: ofRanges)
     }
 }

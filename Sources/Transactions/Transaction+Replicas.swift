@@ -9,12 +9,7 @@ extension Transaction {
         guard comparisons.isEmpty, identity == nil, readSet == nil, !then.isEmpty else {
             return false
         }
-        return then.allSatisfy { operation in
-            switch operation {
-            case .get, .scan, .count: true
-            default: false
-            }
-        }
+        return then.allSatisfy { $0.traits.scope == .everywhere && !$0.isWrite }
     }
 
     package var namedVersion: Timestamp? {

@@ -69,6 +69,7 @@ package struct Transaction: Hashable, Sendable {
         }
     }
 
+    /// `OperationTraits` describes each one.
     package enum Operation: Hashable, Sendable {
         case get(Key)
         indirect case scan(Scan)
@@ -91,14 +92,8 @@ package struct Transaction: Hashable, Sendable {
         /// It is the only operation of its transaction.
         indirect case query(QueryStep)
 
-        package var isWrite: Bool {
-            switch self {
-            case .put, .delete, .deleteRange(_, dryRun: false), .increment, .touch, .undo, .expire:
-                true
-            case .configure(let change): change != ClusterSettings()
-            case .get, .scan, .count, .deleteRange(_, dryRun: true), .inspect, .query: false
-            }
-        }
+        /// Releases a lock. Only the coordinator of an open transaction carries it out.
+        case unlock(Key)
     }
 
     /// The state that a transaction without writes reads, or that an undo restores.
@@ -142,31 +137,20 @@ package struct Transaction: Hashable, Sendable {
         }
     }
 
-    package var comparisons: [Comparison]
-    package var then: [Operation]
-    package var otherwise: [Operation]
-    package var asOf: AsOf
-    /// Decides how long the version in `asOf` stays readable.
-    package var use: VersionUse.Kind
-    /// Set for an optimistic transaction.
-    @Rare package var readSet: ReadSet?
-    /// Set for a request with an `Idempotency-Key`.
-    @Rare package var identity: TransactionIdentity?
-    /// Set by the coordinator of an open transaction.
-    package var hold: KeyHold?
+    /// All fields are behind one reference, because a request is copied at every step of its way.
+    /// An array of one element is such a reference, and is copied before it changes.
+    var storage: [Fields]
 
     package init(
         comparisons: [Comparison] = [], then: [Operation], otherwise: [Operation] = [],
         asOf: AsOf = .latest, use: VersionUse.Kind = .named, readSet: ReadSet? = nil,
         identity: TransactionIdentity? = nil
     ) {
-        self.comparisons = comparisons
-        self.then = then
-        self.otherwise = otherwise
-        self.asOf = asOf
-        self.use = use
-        self.readSet = readSet
-        self.identity = identity
+        storage = [
+            Fields(
+                comparisons: comparisons, then: then, otherwise: otherwise, asOf: asOf, use: use,
+                readSet: readSet, identity: identity)
+        ]
     }
 
     /// With an identity its outcome is written, if nothing else is.
@@ -177,29 +161,20 @@ package struct Transaction: Hashable, Sendable {
 
     /// Whether all it may do frees space, so that it is accepted on a full disk.
     package var freesSpace: Bool {
-        func freesSpace(_ operation: Operation) -> Bool {
-            switch operation {
-            case .put, .increment, .touch, .undo: false
-            case .get, .scan, .count, .delete, .deleteRange, .configure, .expire, .inspect, .query:
-                true
-            }
-        }
-        return then.allSatisfy(freesSpace) && otherwise.allSatisfy(freesSpace)
+        then.allSatisfy { $0.traits.change != .stores }
+            && otherwise.allSatisfy { $0.traits.change != .stores }
+    }
+
+    /// The size of the values in both branches.
+    package var valueBytes: Int {
+        then.reduce(otherwise.reduce(0) { $0 + $1.traits.valueBytes }) { $0 + $1.traits.valueBytes }
     }
 
     /// Whether it only writes, and whatever was there does not matter.
     package var isBlind: Bool {
         comparisons.isEmpty && readSet == nil && identity == nil
             && (hold == nil || hold?.purpose == .wait)
-            && then.allSatisfy { operation in
-                switch operation {
-                case .put(_, _, _, let returnPrevious), .delete(_, let returnPrevious):
-                    !returnPrevious
-                case .get, .scan, .count, .deleteRange, .increment, .touch, .undo, .configure,
-                    .expire, .inspect, .query:
-                    false
-                }
-            }
+            && then.allSatisfy { !$0.traits.reads }
     }
 
     /// Whether the leader sent it to itself, so that it does not count as a client's.
@@ -227,7 +202,7 @@ package struct Transaction: Hashable, Sendable {
     /// Its key.
     package var pointRead: Key? {
         guard comparisons.isEmpty, otherwise.isEmpty, then.count == 1, identity == nil, hold == nil,
-            case .latest = asOf, case .get(let key) = then[0]
+            !needsTimestamp, case .latest = asOf, case .get(let key) = then[0]
         else { return nil }
         return key
     }
@@ -237,8 +212,7 @@ package struct Transaction: Hashable, Sendable {
     /// key in a transaction, and it is missing; (2) the answer names version 0; (3) the client
     /// reads another key at this version, and is told that it has expired.
     package mutating func requireTimestamp() {
-        // The second branch is never carried out, because there is no comparison.
-        if isPointRead { otherwise = then }
+        if isPointRead { needsTimestamp = true }
     }
 
     /// All that the transaction may read or write, whichever branch is carried out. Nothing of it
@@ -258,18 +232,12 @@ package struct Transaction: Hashable, Sendable {
         footprint.keys.reserveCapacity(comparisons.count + then.count + otherwise.count)
         for comparison in comparisons { footprint.keys.append(comparison.key) }
         for operation in otherwise.isEmpty ? then : then + otherwise {
-            switch operation {
-            case .get(let key), .put(let key, _, _, _), .delete(let key, _),
-                .increment(let key, _, _), .touch(let key, _):
-                footprint.keys.append(key)
-            case .scan(let scan): footprint.ranges.append(scan.range)
-            case .count(let range), .deleteRange(let range, _): footprint.ranges.append(range)
-            case .undo(let undo): footprint.ranges.append(undo.range)
-            case .query(let step): footprint.ranges.append(step.range)
+            switch operation.traits.target {
+            case .key(let key): footprint.keys.append(key)
+            case .range(let range), .firstRegion(of: let range): footprint.ranges.append(range)
             // Changes wait for each other, so that none is lost.
-            case .configure: footprint.keys.append(ClusterSettings.key)
-            case .expire(let entry): footprint.keys.append(entry.key)
-            case .inspect: break
+            case .settings: footprint.keys.append(ClusterSettings.key)
+            case .records: break
             }
         }
         if let readSet {
@@ -277,7 +245,7 @@ package struct Transaction: Hashable, Sendable {
             footprint.ranges += readSet.ranges
         }
         if let hold { footprint.keys += hold.keys.lazy.map(\.key) }
-        footprint.ranges.removeAll(where: \.isEmpty)
+        if !footprint.ranges.isEmpty { footprint.ranges.removeAll(where: \.isEmpty) }
         return footprint
     }
 }

@@ -84,7 +84,7 @@ extension Transaction {
 
     /// The identity at the least key; nil unless that differs from the anchor.
     package var alias: TransactionIdentity? {
-        guard var identity, !identity.isOpen, let least = extent?.start, least != identity.anchor,
+        guard var identity, !identity.isOpen, let least = leastKey, least != identity.anchor,
             least != SettingsOutcomes.anchor
         else { return nil }
         identity.anchor = least

@@ -108,6 +108,7 @@ package enum OperationResult: Hashable, Sendable {
     indirect case undone(UndoResult)
     case settings(SettingsReport)
     case expired
+    case unlocked
     indirect case inspected(InspectionReport)
     indirect case queried(QueryResult)
 
@@ -121,7 +122,15 @@ package enum OperationResult: Hashable, Sendable {
         case .inspected(let report):
             report.locks.reduce(0) { $0 + $1.id.anchor.bytes.count + $1.primary.bytes.count }
         case .settings(let report): report.pauses.bounds.count * MemoryLayout<UInt64>.size
-        case .missing, .counted, .rangeDeleted, .incremented, .touched, .expired: 0
+        case .missing, .counted, .rangeDeleted, .incremented, .touched, .expired, .unlocked: 0
+        }
+    }
+
+    /// False for the result of a blind write, which `settleOwn` would only copy.
+    var mayHaveOwnValue: Bool {
+        switch self {
+        case .written(nil), .deleted(nil): false
+        default: true
         }
     }
 
@@ -139,7 +148,7 @@ package enum OperationResult: Hashable, Sendable {
             page.settleOwn(at: version)
             self = .page(page)
         case .missing, .counted, .rangeDeleted, .incremented, .touched, .undone, .settings,
-            .expired, .inspected, .queried:
+            .expired, .inspected, .queried, .unlocked:
             break
         }
     }

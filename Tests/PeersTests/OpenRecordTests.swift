@@ -25,8 +25,7 @@ import Transactions
         var call = OpenCall(.step, id)
         (call.work.then, call.lockingReads, call.wait) = ([.get(key)], [0], .seconds(3))
         var take = call.work
-        call.work.then.append(.count(KeyRange(only: key)))
-        call.unlocks = [1]
+        call.work.then.append(.unlock(key))
         take.hold = KeyHold(
             .take, [LockedKey(key), LockedKey(key, seen: .zero)], by: id, wait: .seconds(1))
         let commands: [Command] = [

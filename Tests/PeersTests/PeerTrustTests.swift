@@ -1,4 +1,5 @@
 // Which connections are trusted as stores, for each TLS configuration and kind of connection.
+import Base
 import Peers
 import Replication
 import Testing

@@ -1,4 +1,5 @@
 // Which member keeps a leader from using what only a later program can read.
+import Base
 import Raft
 import Replication
 import Testing

@@ -17,6 +17,8 @@ LAYERS = [
     "Runtime Simulation ClientCommands",
     "Peers ClientCore LoadGenerator",
     "Node RocksStorage HTTP",
+    "Gateways Shards",
+    "Messages",
     "API Injection",
     "Coordination",
     "Commands Placement",
@@ -55,7 +57,7 @@ def dependencies(project: Project) -> Iterator[str]:
             yield f"Package.swift: Give {name} a layer in make/rules/layers.py."
             continue
         code = "\n".join(file.code for file in project.swift_sources if file.target == name)
-        imported = re.findall(r"(?m)^(?:\w+ )*import (\w+)", code)
+        imported = re.findall(r"(?m)^(?:@?\w+ )*import (\w+)", code)
         for other in needed:
             if depths.get(other, len(LAYERS)) <= depths[name]:
                 yield f"Package.swift: {name} depends on {other}, which is not below it."

@@ -6,7 +6,7 @@ from .source import File, Rule, lines_with
 #: The targets in which a float could decide something that two nodes must decide alike.
 DECIDING = {
     "Base", "Storage", "Raft", "Raw", "Transactions", "Replication", "Placement", "Commands",
-    "Coordination", "Node", "Peers",
+    "Coordination", "Messages", "Gateways", "Shards", "Node", "Peers",
 }
 #: The targets in which everything is a value, or a function of its arguments.
 PURE = DECIDING | {"Telemetry", "Failpoints", "API", "Simulation", "Rows", "SQLSession"}
@@ -71,7 +71,7 @@ def unchecked_sharing(file: File) -> list[int]:
 def wide_access(file: File) -> list[int]:
     """Use package access instead of public, open and @testable."""
     kinds = "func|struct|class|enum|let|var|init|protocol|import|extension|typealias"
-    pattern = rf"(?<![\w.])(?:public|open) +(?:\w+ +)*(?:{kinds})\b|@testable"
+    pattern = rf"(?<![\w.])(?<!@_exported )(?:public|open) +(?:\w+ +)*(?:{kinds})\b|@testable"
     return lines_with(pattern, file.code) if file.is_swift else []
 
 

@@ -85,6 +85,7 @@ extension CommandRequest {
             case .open(.call(let call)):
                 call.work.forEachDemand(visit)
                 // A lock keeps writers away.
+                for range in call.reserved { visit(.range(.both, .versioned, range)) }
                 for place in call.lockingReads.sorted() {
                     if let key = call.work.then[place].key { visit(.key(.both, .versioned, key)) }
                 }
@@ -132,20 +133,14 @@ extension Transaction {
 
 extension Transaction.Operation {
     fileprivate func demand(ofBlindWrite blind: KeyActions) -> Demand {
-        switch self {
-        case .get(let key): .key(.read, .versioned, key)
-        case .scan(let scan): .range(.read, .versioned, scan.range)
-        case .count(let range): .range(.read, .versioned, range)
-        case .query(let step): .range(.read, .versioned, step.range)
-        case .put(let key, _, _, let returnPrevious), .delete(let key, let returnPrevious):
-            .key(returnPrevious ? .both : blind, .versioned, key)
-        case .deleteRange(let range, let dryRun): .range(dryRun ? .read : .both, .versioned, range)
-        case .increment(let key, _, _), .touch(let key, _): .key(.both, .versioned, key)
-        case .undo(let undo): .range(.both, .versioned, undo.range)
-        case .configure: .role(isWrite ? .operator : .monitor)
-        case .inspect(let inspection):
-            inspection.key.map { .key(.read, .versioned, $0) } ?? .role(.operator)
-        case .expire: .role(.admin)
+        let traits = traits
+        guard traits.scope != .leader else { return .role(.admin) }
+        let actions: KeyActions = traits.change == .nothing ? .read : traits.reads ? .both : blind
+        return switch traits.target {
+        case .key(let key), .records(of: let key?, _): .key(actions, .versioned, key)
+        case .range(let range), .firstRegion(of: let range): .range(actions, .versioned, range)
+        case .settings: .role(traits.change == .nothing ? .monitor : .operator)
+        case .records(of: nil, _): .role(.operator)
         }
     }
 }

@@ -67,7 +67,7 @@ package struct BackupCursor: Hashable, Sendable {
         for key in [header.range.end ?? .least, position] {
             let shared = zip(key.bytes, start).prefix { $0 == $1 }.count
             record.appendVarint(UInt64(shared))
-            record.appendPrefixed(key.bytes[shared...])
+            record.appendPrefixed(Bytes(key.bytes[shared...]))
         }
         for number in [spaceIndex, blockCount, entryCount, entriesOfLastBlock, Int(checksum.value)]
         {

@@ -66,7 +66,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case fromStoreID, toStoreID
     case path
     case stateLock, stateLockID
-    case transaction, lock, endsWithConnection
+    case transaction, lock, endsWithConnection, reserve
 
     package var text: String {
         switch self {
@@ -134,6 +134,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .transaction: "txn"
         case .lock: "lock"
         case .endsWithConnection: "ends_with_connection"
+        case .reserve: "reserve"
         case .ranges: "ranges"
         case .consistency: "consistency"
         case .stalenessMax: "max_staleness_seconds"

@@ -79,7 +79,7 @@ package struct ScanCursor: Hashable, Sendable {
         if let position {
             let shared = zip(position.bytes, origin.start.bytes).prefix { $0 == $1 }.count
             record.appendVarint(UInt64(shared))
-            record.appendPrefixed(position.bytes[shared...])
+            record.appendPrefixed(Bytes(position.bytes[shared...]))
         }
         if let delimiter { record.appendPrefixed(delimiter) }
         record.appendVarint(UInt64(prefixCount))

@@ -76,15 +76,30 @@ extension CommandRequest {
 extension OpenCall {
     fileprivate mutating func readOptions(_ request: Request) throws(Problem) {
         let keyNames = FieldNames(.key, .keyBase64)
-        let allowed = keyNames.union(FieldNames(.timeToLive, .operations, .endsWithConnection))
+        let allowed = keyNames.union(
+            FieldNames(.timeToLive, .operations, .endsWithConnection, .reserve))
         try Router.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
             try readOperations(body, fields)
             idleSeconds =
                 try fields.integer(.timeToLive, in: 1...Limits.openSecondsMax) ?? idleSeconds
             endsWithConnection = try fields.flag(.endsWithConnection) ?? false
+            try readReserved(body, fields)
             var first = Array(work.then.prefix(1))
             if !fields.names.isDisjoint(with: keyNames) { first = [.get(try fields.key())] }
             id = OpenID(anchor: Transaction(then: first).anchor)
+        }
+    }
+
+    private mutating func readReserved(_ body: JSONValue, _ fields: Fields) throws(Problem) {
+        var element = Fields(.body)
+        try Router.forEachElement(of: body, .reserve, fields) { (value, index) throws(Problem) in
+            guard index < Limits.reservedRanges else {
+                throw fields.mistake(
+                    .invalidArgument, .reserve,
+                    "Takes \(Limits.reservedRanges) ranges at most. Join some of them.")
+            }
+            try element.read(value, at: .element(.reserve, index), allowed: Fields.boundNames)
+            reserved.append(try element.bounds()?.range ?? .all)
         }
     }
 
@@ -98,12 +113,11 @@ extension OpenCall {
                 unnamed: FieldNames(.cursor))
             if try element.text(.operation, { $0.elementsEqual("unlock".utf8) }) == true {
                 try element.allowOnly(FieldNames(.operation, .key, .keyBase64), with: "op unlock")
-                unlocks.insert(index)
-                return work.then.append(.count(KeyRange(only: try element.key())))
+                return work.then.append(.unlock(try element.key()))
             }
-            let (kind, operation) = try VersionedOperation.read(
+            let (_, operation) = try VersionedOperation.read(
                 element, inTransaction: false, mayLock: true)
-            guard kind != .deleteRange, kind != .touch, kind != .increment else {
+            guard operation.traits.scope == .everywhere else {
                 throw element.mistake(
                     .invalidArgument, .operation,
                     "An open transaction takes get, put, delete, scan, count and unlock. Read with "

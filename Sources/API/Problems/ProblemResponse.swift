@@ -31,7 +31,7 @@ extension Problem {
                 .overloaded,
                 "The node is overloaded (\(resource.rawValue)). Nothing was done; repeat the "
                     + "request after Retry-After.")
-        case .noLeader, .dismissed:
+        case .noLeader, .dismissed, .rangeChanging, .timeUnknown:
             self.init(
                 .noLeader,
                 "There is no leader for this key at the moment. Nothing was done; repeat the "

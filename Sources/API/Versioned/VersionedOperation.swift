@@ -132,18 +132,6 @@ extension Transaction.Scan {
     }
 }
 
-extension Transaction.Operation {
-    /// The key that the operation names, if it names one.
-    var key: Key? {
-        switch self {
-        case .get(let key), .put(let key, _, _, _), .delete(let key, _), .increment(let key, _, _),
-            .touch(let key, _):
-            key
-        case .scan, .count, .deleteRange, .undo, .configure, .expire, .inspect, .query: nil
-        }
-    }
-}
-
 // MARK: Conditions
 
 extension Fields {
@@ -194,7 +182,7 @@ extension Fields {
                 .invalidArgument, .returnPrevious,
                 "A commit returns its version only. Read the value before, with at.")
         case .get, .scan, .count, .deleteRange, .increment, .touch, .undo, .configure,
-            .expire, .inspect, .query:
+            .expire, .inspect, .query, .unlock:
             throw mistake(
                 .invalidArgument, .operation,
                 "A commit takes put, delete and delete_range. Read before it, with at, and put "

@@ -250,14 +250,7 @@ extension Timestamp {
 
 extension Transaction.Operation {
     /// Whether a value is there afterwards, which has the version of the transaction.
-    fileprivate var leavesValue: Bool {
-        switch self {
-        case .put, .increment, .touch: true
-        case .get, .scan, .count, .delete, .deleteRange, .undo, .configure, .expire, .inspect,
-            .query:
-            false
-        }
-    }
+    fileprivate var leavesValue: Bool { key != nil && traits.change == .stores }
 }
 
 extension Transaction.AsOf {

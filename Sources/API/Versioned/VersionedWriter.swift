@@ -4,6 +4,9 @@ internal import Transactions
 
 /// Writes results as JSON.
 struct VersionedWriter {
+    /// Bytes of the names and the version of an entry.
+    private static let bytesPerEntry = 56
+
     let answer: AnswerFormat
     /// The version of the transaction.
     let version: Timestamp
@@ -51,6 +54,7 @@ struct VersionedWriter {
     ) {
         switch (operation, result) {
         case (.put(let key, _, let seconds, _), _):
+            guard seconds != nil || !ownExpiries.isEmpty else { return }
             ownExpiries[key] = seconds.map { version.wall.adding(seconds: $0) }
         case (.increment(let key, _, _), .incremented(_, let expiry)),
             (.touch(let key, _), .touched(let expiry)):
@@ -103,7 +107,7 @@ struct VersionedWriter {
             json.member("value", Bytes("\(number)".utf8))
             write(expiry, to: &json)
         case .touched(let expiry): write(expiry, to: &json)
-        case .written(nil), .deleted(nil), .missing, .page, .expired, .queried: break
+        case .written(nil), .deleted(nil), .missing, .page, .expired, .queried, .unlocked: break
         }
     }
 
@@ -148,6 +152,8 @@ struct VersionedWriter {
     private func writePage(
         _ page: VersionedPage, _ cursor: ScanCursor, to json: inout JSONWriter
     ) {
+        // Escapes add about an eighth to JSON.
+        json.reserve(page.byteCount / 8 * 9 + page.count * Self.bytesPerEntry)
         json.name("entries")
         json.beginArray()
         page.forEachEntry { writeEntry($0, keysOnly: cursor.isKeysOnly, to: &json) }

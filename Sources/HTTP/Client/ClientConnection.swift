@@ -85,7 +85,7 @@ package final class ClientConnection: ChannelInboundHandler {
                     try channel.pipeline.syncOperations.addHandler(connection.value)
                 }
             }
-            .connect(host: origin.host, port: origin.port)
+            .connect(to: origin)
             .whenFailure { error in
                 ready.fail(
                     ClientError(connecting: origin, error, after: options.connectTimeout))
@@ -385,5 +385,14 @@ package final class ClientConnection: ChannelInboundHandler {
 extension TimeAmount {
     init(_ duration: Duration) {
         self = .nanoseconds(Int64(clamping: duration.wholeNanoseconds))
+    }
+}
+
+extension ClientBootstrap {
+    /// An IP address needs no resolver, whose thread could answer after the event loop has ended.
+    fileprivate func connect(to origin: Origin) -> EventLoopFuture<any Channel> {
+        // The only error is that the host is a name.
+        let address = try? SocketAddress(ipAddress: origin.host, port: origin.port)
+        return address.map { connect(to: $0) } ?? connect(host: origin.host, port: origin.port)
     }
 }

@@ -40,13 +40,6 @@ extension AdminAnswer {
         return problem
     }
 
-    /// Takes the place of an answer that the leader's program cannot give.
-    static func outdated(leader: StoreID) -> AdminAnswer {
-        .refused(
-            .outdated,
-            "Store \(leader) leads region 1 and runs an earlier version of Martlet. Nothing was "
-                + "done. Upgrade all nodes first.")
-    }
 }
 
 extension AdminAnswer.Refusal {

@@ -21,7 +21,11 @@ enum OpenStepRecord {
                 TransactionRecord.append(call.work, 4, to: &bytes)
                 bytes.appendField(5, packed: call.lockingReads.sorted().map { UInt64($0) })
                 bytes.appendField(6, varint: call.wait.wholeNanoseconds)
-                bytes.appendField(10, packed: call.unlocks.sorted().map { UInt64($0) })
+                var unlocks: [UInt64] = []
+                for case (let place, .unlock) in call.work.then.enumerated() {
+                    unlocks.append(UInt64(place))
+                }
+                bytes.appendField(10, packed: unlocks)
             case .renew(_, let renewals) where renewals.count == 1:
                 bytes.appendField(1, varint: Kind.renew.rawValue)
                 append(renewals[0], to: &bytes)
@@ -44,7 +48,6 @@ enum OpenStepRecord {
             case .findBlocker(let waiter):
                 bytes.appendField(1, varint: Kind.findBlocker.rawValue)
                 bytes.appendField(2, use: waiter)
-            case .planned: invariant(false, "a planned commit is sent in parts")
             }
         }
     }
@@ -99,7 +102,11 @@ enum OpenStepRecord {
             var call = OpenCall(callKind, use.id)
             (call.work, call.wait) = (work, wait)
             call.lockingReads = Set(places.map { Int(clamping: $0) })
-            call.unlocks = Set(unlocks.map { Int(clamping: $0) })
+            for place in unlocks.map({ Int(clamping: $0) }) where place < work.then.count {
+                if case .count(let only) = work.then[place] {
+                    call.work.then[place] = .unlock(only.start)
+                }
+            }
             return .call(call)
         case (.renew, let use?, _) where !range.isEmpty:
             return .renew(range, [LeaseRenewal(use.id, range, count: count)])

@@ -4,7 +4,7 @@
 /// Envelopes that concern only one node are never sent.
 package import Base
 internal import Commands
-package import Node
+package import Messages
 package import Placement
 internal import Raft
 package import Replication
@@ -50,7 +50,8 @@ package struct PeerEnvelope: Sendable {
         case .access(let message): own = .access(message)
         case .shard, .leader, .region, .caughtUp, .drained, .slowDisk, .hungDisk, .time, .oracle,
             .serving,
-            .servingSeen, .overdueLock, .overdueIntent, .located, .zones, .accessNotice:
+            .servingSeen, .overdueLock, .overdueIntent, .located, .zones, .accessNotice, .run,
+            .replies:
             return nil
         }
         self.init(core: core, body: own)

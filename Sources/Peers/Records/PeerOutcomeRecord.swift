@@ -121,7 +121,7 @@ enum PeerOutcomeRecord {
             }
         case .rangeClosed: bytes.appendField(11, varint: 15)
         case .restoring: bytes.appendField(11, varint: 60)
-        case .noLeader: bytes.appendField(11, varint: 2)
+        case .noLeader, .rangeChanging, .timeUnknown: bytes.appendField(11, varint: 2)
         case .dismissed:
             bytes.appendField(11, varint: 2)
             bytes.appendField(63, bool: true)

@@ -9,7 +9,10 @@ enum TransactionRecord {
         bytes.appendMessage(number) { bytes in
             for comparison in transaction.comparisons { append(comparison, to: &bytes) }
             for operation in transaction.then { append(operation, 2, to: &bytes) }
-            for operation in transaction.otherwise { append(operation, 3, to: &bytes) }
+            // The released form of a read that needs a timestamp has the read in both branches.
+            for operation in transaction.needsTimestamp ? transaction.then : transaction.otherwise {
+                append(operation, 3, to: &bytes)
+            }
             bytes.appendField(11, varint: transaction.use.rawValue)
             switch transaction.asOf {
             case .latest: break
@@ -97,6 +100,10 @@ enum TransactionRecord {
             case .count(let range):
                 bytes.appendField(1, varint: Kind.count.rawValue)
                 bytes.appendField(6, range: range)
+            case .unlock(let key):
+                // The released form is a count of the key, whose place `OpenStepRecord` lists.
+                bytes.appendField(1, varint: Kind.count.rawValue)
+                bytes.appendField(6, range: KeyRange(only: key))
             case .deleteRange(let range, let dryRun):
                 bytes.appendField(1, varint: Kind.deleteRange.rawValue)
                 bytes.appendField(6, range: range)
@@ -165,6 +172,12 @@ enum TransactionRecord {
             }
         }
         if transaction.readSet != nil { transaction.readSet = readSet }
+        if transaction.readsOneKey, transaction.comparisons.isEmpty,
+            transaction.otherwise == transaction.then
+        {
+            transaction.otherwise = []
+            transaction.needsTimestamp = true
+        }
         let operations = transaction.then + transaction.otherwise
         guard !transaction.isUndo || operations.count == 1 && transaction.comparisons.isEmpty else {
             throw DecodeError(expected: "an undo that is alone", offset: reader.offset)

@@ -115,6 +115,7 @@ extension Bytes {
             bytes.appendField(1, use: KeyUse(reservation.owner, .least))
             bytes.appendField(2, range: reservation.range)
             bytes.appendField(3, varint: reservation.cutoff.milliseconds)
+            bytes.appendField(4, bool: reservation.stopsWrites)
         }
     }
 }
@@ -123,19 +124,21 @@ extension WireReader {
     package mutating func reservation(_ field: Field) throws(DecodeError) -> RangeReservation {
         var reader = try message(field)
         var owner: OpenID?
+        var stopsWrites = false
         var (range, cutoff) = (KeyRange.all, WallTime(milliseconds: 0))
         while let field = try reader.next() {
             switch field.number {
             case 1: owner = try reader.use(field).id
             case 2: range = try reader.range(field)
             case 3: cutoff.milliseconds = try reader.varint(field)
+            case 4: stopsWrites = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
         guard let owner, !range.isEmpty else {
             throw DecodeError(expected: "the owner and the keys of a reservation", offset: offset)
         }
-        return RangeReservation(range, by: owner, cutoff: cutoff)
+        return RangeReservation(range, by: owner, cutoff: cutoff, stopsWrites: stopsWrites)
     }
 
     fileprivate mutating func line(_ field: Field, among ids: [OpenID]) throws(DecodeError)

@@ -76,6 +76,7 @@ package enum TransactionOutcomeRecord {
         case .deleted(let previous): append(.deleted, previous)
         case .touched(let expiry): append(.touched, expiry)
         case .expired: append(.expired)
+        case .unlocked: append(.deleted)  // The released form, which has the same response.
         case .inspected(let report):
             append(.inspected)
             InspectionRecord.append(report, 15, to: &bytes)

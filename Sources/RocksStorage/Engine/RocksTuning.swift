@@ -180,7 +180,10 @@ struct RocksTuning: ~Copyable {
         guard crocks_set_family_options(made) else {
             fatalError("RocksDB's options are not where this program expects them")
         }
-        if family == .raw { crocks_filter_groups(made) }
+        if family == .raw {
+            crocks_filter_groups(made)
+            crocks_speed_up_memtables(made)
+        }
         return made
     }
 
@@ -199,9 +202,12 @@ struct RocksTuning: ~Copyable {
         rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(table, 1)
         rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(table, 1)
         rocksdb_block_based_options_set_pin_top_level_index_and_filter(table, 1)
-        // Larger than the default of 4 KiB: the index is a quarter as large, compression is better,
-        // and a read from disk still needs one or two accesses.
-        rocksdb_block_based_options_set_block_size(table, 16 << 10)
+        // A read beyond the cache spends most of its time on unpacking its block. Blocks of 16 KiB
+        // would take 7 % less disk, and half as much work again for such a read.
+        rocksdb_block_based_options_set_block_size(table, 4 << 10)
+        // Small blocks have many entries in the index. Those between two restarts are stored as
+        // differences, so that the index stays small enough for the cache.
+        rocksdb_block_based_options_set_index_block_restart_interval(table, 8)
         rocksdb_block_based_options_set_format_version(table, 5)
         rocksdb_options_set_block_based_table_factory(made, table)
     }

@@ -1,10 +1,9 @@
 /// An event loop with its front, its gateway and its shard.
 ///
 /// The core is the host of its units: it passes events to them and executes their effects. It
-/// contains no logic of its own and needs no locks. Other cores and the disk threads use its inbox,
-/// an array behind a mutex that is taken as a whole. The event loop is woken only when the inbox
-/// was empty, because a wake-up takes tens of microseconds. At the end of each turn of the loop,
-/// all writes are persisted as one batch, and each connection gets one write.
+/// contains no logic of its own and needs no locks. Other cores and the disk threads use its inbox.
+/// At the end of each turn of the loop, all writes are persisted as one batch, and each connection
+/// gets one write.
 ///
 /// An effect of a unit can cause another event at once; for example, a response frees a slot for
 /// the next request of a connection. Therefore events wait in a queue, and a unit is never entered
@@ -23,11 +22,10 @@ internal import Peers
 internal import Raft
 internal import Replication
 internal import Storage
-internal import Synchronization
 internal import Telemetry
 
 /// `@unchecked Sendable`: all stored properties except `inbox` are used only on `loop`, which
-/// `assertInEventLoop` checks at each entry; `inbox` is a mutex.
+/// `assertInEventLoop` checks at each entry; `inbox` has a mutex.
 final class Core: Serving, @unchecked Sendable {
     let index: Int
     let loop: any EventLoop
@@ -39,7 +37,7 @@ final class Core: Serving, @unchecked Sendable {
     private let services: Services
     private let parser: TransactionParser
     private let accessHost: AccessHost
-    private let inbox = Mutex(Deque<Delivery>())
+    private let inbox = CoreInbox()
 
     private var queue: Deque<Delivery> = []
     private var isRunning = false
@@ -150,21 +148,14 @@ final class Core: Serving, @unchecked Sendable {
 
     /// Passes events to this core's units in order. Can be called from any thread.
     func post(_ events: [Delivery]) {
-        let mustWake = inbox.withLock { inbox in
-            defer { inbox.append(contentsOf: events) }
-            return inbox.isEmpty
-        }
-        if mustWake { loop.execute { self.takeInbox() } }
+        if inbox.add(events) { loop.execute { self.takeInbox() } }
     }
 
     private func takeInbox() {
         loop.assertInEventLoop()
         services.failpoints.reached(.coreInbox)
         var place = queue.count
-        inbox.withLock { inbox in
-            guard place > 0 else { return swap(&queue, &inbox) }
-            queue.append(contentsOf: exchange(&inbox, with: []))
-        }
+        inbox.empty(into: &queue)
         // Usually there are none of these, and checking an event costs as much as its size.
         while applies.isWaitingForThread || !stopFlags.isEmpty, place < queue.count {
             switch queue[place].event {
@@ -208,7 +199,7 @@ final class Core: Serving, @unchecked Sendable {
     private func execute(_ effect: consuming Effect) {
         if accessHost.awaitsStatus { accessHost.observe(effect) }
         switch consume effect {
-        case .send(let envelope) where envelope.to.store != nil: leaving.append(envelope)
+        case .send(let envelope): send(envelope)
         case .sendFromLog(let group, let message): outbox.send(group, message)
         case .changed(.automatic, let result): services.splits.changed(result)
         case .changed(let id, let result): services.stores.changed(id, result)
@@ -222,14 +213,6 @@ final class Core: Serving, @unchecked Sendable {
         case .stopSnapshots(let group): services.peers.later { $0.stopSnapshots(of: group) }
         case .discardSnapshot(let group, let position):
             services.peers.settings.receiver.discard(position, of: group)
-        case .send(let envelope):
-            if let reply = services.failpoints.reply(to: envelope) {
-                queue.append(Delivery(to: .gateway, .received(reply)))
-            } else if envelope.to.core == index {
-                queue.append(Delivery(to: envelope.to.unit, .received(envelope)))
-            } else {
-                outgoing[envelope.to.core].append(envelope)
-            }
         case .respond(let exchange, let response, let access):
             front.respond(exchange, response)
             services.access.write(access)
@@ -271,6 +254,20 @@ final class Core: Serving, @unchecked Sendable {
             let states = services.failpoints.perform(command)
             queue.append(Delivery(to: .gateway, .failpoints(token, states)))
         }
+    }
+
+    private func send(_ envelope: consuming Envelope) {
+        guard envelope.to.store == nil, services.failpoints.refusesForShards else {
+            return deliver(envelope)
+        }
+        for member in envelope.members { deliver(services.failpoints.reply(to: member) ?? member) }
+    }
+
+    private func deliver(_ envelope: consuming Envelope) {
+        let to = envelope.to
+        guard to.store == nil else { return leaving.append(envelope) }
+        guard to.core == index else { return outgoing[to.core].append(envelope) }
+        queue.append(Delivery(to: to.unit, .received(envelope)))
     }
 
     /// The batches of a core keep their order. A new region starts after its split is written.
@@ -328,8 +325,10 @@ final class Core: Serving, @unchecked Sendable {
     private func endTurn() {
         turnIsOpen = false
         isRunning = true
-        queue.append(Delivery(to: .shard, .turnEnded))
+        // The gateway sends its runs first, so that they are in the entries of this turn.
         queue.append(Delivery(to: .gateway, .turnEnded))
+        takeQueue()
+        queue.append(Delivery(to: .shard, .turnEnded))
         takeQueue()
         isRunning = false
         if index == 0 { noteExpiry() }

@@ -23,6 +23,8 @@ extension FailpointRegistry {
 
     private static let ownPath = Bytes("/v1/debug/".utf8)
 
+    var refusesForShards: Bool { isSet(.shardWrite) || isSet(.shardRead) }
+
     /// The response that a failpoint returns in place of the shard; nil if there is none.
     // Hot path: for each envelope.
     func reply(to envelope: Envelope) -> Envelope? {
@@ -48,7 +50,8 @@ extension FailpointRegistry {
             return reached(.peerSend) == nil ? nil : .unreachable
         case .request:
             return reached(.forwardSend).map { $0 == .overloaded ? .full : .unreachable }
-        case .reply, .expire, .leader, .region, .caughtUp, .drained, .slowDisk, .hungDisk, .time,
+        case .run, .replies, .reply, .expire, .leader, .region, .caughtUp, .drained, .slowDisk,
+            .hungDisk, .time,
             .oracle,
             .serving,
             .servingSeen, .overdueLock, .overdueIntent, .shard:

@@ -35,6 +35,7 @@ final class PeerPort: @unchecked Sendable {
     private var publishedBytes = 0
     /// What has been read and not passed on yet, by core.
     private var arrivals: [[Delivery]]
+    private var runs = Runs()
 
     init(core: Int, of coreCount: Int, loop: any EventLoop, front: Front, hub: PeerHub) {
         (self.core, self.coreCount, self.loop) = (core, coreCount, loop)
@@ -155,11 +156,24 @@ final class PeerPort: @unchecked Sendable {
     /// Keeps an envelope for `postArrivals`.
     func arrive(_ envelope: Envelope) {
         guard envelope.to.core < coreCount else { return }
+        switch envelope.body {
+        case .request(let request) where request.joinsRun:
+            runs.add(request, from: envelope.from, to: envelope.to)
+        case .reply(let reply): runs.add(reply, from: envelope.from, to: envelope.to)
+        default:
+            runs.send(queue)
+            queue(envelope)
+        }
+        if runs.isFull { runs.send(queue) }
+    }
+
+    private func queue(_ envelope: Envelope) {
         arrivals[envelope.to.core].append(Delivery(to: envelope.to.unit, .received(envelope)))
     }
 
     /// Core 0 is last, because it passes on an `expire`, which must not overtake its request.
     func postArrivals() {
+        runs.send(queue)
         for core in arrivals.indices.reversed() where !arrivals[core].isEmpty {
             hub.switchboard.post(core, arrivals[core])
             arrivals[core].removeAll(keepingCapacity: true)

@@ -110,9 +110,10 @@ final class SimCore {
         queue.append(contentsOf: inbox.prefix(count))
         inbox.removeFirst(min(count, inbox.count))
         run(at: now, &output, trace)
+        queue.append((.gateway, .turnEnded))
+        run(at: now, &output, trace)
         output.touched = units.shard.touchedGroups
         queue.append((.shard, .turnEnded))
-        queue.append((.gateway, .turnEnded))
         run(at: now, &output, trace)
         return output
     }
@@ -122,7 +123,12 @@ final class SimCore {
         _ trace: (_ unit: UnitAddress.Unit, Trace.Content) -> Void
     ) {
         while let (unit, event) = queue.popFirst() {
-            trace(unit, .event(event))
+            // Observers see each member of a run.
+            if case .received(let envelope) = event {
+                for member in envelope.members { trace(unit, .event(.received(member))) }
+            } else {
+                trace(unit, .event(event))
+            }
             if case .request(let exchange, let request) = event {
                 units.serve(request, exchange, at: now, clock: { now.instant }) {
                     effects.append($0)
@@ -131,7 +137,11 @@ final class SimCore {
                 units.step(event, of: unit, at: now) { effects.append($0) }
             }
             while let effect = effects.popFirst() {
-                trace(unit, .effect(effect))
+                if case .send(let envelope) = effect {
+                    for member in envelope.members { trace(unit, .effect(.send(member))) }
+                } else {
+                    trace(unit, .effect(effect))
+                }
                 execute(effect, &output)
             }
         }
@@ -146,7 +156,7 @@ final class SimCore {
             if envelope.to.store == nil, envelope.to.core == index {
                 queue.append((envelope.to.unit, .received(envelope)))
             } else {
-                output.envelopes.append(envelope)
+                output.envelopes += envelope.members
             }
         case .respond(let exchange, let response, _):
             rules.sendOnce(response, isRestarted: incarnation > 1) {

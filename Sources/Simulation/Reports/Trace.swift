@@ -225,6 +225,7 @@ struct TraceHash {
             var bytes = Bytes()
             message.append(1, to: &bytes)
             mix(bytes)
+        case .run, .replies: for member in envelope.members { mix(member) }
         case .located(let locations): mix(102, UInt64(locations.count))
         case .access, .accessNotice: mix(152)
         case .zones(let zones): mix(103, UInt64(zones.count))

@@ -141,6 +141,7 @@ extension Envelope {
         case .placement(let message): return "\(route) \(message.shown)"
         case .access(let message): return "\(route) \(message.shown)"
         case .accessNotice(let notice): return "\(route) \(notice.shown)"
+        case .run, .replies: return members.map(\.shown).joined(separator: "; ")
         case .located(let locations): return "\(route) located \(locations.shown)"
         case .zones(let zones): return "\(route) zones of \(zones.count) stores"
         case .request(let request):

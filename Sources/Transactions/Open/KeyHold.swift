@@ -93,7 +93,9 @@ extension Transaction {
     /// Whether it commits with the lock of a key that gets no new version.
     package var commitsUnwrittenLock: Bool {
         guard let hold, hold.purpose == .commit, !hold.keys.isEmpty else { return false }
-        let written = KeySet(Footprint(keys: writtenFootprint.keys))
+        let keys = writtenFootprint.keys
+        if keys.elementsEqual(hold.keys.lazy.map(\.key)) { return false }
+        let written = KeySet(Footprint(keys: keys))
         return hold.keys.contains { !written.contains($0.key) }
     }
 }

@@ -52,7 +52,10 @@ package struct OpenBuffer: Sendable {
         func size(_ write: Write?) -> Int {
             write.map { key.bytes.count + ($0.value?.count ?? 0) } ?? 0
         }
-        let old = exchange(&writes[key], with: write)
+        let old =
+            if let write { writes.updateValue(write, forKey: key) } else {
+                writes.removeValue(forKey: key)
+            }
         writtenBytes += size(write) - size(old)
         if let old {
             if old.value == nil { deletes.remove(key) } else { puts.remove(key) }
@@ -97,13 +100,19 @@ package struct OpenBuffer: Sendable {
         if !range.isEmpty, readRanges.insert(range).inserted { otherKeyBytes += range.byteCount }
     }
 
+    /// Most transactions lock ascending keys, and need no search.
+    private func place(ofLock key: Key) -> Int {
+        guard let last = locks.last, key <= last.key else { return locks.count }
+        return locks.partitionPoint { $0.key < key }
+    }
+
     package func lock(of key: Key) -> LockedKey? {
-        let place = locks.partitionPoint { $0.key < key }
+        let place = place(ofLock: key)
         return place < locks.count && locks[place].key == key ? locks[place] : nil
     }
 
     package mutating func note(_ lock: LockedKey) {
-        let place = locks.partitionPoint { $0.key < lock.key }
+        let place = place(ofLock: lock.key)
         guard place == locks.count || locks[place].key != lock.key else {
             return locks[place] = lock
         }
@@ -148,27 +157,25 @@ package struct OpenBuffer: Sendable {
     }
 }
 
-extension Transaction.Operation {
-    /// The size of the keys and the value that it names.
-    package var byteCount: Int {
-        switch self {
-        case .put(let key, let value, _, _): key.bytes.count + value.count
-        case .get(let key), .delete(let key, _): key.bytes.count
-        default: extent?.byteCount ?? 0
-        }
-    }
-}
-
 extension Transaction {
     /// Borders at which `CommitPlan` cuts ranges too. A read range over all its writes would
     /// otherwise make a transaction one part.
     package func bordersOfParts(_ limits: CommitLimits) -> [Key] {
-        var sizes: [Key: Int] = [:]
-        for key in footprint.keys { sizes[key] = key.bytes.count }
-        for case .put(let key, let value, _, _) in then { sizes[key]? += value.count }
+        let keys = footprint.keys.ascending
+        var sizes = keys.map(\.bytes.count)
+        var place = 0
+        for operation in then {
+            guard let key = operation.key else { continue }
+            // The writes of the buffer ascend, and need no search.
+            if place == keys.count || keys[place] != key {
+                place = keys.partitionPoint { $0 < key }
+            }
+            sizes[place] += operation.traits.valueBytes
+            place += 1
+        }
         var borders: [Key] = []
         var (count, bytes) = (0, 0)
-        for (key, size) in sizes.sorted(by: { $0.key < $1.key }) {
+        for (key, size) in zip(keys, sizes) {
             if count >= limits.keys || count > 0 && bytes + size > limits.bytes {
                 borders.append(key)
                 (count, bytes) = (0, 0)

@@ -43,9 +43,13 @@ package struct OpenID: Hashable, Comparable, Sendable {
     /// Stands for the token that has begun it; 0 without one.
     package var owner: UInt64 { word(3) }
 
-    package static func < (a: OpenID, b: OpenID) -> Bool {
-        a.name.lexicographicallyPrecedes(b.name)
+    package static func < (a: OpenID, b: OpenID) -> Bool { Key(a.name) < Key(b.name) }
+
+    package static func == (a: OpenID, b: OpenID) -> Bool {
+        Key(a.name) == Key(b.name) && a.anchor == b.anchor
     }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(Key(name)) }
 
     /// The identity of its commit.
     package var identity: TransactionIdentity {

@@ -11,11 +11,21 @@ package struct RangeReservation: Hashable, Sendable {
     /// Transactions that have begun after this time wait.
     package var cutoff: WallTime
 
-    package init(_ range: KeyRange, by owner: OpenID, cutoff: WallTime) {
-        (self.range, self.owner, self.cutoff) = (range, owner, cutoff)
+    /// Whether ordinary writes and commits wait too, as for the `reserve` of a client.
+    package var stopsWrites: Bool
+
+    package init(_ range: KeyRange, by owner: OpenID, cutoff: WallTime, stopsWrites: Bool = false) {
+        (self.range, self.owner, self.cutoff, self.stopsWrites) = (
+            range, owner, cutoff, stopsWrites
+        )
     }
 
-    package func holdsBack(_ id: OpenID, at key: Key) -> Bool {
-        range.contains(key) && id.startedAt > cutoff && id != owner
+    /// The cutoff of an owner that no longer lets anybody pass.
+    package static let closed = WallTime(milliseconds: 0)
+
+    /// - Parameter id: nil for a write without a ticket, which has only just arrived.
+    package func holdsBack(_ id: OpenID?, at key: Key, isTaker: Bool = true) -> Bool {
+        guard isTaker || stopsWrites, range.contains(key) else { return false }
+        return id.map { $0.startedAt > cutoff && $0 != owner } ?? true
     }
 }

@@ -107,6 +107,8 @@ struct Evaluation {
             // The request is short, and the log entry contains the whole value.
             resultBytes += current.value.count
             return .touched(expiry)
+        // Only a coordinator carries it out, and the record of a transaction cannot contain it.
+        case .unlock: throw .ruling(.unwanted)
         case .undo(let undo): return .undone(try restore(undo))
         case .configure(let change): return .settings(try configure(change))
         case .expire(let entry):

@@ -25,17 +25,16 @@ package struct PendingWrites: Hashable, Sendable {
         case expire
     }
 
-    private(set) var writes: [Key: Write] = [:]
     /// In the order of their first write, so that a log entry does not depend on a hash.
-    private(set) var order: [Key] = []
-
+    private var list = KeyList()
+    private(set) var values: [Write] = []
     /// Entries of the index that have been processed.
     private var processed: [ExpiryIndex.Entry] = []
     /// Changed settings, with those that stay as they are.
     package var settings: ClusterSettings?
 
-    /// The writes that `encodeInAdvance` has taken out of `writes` and `order`.
-    private var encoded: Encoded?
+    /// The writes that `encodeInAdvance` has taken out of `order` and `values`.
+    @Rare private var encoded: Encoded?
     /// What all writes add to a log entry, approximately.
     package private(set) var storedBytes = 0
 
@@ -50,6 +49,7 @@ package struct PendingWrites: Hashable, Sendable {
 
     package init() {}
 
+    var order: [Key] { list.keys }
     package var isEmpty: Bool { count == 0 && processed.isEmpty && settings == nil }
     package var count: Int { order.count + (encoded?.count ?? 0) }
 
@@ -67,10 +67,8 @@ package struct PendingWrites: Hashable, Sendable {
 
     package mutating func write(_ key: Key, _ write: Write) {
         storedBytes += Self.storedBytes(of: key, write)
-        guard let replaced = writes.updateValue(write, forKey: key) else {
-            return order.append(key)
-        }
-        storedBytes -= Self.storedBytes(of: key, replaced)
+        guard let place = list.add(key) else { return values.append(write) }
+        storedBytes -= Self.storedBytes(of: key, exchange(&values[place], with: write))
     }
 
     /// Encodes the writes whose records do not depend on the version. A reader thread calls it for
@@ -78,8 +76,7 @@ package struct PendingWrites: Hashable, Sendable {
     package mutating func encodeInAdvance(in records: RegionRecords) {
         guard order.count > Limits.keysPerPart, encoded == nil else { return }
         var (fixed, timed) = (PendingWrites(), PendingWrites())
-        for key in order {
-            guard let write = writes[key] else { continue }
+        for (key, write) in zip(order, values) {
             if case .put(_, .after) = write {
                 timed.write(key, write)
             } else {
@@ -90,16 +87,16 @@ package struct PendingWrites: Hashable, Sendable {
             count: fixed.count, areDeletions: fixed.areDeletions,
             expiries: fixed.expiries(from: Timestamp.zero.wall), hull: fixed.hull)
         fixed.store(at: .zero, in: records, into: &made.batch)
-        (encoded, writes, order) = (made, timed.writes, timed.order)
+        (encoded, list, values) = (made, timed.list, timed.values)
     }
 
-    subscript(_ key: Key) -> Write? { writes[key] }
+    subscript(_ key: Key) -> Write? { list.place(of: key).map { values[$0] } }
 
     /// Whether they free space. An undo that only deletes is such a transaction, which is known
     /// only after it has been decided.
     package var areDeletions: Bool {
         encoded?.areDeletions != false
-            && writes.values.allSatisfy { $0 == .delete || $0 == .expire }
+            && !values.contains { if case .put = $0 { true } else { false } }
     }
 
     /// Removes an expired value's entry from the index.
@@ -116,13 +113,13 @@ package struct PendingWrites: Hashable, Sendable {
 
     /// The expiry of a value that the transaction has written itself.
     func expiry(of key: Key) -> Expiry? {
-        if case .put(_, let expiry)? = writes[key] { expiry } else { nil }
+        if case .put(_, let expiry)? = self[key] { expiry } else { nil }
     }
 
     /// When the first and the last of the written values expire; nil if none does.
     package func expiries(from commit: WallTime) -> ClosedRange<WallTime>? {
         var range = encoded?.expiries
-        for case .put(_, let expiry) in writes.values {
+        for case .put(_, let expiry) in values {
             guard let time = expiry.time(from: commit) else { continue }
             range = min(range?.lowerBound ?? time, time)...max(range?.upperBound ?? time, time)
         }
@@ -134,8 +131,7 @@ package struct PendingWrites: Hashable, Sendable {
         at version: Timestamp, in records: RegionRecords = .first, into batch: inout WriteBatch
     ) {
         if let encoded { batch.append(encoded.batch.withKeys(at: version)) }
-        for key in order {
-            guard let write = writes[key] else { continue }
+        for (key, write) in zip(order, values) {
             let stored = VersionedSpace.key(key, at: version)
             switch write {
             case .put(let value, let expiry):

@@ -40,7 +40,9 @@ package struct TransactionDecision: Hashable, Sendable {
     package func outcome(at version: Timestamp) -> TransactionOutcome {
         var results = results
         if !writes.isEmpty {
-            for place in results.indices { results[place].settleOwn(at: version) }
+            for place in results.indices where results[place].mayHaveOwnValue {
+                results[place].settleOwn(at: version)
+            }
         }
         var outcome = TransactionOutcome(version: version, mismatch: mismatch, results: results)
         outcome.conflicts = conflicts
@@ -69,9 +71,9 @@ package enum TransactionRuling: Hashable, Sendable {
     /// The request has an outcome already.
     case recorded(TransactionOutcome)
     /// The result of a search for old versions, which belongs to no transaction.
-    case garbage(GarbageSearch.Finding)
+    indirect case garbage(GarbageSearch.Finding)
     /// The same for expired values.
-    case expiries(ExpiryIndex.Finding)
+    indirect case expiries(ExpiryIndex.Finding)
     /// The stored locks of a region, for its new leader.
     case locks([PartLock])
     /// The decision about a step of two-phase commit.

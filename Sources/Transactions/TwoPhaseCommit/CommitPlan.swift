@@ -29,7 +29,7 @@ package struct CommitPlan: Sendable {
     }
 
     /// The lists of a transaction.
-    private enum List: Sendable {
+    private enum List: Comparable, Sendable {
         case comparisons, then, otherwise, readKeys, readRanges, locks
     }
 
@@ -42,6 +42,7 @@ package struct CommitPlan: Sendable {
     }
 
     private let transaction: Transaction
+    /// The items of each part, in the order of the transaction.
     private let parts: [[Item]]
     private let alias: TransactionIdentity?
     /// The least key of each part. The keys of the parts ascend; the name comes before all keys.
@@ -89,7 +90,9 @@ package struct CommitPlan: Sendable {
             regions.count > 1 && parts.count <= Limits.partsPerAsyncCommit
             && items.count <= Limits.keysPerAsyncCommit && byteCount <= Limits.bytesPerAsyncCommit
         let named = transaction.identity.map { [$0.anchor] } ?? []
-        self.parts = named.map { _ in [] } + parts
+        self.parts =
+            named.map { _ in [] }
+            + parts.map { $0.sorted { ($0.list, $0.index) < ($1.list, $1.index) } }
         anchors = named + parts.map { $0[0].range.start }
     }
 
@@ -170,8 +173,9 @@ package struct CommitPlan: Sendable {
         items(list, part).map(\.index)
     }
 
-    private func items(_ list: List, _ part: Int) -> [Item] {
-        parts[part].filter { $0.list == list }.sorted { $0.index < $1.index }
+    private func items(_ list: List, _ part: Int) -> ArraySlice<Item> {
+        let all = parts[part]
+        return all[all.partitionPoint { $0.list < list }..<all.partitionPoint { $0.list <= list }]
     }
 
     // MARK: Cutting
@@ -182,35 +186,33 @@ package struct CommitPlan: Sendable {
             + (transaction.readSet.map { $0.keys.count + $0.ranges.count } ?? 0)
             + (transaction.hold?.keys.count ?? 0)
         guard count > 1, count <= limits.keys else { return count > 1 }
-        var bytes = count * Limits.keyBytes
-        for case .put(_, let value, _, _) in transaction.then { bytes += value.count }
-        for case .put(_, let value, _, _) in transaction.otherwise { bytes += value.count }
-        return bytes > limits.bytes
+        guard count * Limits.keyBytes + transaction.valueBytes > limits.bytes else { return false }
+        let named = transaction.footprint
+        let rangeBytes = (count - named.keys.count) * Limits.keyBytes
+        return named.keys.reduce(transaction.valueBytes + rangeBytes) { $0 + $1.bytes.count }
+            > limits.bytes
     }
 
     /// Returns nil if an operation needs a transaction of its own.
     private static func items(of transaction: Transaction) -> [Item]? {
         var items: [Item] = []
         func add(_ list: List, _ index: Int, _ key: Key, valueBytes: Int = 0) {
-            let range = KeyRange(start: key, end: key.successor)
-            items.append(Item(list: list, index: index, range: range, valueBytes: valueBytes))
+            add(list, index, KeyRange(only: key), valueBytes: valueBytes)
         }
-        func add(_ list: List, _ index: Int, _ range: KeyRange) {
-            items.append(Item(list: list, index: index, range: range))
+        func add(_ list: List, _ index: Int, _ range: KeyRange, valueBytes: Int = 0) {
+            items.append(Item(list: list, index: index, range: range, valueBytes: valueBytes))
         }
         for (index, one) in transaction.comparisons.enumerated() {
             add(.comparisons, index, one.key)
         }
         for (list, branch) in [(List.then, transaction.then), (.otherwise, transaction.otherwise)] {
             for (index, operation) in branch.enumerated() {
-                switch operation {
-                case .put(let key, let value, _, _): add(list, index, key, valueBytes: value.count)
-                case .get(let key), .delete(let key, _), .increment(let key, _, _),
-                    .touch(let key, _):
-                    add(list, index, key)
-                case .scan(let scan): add(list, index, scan.range)
-                case .count(let range), .deleteRange(let range, _): add(list, index, range)
-                case .undo, .configure, .expire, .inspect, .query: return nil
+                let traits = operation.traits
+                guard traits.scope == .everywhere || traits.scope == .oneRequest else { return nil }
+                switch traits.target {
+                case .key(let key): add(list, index, key, valueBytes: traits.valueBytes)
+                case .range(let range): add(list, index, range, valueBytes: traits.valueBytes)
+                case .firstRegion, .settings, .records: return nil
                 }
             }
         }

@@ -88,9 +88,9 @@ package enum StepOutcome: Hashable, Sendable {
     case timestamp(Timestamp)
     case granted(TimestampGrant)
     /// The part is locked.
-    case prepared(PreparedPart)
+    indirect case prepared(PreparedPart)
     /// The request has an outcome already. Nothing was locked.
-    case recorded(TransactionOutcome)
+    indirect case recorded(TransactionOutcome)
     /// Another transaction has a lock, for which the prewrite or the latest read does not wait.
     case blocked
     /// An open transaction has the lock of this key. Nothing was written.

@@ -14,6 +14,8 @@ package struct KeptIntents: Hashable, Sendable {
     let writes: PendingWrites
     /// See `PartLock.name`.
     let name: Key?
+
+    package var byteCount: Int { writes.storedBytes }
 }
 
 package enum FinishRule {
@@ -53,6 +55,7 @@ package enum FinishRule {
         records: RegionRecords = .first
     ) -> StepDecision {
         var decision = StepDecision(.finished(verdict))
+        decision.reserve(for: kept.writes)
         if case .committed(let version) = verdict {
             commit(kept.writes, at: version, records, &decision)
         }

@@ -24,8 +24,7 @@ package enum Intent {
             case .put(let value, .after(let seconds)): (value, .expiringAfterSeconds, seconds)
             case .put(let value, .at(let time)): (value, .expiringAtMillisecond, time.milliseconds)
             }
-        var record = Bytes()
-        record.reserveCapacity(value.count + trailerCount)
+        var record = Bytes(capacity: value.count + trailerCount)
         record.append(contentsOf: value)
         record.appendUInt64(number)
         record.append(contentsOf: [form.rawValue, VersionRecord.Kind.intent, 0])
@@ -33,7 +32,8 @@ package enum Intent {
     }
 
     package static func decode(_ record: Bytes) throws(DecodeError) -> PendingWrites.Write {
-        guard record.count >= trailerCount, record.suffix(2) == [VersionRecord.Kind.intent, 0]
+        guard record.count >= trailerCount, record[record.count - 2] == VersionRecord.Kind.intent,
+            record.last == 0
         else { throw DecodeError(expected: "the trailer of an intent", offset: record.count) }
         var cursor = ByteCursor(record, at: record.count - trailerCount)
         let number = try cursor.readUInt64()

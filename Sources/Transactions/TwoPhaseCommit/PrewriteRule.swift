@@ -111,6 +111,7 @@ package struct Prewrite: Hashable, Sendable {
         _ limits: RuleLimits
     ) -> StepDecision {
         var decision = StepDecision(.prepared(part))
+        decision.reserve(for: writes)
         for key in replaced where writes[key] == nil {
             decision.batch.delete(.raw, Intent.key(of: key))
         }
@@ -118,8 +119,7 @@ package struct Prewrite: Hashable, Sendable {
         lock.written = writes.order
         lock.commitBytes = writes.storedBytes + 2 * id.lockKey.bytes.count
         if lock.name != nil { lock.commitBytes += Limits.outcomeBytes }
-        for key in writes.order {
-            guard let write = writes[key] else { continue }
+        for (key, write) in zip(writes.order, writes.values) {
             let stored = Intent.key(of: key)
             lock.commitBytes += stored.bytes.count
             decision.batch.put(.raw, stored, Intent.encode(write))
@@ -132,7 +132,7 @@ package struct Prewrite: Hashable, Sendable {
         }
         decision.reservedBytes = lock.commitBytes
         decision.freesSpace = writes.areDeletions
-        if writes.storedBytes <= limits.keptIntentBytes {
+        if writes.storedBytes <= limits.keptIntentBytes, writes.count <= Limits.keysPerPart {
             decision.intents = KeptIntents(writes: writes, name: lock.name)
         }
         return decision
@@ -154,7 +154,7 @@ package struct StepDecision: Hashable, Sendable {
     /// The keys that the request for its `minCommit` names.
     package var namedRanges: [KeyRange] = []
     /// What a small prewrite has written.
-    package var intents: KeptIntents?
+    @Rare package var intents: KeptIntents?
 
     package struct Commit: Hashable, Sendable {
         package var keys: CommittedKeys
@@ -162,9 +162,14 @@ package struct StepDecision: Hashable, Sendable {
     }
 
     /// A lock that is not in the batch yet, because it needs its `minCommit`.
-    fileprivate var pendingLock: PartLock?
+    @Rare fileprivate var pendingLock: PartLock?
 
     package init(_ outcome: StepOutcome) { self.outcome = outcome }
+
+    /// Makes room in the batch for these writes, their intents, and the records of their part.
+    mutating func reserve(for writes: PendingWrites) {
+        batch.reserve(count: 2 * writes.count + 3, byteCount: writes.storedBytes / 4 * 5 + 256)
+    }
 
     package var needsMinCommit: Bool { pendingLock != nil }
 

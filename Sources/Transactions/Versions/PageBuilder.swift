@@ -15,8 +15,8 @@ struct PageBuilder: Sendable {
     /// has taken it.
     private var stop: (keys: KeyRange, isTaken: Bool)?
 
-    /// The entries after which a page is expected to become full. Doubling its memory step by step
-    /// would copy it once more, and leave twice its size to the allocator.
+    /// The entries after which a page is expected to become full, or an eighth of its limit.
+    /// Doubling its memory would copy it again, and leave twice its size to the allocator.
     private static let entriesOfSample = 256
 
     init(_ scan: Transaction.Scan, byteLimit: Int = Limits.bytesPerPage) {
@@ -41,7 +41,7 @@ struct PageBuilder: Sendable {
         let isTaken = hasRoom(for: key.count + value.count)
         if isTaken {
             page.append(key: key, value: value, version: entry.version, expiresAt: entry.expiresAt)
-            if page.entries.count == Self.entriesOfSample {
+            if page.entries.count == min(Self.entriesOfSample, scan.limit / 8) {
                 page.reserve(entryCount: scan.limit, byteLimit: byteLimit)
             }
             guard page.count >= scan.limit else { return .more }

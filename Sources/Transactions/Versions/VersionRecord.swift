@@ -40,8 +40,7 @@ package enum VersionRecord {
     package static let expiry: Bytes = [Kind.expiry, 0]
 
     package static func encode(_ value: Bytes, expiresAt: WallTime?) -> Bytes {
-        var record = Bytes()
-        record.reserveCapacity(value.count + expiryCount + trailerCount)
+        var record = Bytes(capacity: value.count + expiryCount + trailerCount)
         record.append(contentsOf: value)
         if let expiresAt { record.appendUInt64(expiresAt.milliseconds) }
         record.append(expiresAt == nil ? Kind.plain : Kind.expiring)

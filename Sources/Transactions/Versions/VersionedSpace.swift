@@ -34,15 +34,22 @@ package enum VersionedSpace {
 
     /// In groups, so that no encoding is the beginning of another one.
     static func append(_ user: Bytes, to stored: inout Bytes) {
-        let groups = user.count / groupCount + 1
-        var start = 0
-        for _ in 0..<groups {
-            let end = min(start + groupCount, user.count)
-            stored.append(contentsOf: user[start..<end])
-            let padding = groupCount - (end - start)
-            for _ in 0..<padding { stored.append(0) }
-            stored.append(0xFF - UInt8(padding))
-            start = end
+        let (start, whole) = (stored.count, user.count / groupCount)
+        stored.append(contentsOf: repeatElement(0, count: (whole + 1) * (groupCount + 1)))
+        stored.withUnsafeMutableBytes { target in
+            user.withUnsafeBytes { source in
+                var offset = start
+                for group in 0..<whole {
+                    let word = source.loadUnaligned(
+                        fromByteOffset: group * groupCount, as: UInt64.self)
+                    target.storeBytes(of: word, toByteOffset: offset, as: UInt64.self)
+                    target[offset + groupCount] = 0xFF
+                    offset += groupCount + 1
+                }
+                let rest = UnsafeRawBufferPointer(rebasing: source[(whole * groupCount)...])
+                UnsafeMutableRawBufferPointer(rebasing: target[offset...]).copyMemory(from: rest)
+                target[offset + groupCount] = 0xFF - UInt8(groupCount - rest.count)
+            }
         }
     }
 

@@ -127,8 +127,8 @@ struct NodeHost: ~Copyable {
 
     /// Ends a turn and, if the gateway asks for that, begins the next one at once.
     mutating func endTurn() {
-        handle(.shard, .turnEnded)
         handle(.gateway, .turnEnded)
+        handle(.shard, .turnEnded)
         if let due = core.units.gateway.nextDeadline, due <= now.instant {
             handle(.gateway, .deadlineReached)
         }

@@ -38,6 +38,9 @@ bool crocks_set_family_options(rocksdb_options_t *options);
 /// checks the place of the C++ object.
 void crocks_filter_groups(rocksdb_options_t *options);
 
+/// Call it after `crocks_set_family_options`, which checks the layout of the options.
+void crocks_speed_up_memtables(rocksdb_options_t *options);
+
 /// Returns the path of a table, blob file or manifest that the open database needs and that is
 /// gone, or null. The result is freed with rocksdb_free. Blocks.
 char *crocks_missing_file(rocksdb_t *database, char **error);

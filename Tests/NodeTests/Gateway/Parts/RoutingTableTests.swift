@@ -1,4 +1,5 @@
 // The shard to which a gateway on core 3 of store 1 sends a command.
+import Base
 import Commands
 import Node
 import Replication

@@ -1,0 +1,198 @@
+/// Connects access control with the requests of a gateway: the check, the limits and the audit of a
+/// new request, and the end of those that a new copy of the tokens forbids.
+internal import API
+internal import Base
+internal import Commands
+internal import DequeModule
+internal import Messages
+internal import Transactions
+
+extension Gateway {
+    /// Returns nil if the request has been refused.
+    // Hot path: every request.
+    @inline(__always)
+    mutating func admit(
+        _ routed: Routed, _ context: consuming ExchangeContext, from sender: Sender,
+        bodyBytes: Int, at now: Now, into effects: inout Effects
+    ) -> Permitted? {
+        var context = consume context
+        do throws(Problem) {
+            context.caller = try access.caller(sender, of: context.route, context.method, at: now)
+            let permitted = try access.check(routed, context, at: now)
+            if context.caller != nil { try count(permitted, bodyBytes: bodyBytes, at: now.instant) }
+            if context.caller != nil || context.route == .token {
+                audit(permitted, from: sender, into: &effects)
+            }
+            if context.route != .rawValue, context.route != .value,
+                case .success(let operation) = permitted.routed.result, operation.isLasting
+            {
+                remember(operation, context)
+            }
+            return permitted
+        } catch {
+            let isDenied = error.code == .unauthenticated || error.code == .permissionDenied
+            if isDenied || context.caller?.terms.isAudited == true {
+                effects.append(.access(.audit(context.exchange, context.note(from: sender))))
+            }
+            // A refusal is not charged, so that a client that retries gets through in the end.
+            context.caller = nil
+            answer(context, routed.refusal(error), at: now, into: &effects)
+            return nil
+        }
+    }
+
+    private mutating func count(
+        _ permitted: borrowing Permitted, bodyBytes: Int, at now: Instant
+    ) throws(Problem) {
+        let context = permitted.context
+        guard let token = context.caller, token.terms.isLimited,
+            context.route.need(context.method) != .nothing
+        else { return }
+        guard case .success(let operation) = permitted.routed.result else {
+            return try meter.admit(token, weight: 1, byteCount: bodyBytes, at: now)
+        }
+        try meter.admit(token, weight: operation.weight, byteCount: bodyBytes, at: now)
+        guard operation.isLasting else { return }
+        try meter.open(context.exchange, of: token, isOpen: isOpen, at: now)
+    }
+
+    /// A change of a token is written to the log also before requests need a token.
+    private func audit(
+        _ permitted: borrowing Permitted, from sender: Sender, into effects: inout Effects
+    ) {
+        let context = permitted.context
+        let need = context.route.need(context.method)
+        guard need.isAudited || need != .nothing && context.caller?.terms.isAudited == true else {
+            return
+        }
+        var note = context.note(from: sender)
+        note.isAdmitted = true
+        if case .success(.tokens(.change(let change), _)) = permitted.routed.result {
+            note.subject = change.name
+        }
+        effects.append(.access(.audit(context.exchange, note)))
+    }
+
+    private mutating func remember(_ operation: Operation, _ context: ExchangeContext) {
+        if access.remembersMany { access.forgetStreams(unless: isOpen) }
+        access.remember(operation, context)
+    }
+
+    /// Whether a response has not ended.
+    private var isOpen: (ExchangeID) -> Bool {
+        { [streams, requests, watches, jobs = backups.exchanges] in
+            streams[$0] != nil || watches[$0] != nil || requests.place(of: $0) != nil
+                || jobs.contains($0)
+        }
+    }
+
+    // MARK: Responses
+
+    /// Counts the bytes of a response against the limit of its token.
+    @inline(__always)
+    mutating func charge(_ context: ExchangeContext, byteCount: Int, at now: Instant) {
+        if let token = context.caller { meter.charge(token, byteCount: byteCount, at: now) }
+    }
+
+    /// Removes the locks of other transactions, whose keys only operators may see.
+    @inline(__always)
+    func conceal(_ outcomes: inout [Outcome], from context: ExchangeContext) {
+        guard !access.allows(.operator, to: context) else { return }
+        if let report = outcomes.first?.report {
+            outcomes[0] = .open(report.shown(to: context.caller))
+        }
+        for place in outcomes.indices where outcomes[place].mayNameLocks {
+            outcomes[place] = outcomes[place].withoutLocks
+        }
+    }
+
+    // MARK: Changes of the tokens
+
+    var accessDeadline: Instant { min(access.nextDeadline, meter.nextDeadline) }
+
+    mutating func receive(
+        _ notice: AccessNotice, fromCore core: Int, at now: Now, into effects: inout Effects
+    ) {
+        switch notice {
+        case .copy(let copy):
+            health.note(.tokensConfirmed(copy.confirmedAt != nil))
+            effects.append(.access(.screen(copy)))
+            meter.tidy(isOpen: isOpen, at: now.instant)
+            guard access.adopt(copy) else { break }
+            endForbidden(at: now, into: &effects)
+            endOpenOfChangedTokens(at: now, into: &effects)
+            tellAccess(.adopted(revision: copy.table.revision), into: &effects)
+        case .answer(let ticket, let answer): finishChange(ticket, answer, at: now, into: &effects)
+        case .used(let share): meter.take(share, fromCore: core, at: now.instant)
+        case .adopted, .ask: invariant(false, "this notice is for the shard of core 0")
+        }
+    }
+
+    mutating func reachAccessDeadline(at now: Now, into effects: inout Effects) {
+        if access.hasAged(at: now.instant) { endForbidden(at: now, into: &effects) }
+        guard meter.nextDeadline <= now.instant,
+            let share = meter.share(isOpen: isOpen, at: now.instant)
+        else { return }
+        for core in 0..<cores where core != address.core {
+            let other = UnitAddress(core: core, unit: .gateway)
+            effects.append(
+                .send(Envelope(from: address, to: other, body: .accessNotice(.used(share)))))
+        }
+    }
+
+    func tellAccess(_ notice: AccessNotice, into effects: inout Effects) {
+        let shard = UnitAddress(core: 0, unit: .shard)
+        effects.append(.send(Envelope(from: address, to: shard, body: .accessNotice(notice))))
+    }
+
+    /// Ends the streams and the waiting requests that the copy does not allow. A request ends as at
+    /// its deadline, because a write may be in the log already.
+    private mutating func endForbidden(at now: Now, into effects: inout Effects) {
+        access.forgetStreams(unless: isOpen)
+        for (context, problem) in access.forbiddenStreams(at: now) {
+            end(stream: context.exchange, with: problem, at: now, into: &effects)
+        }
+        for handle in requests.handles {
+            guard let exchange = requests[handle], exchange.parent == nil, !exchange.isExpired,
+                exchange.patience == .client, streams[exchange.context.exchange] == nil,
+                access.objection(to: exchange.context, .commands(exchange.request), at: now) != nil
+            else { continue }
+            giveUp(handle, at: now, into: &effects)
+        }
+    }
+
+    private mutating func end(
+        stream exchange: ExchangeID, with problem: Problem, at now: Now, into effects: inout Effects
+    ) {
+        guard watches[exchange] == nil else {
+            return endWatch(exchange, with: problem, at: now, into: &effects)
+        }
+        failJob(exchange, problem, at: now, into: &effects)
+        stopScan(exchange, because: problem, at: now, into: &effects)
+    }
+}
+
+extension ExchangeContext {
+    fileprivate func note(from sender: Sender) -> AuditNote {
+        AuditNote(
+            token: caller?.name, address: sender.address, method: method, route: route,
+            requestID: requestID)
+    }
+}
+
+extension TokenTerms {
+    fileprivate var isLimited: Bool {
+        requestsPerSecond != nil || bytesPerSecond != nil || streams != nil
+    }
+}
+
+extension Outcome {
+    // Hot path: every outcome of a request with a token.
+    fileprivate var mayNameLocks: Bool {
+        if case .refused = self { return true }
+        guard case .transaction(let outcome) = self, case .inspected? = outcome.results.first else {
+            return false
+        }
+        return true
+    }
+}

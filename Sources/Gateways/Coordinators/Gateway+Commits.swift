@@ -1,0 +1,199 @@
+/// Connects two-phase commits (`TwoPhaseCommit`) and the resolvers of locks (`LockResolvers`) with
+/// their requests and with `Deliveries`.
+internal import API
+package import Base
+internal import Commands
+internal import Coordination
+internal import Messages
+internal import Replication
+package import Transactions
+
+extension Gateway {
+    mutating func beginCommit(
+        _ plan: CommitPlan, of exchange: CommandExchange.Handle, at now: Now,
+        into effects: inout Effects
+    ) {
+        guard !plan.isTooLarge, let deadline = requests[exchange]?.deadline else {
+            return answerCommit(exchange, .refused(.rangeTooLarge), at: now, into: &effects)
+        }
+        if routing.isActive, awaitsLookup(exchange, at: now, into: &effects) { return }
+        // The parts of several large transactions would share log entries that stall the event
+        // loop. The waiting ones hold no locks, so the running one never waits for them.
+        let isLarge = plan.byteCount / Limits.partsInFlight > commitLimits.bytes
+        guard
+            let (handle, mustWait) = commits.admit(
+                TwoPhaseCommit(plan), of: exchange, until: deadline, isQueued: isLarge)
+        else {
+            counters.commits.overloads += 1
+            let refusal = Refusal.overloaded(resource: .commits)
+            return answerCommit(exchange, .refused(refusal), at: now, into: &effects)
+        }
+        requests[exchange]?.worker = .commit(handle)
+        guard !mustWait else { return }
+        let start = plan.isSmall ? spare.take(at: now.instant) : nil
+        stepCommit(handle, start.map { rules.start(at: $0) } ?? .started, at: now, into: &effects)
+    }
+
+    /// Holds a transaction until the regions of all its keys are known. History that this prevents:
+    /// (1) a transaction has keys in 500 unknown regions, (2) each attempt locks the known ones,
+    /// learns of 16 more, and rolls back, (3) it needs thousands of log entries.
+    private mutating func awaitsLookup(
+        _ handle: CommandExchange.Handle, at now: Now, into effects: inout Effects
+    ) -> Bool {
+        guard requests[handle]?.owner?.isPlanned != true, let run = requests[handle]?.run,
+            case .transaction(let transaction) = run[0]
+        else {
+            return false
+        }
+        let keys = routing.keysToLookUp(for: transaction)
+        guard !keys.isEmpty else { return false }
+        hold(run, of: handle, seeking: keys, at: now, into: &effects)
+        return true
+    }
+
+    mutating func stepCommit(
+        _ handle: Coordinators<TwoPhaseCommit>.Handle, _ event: TwoPhaseCommit.Event, at now: Now,
+        into effects: inout Effects
+    ) {
+        let event = spare.receive(event, at: now.instant)
+        var wanted: [TwoPhaseCommit.Effect] = []
+        let stepped = commits.step(handle) { [rules] hosted in
+            hosted.step(event, rules, at: now.instant, into: &wanted)
+            return (hosted.exchange, hosted.clientDeadline, hosted.work.hasCommittedAsync)
+        }
+        guard case (let exchange?, let client, let isAsync)? = stepped else { return }
+        for effect in wanted {
+            switch effect {
+            case .send(let step):
+                let deadline = commitLimits.deadline(of: step, ofClient: client, at: now.instant)
+                send(.commitStep(step), for: .commit(handle), until: deadline, into: &effects)
+            case .withdrawSteps: deliveries.withdrawAll(of: .commit(handle), into: &effects)
+            case .answer(let outcome):
+                if isAsync { counters.commits.asyncCommits += 1 }
+                answerCommit(exchange, outcome, at: now, into: &effects)
+            }
+        }
+        guard let (ended, next) = commits.conclude(handle) else { return }
+        counters.commits.restarts += UInt64(ended.restartCount)
+        if let next { stepCommit(next, .started, at: now, into: &effects) }
+    }
+
+    private mutating func answerCommit(
+        _ handle: CommandExchange.Handle, _ outcome: Outcome, at now: Now,
+        into effects: inout Effects
+    ) {
+        guard let run = requests[handle]?.run else { return }
+        requests[handle]?.worker = nil
+        // A region has split inside a part. Nothing was committed, and the parts are cut anew.
+        if case .refused(.staleRoute) = outcome {
+            if returnsToPlanner(handle, at: now, into: &effects) { return }
+            return send(run, of: handle, at: now, into: &effects)
+        }
+        if outcome.heldKey != nil {
+            return waitForLocks(handle, after: [outcome], inParts: true, at: now, into: &effects)
+        }
+        counters.commits.count(outcome)
+        if case .refused = outcome { requests[handle]?.reads.forgetServed() }
+        proceed(handle, coordinated: outcome, at: now, into: &effects)
+    }
+
+    /// A latest read has found an intent. As a snapshot read it waits at the leader for the
+    /// verdict. History that this prevents: (1) a transaction is acknowledged, and `b` is still
+    /// locked, (2) a read of `b` skips the intent and returns the old value.
+    ///
+    /// A blocked write has had no effect, because expiries have overtaken it. It takes locks now.
+    mutating func repeatBlocked(
+        _ handle: CommandExchange.Handle, at now: Now, into effects: inout Effects
+    ) {
+        guard let exchange = requests[handle], !exchange.isExpired,
+            case .transaction(var read)? = exchange.run.first
+        else {
+            return proceed(handle, with: [.refused(.deadlineExceeded)], at: now, into: &effects)
+        }
+        if let plan = commitLimits.plan(of: exchange.run, in: routing.regions, needsLocks: true) {
+            return beginCommit(plan, of: handle, at: now, into: &effects)
+        }
+        read.requireTimestamp()
+        requests[handle]?.reads.requireLeader()
+        send([.transaction(read)], of: handle, at: now, into: &effects)
+    }
+
+    // MARK: Lock resolution
+
+    mutating func resolve(
+        _ lock: LockID, primary: LockID, at now: Now, into effects: inout Effects
+    ) {
+        guard let step = resolvers.begin(lock, primary: primary) else { return }
+        send(step, resolving: lock, at: now, into: &effects)
+    }
+
+    mutating func continueResolution(
+        of lock: LockID, after step: CommitStep, _ outcome: Outcome, at now: Now,
+        into effects: inout Effects
+    ) {
+        switch resolvers.next(for: lock, after: step, outcome) {
+        case .send(let step): send(step, resolving: lock, at: now, into: &effects)
+        case .resolved: counters.commits.locksResolved += 1
+        case .postponed: break
+        }
+    }
+
+    private mutating func send(
+        _ step: CommitStep, resolving lock: LockID, at now: Now, into effects: inout Effects
+    ) {
+        let deadline = now.instant + commitLimits.stepTimeout
+        send(.commitStep(step), for: .resolver(lock), until: deadline, into: &effects)
+    }
+}
+
+extension Coordinators<TwoPhaseCommit>.Hosted {
+    fileprivate mutating func step(
+        _ event: TwoPhaseCommit.Event, _ rules: GatewayRules, at now: Instant,
+        into effects: inout [TwoPhaseCommit.Effect]
+    ) {
+        if case .answered = event { stepCount -= 1 }
+        work.step(event, at: now, into: &effects)
+        rules.keepRevisions(in: &effects, of: &work, at: now)
+        effects.removeAll { effect in
+            if case .send = effect { stepCount += 1 }
+            // A withdrawal searches all parcels, so it is left out if it would find none.
+            guard case .withdrawSteps = effect else { return false }
+            return Swift.exchange(&stepCount, with: 0) == 0
+        }
+        for index in effects.indices where work.isSmall {
+            guard case .send(let step) = effects[index] else { continue }
+            effects[index] = .send(SpareTimestamps.request(for: step))
+        }
+    }
+}
+
+extension RoutingTable {
+    func keysToLookUp(for transaction: Transaction) -> [Key] {
+        regions.visits(of: transaction).filter { !knows($0.key, in: $0.region.route) }
+            .prefix(Limits.lookupsAtOnce).map(\.key)
+    }
+}
+
+extension CommitLimits {
+    /// The plan of a request that needs two phases.
+    func plan(of run: [Command], in regions: RegionMap, needsLocks: Bool = false) -> CommitPlan? {
+        guard run.count == 1, case .transaction(let transaction) = run[0], transaction.isWrite
+        else { return nil }
+        return CommitPlan(
+            transaction, limits: self, borders: regions.versionedBorders(in: run[0]),
+            needsLocks: needsLocks)
+    }
+
+    /// A step for which the client waits has at least as much time as the client.
+    package func deadline(of step: CommitStep, ofClient client: Instant, at now: Instant) -> Instant
+    {
+        switch step {
+        // The leader names the lock for which a prewrite has waited until then.
+        case .prewrite: client
+        case .timestamp, .commitTimestamp, .grant: max(now + stepTimeout, client)
+        case .finish(let id, let verdict, _) where id.part == 0 && verdict != .rolledBack:
+            max(now + stepTimeout, client)
+        case .finish, .finishLater, .heartbeat, .status, .check: now + stepTimeout
+        }
+    }
+}

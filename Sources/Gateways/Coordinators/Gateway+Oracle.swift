@@ -1,0 +1,42 @@
+/// Asks region 1 for timestamps on behalf of the leaders of other regions (`OracleCalls`).
+internal import Base
+internal import Commands
+internal import DequeModule
+internal import Messages
+internal import Replication
+internal import Transactions
+
+extension Gateway {
+    mutating func askOracle(_ call: OracleCall, at now: Now, into effects: inout Effects) {
+        if !oracleCalls.add(call, at: now.instant) { answer(call, into: &effects) }
+        sendOracleCalls(into: &effects)
+    }
+
+    /// If the end of a scan does not reach region 1, its hold lasts for the whole time. If the
+    /// beginning does not, the second page has only as long as the parts of a request.
+    mutating func report(_ use: VersionUse, at now: Now, into effects: inout Effects) {
+        let request = TimestampRequest(count: 1, holds: [use], writes: [])
+        askOracle(OracleCall(region: .first, number: 0, request: request), at: now, into: &effects)
+    }
+
+    private mutating func sendOracleCalls(into effects: inout Effects) {
+        guard let (request, deadline) = oracleCalls.nextRequest() else { return }
+        send(.commitStep(.grant(request)), for: .leaders, until: deadline, into: &effects)
+    }
+
+    private func answer(_ call: OracleCall, into effects: inout Effects) {
+        guard call.region != .first else { return }
+        let leader = routing.shard(of: call.region)
+        effects.append(.send(Envelope(from: address, to: leader, body: .oracle(call))))
+    }
+
+    mutating func finishOracleCalls(with outcome: Outcome, at now: Now, into effects: inout Effects)
+    {
+        var grant: TimestampGrant?
+        if case .commitStep(.granted(let granted)) = outcome { grant = granted }
+        for call in oracleCalls.finish(with: grant, at: now.instant) {
+            answer(call, into: &effects)
+        }
+        sendOracleCalls(into: &effects)
+    }
+}

@@ -1,0 +1,97 @@
+/// Chooses the coordinator for a run that spans regions, and connects the runs that are cut into
+/// parts (`HostedRuns`) with the exchanges of their request and of their parts.
+internal import API
+internal import Base
+internal import Commands
+internal import Coordination
+internal import Messages
+internal import Raw
+internal import Replication
+internal import Transactions
+
+extension Gateway {
+    mutating func sendAcrossRegions(
+        _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
+        into effects: inout Effects
+    ) {
+        requests[handle]?.run = run
+        if run.count == 1, case .raw(.deleteRange(let range, dryRun: false)) = run[0] {
+            beginDeletion(of: range, for: handle, at: now, into: &effects)
+        } else if let plan = commitLimits.plan(of: run, in: routing.regions) {
+            beginCommit(plan, of: handle, at: now, into: &effects)
+        } else if requests[handle]?.parent != nil, var part = requests.remove(handle) {
+            // Under the same map it would be cut in the same way, without end.
+            let isCutAgain = part.cutAtRevision != routing.regions.revision
+            part.batch.abandon(isCutAgain ? .staleRoute([]) : .noLeader)
+            finishPart(part, isReturned: isCutAgain, at: now, into: &effects)
+        } else if !runs.hasRoom(for: run) {
+            let refusal = Outcome.refused(.overloaded(resource: .largeAnswers))
+            proceed(handle, with: [refusal], at: now, into: &effects)
+        } else {
+            chooseReplicas(across: run, of: handle)
+            let hosted = runs.begin(run, of: handle, rule: requests[handle]?.reads.rule)
+            requests[handle]?.worker = .run(hosted)
+            continueRun(hosted, at: now, into: &effects)
+        }
+    }
+
+    /// Reports a part, which has left `requests`, to its run.
+    mutating func finishPart(
+        _ ended: CommandExchange, isReturned: Bool = false, at now: Now,
+        into effects: inout Effects
+    ) {
+        guard let handle = ended.parent, let whole = runs.exchange(of: handle) else {
+            return invariant(false, "a run outlives its parts")
+        }
+        if let served = ended.reads.served {
+            let region = ended.spansRegions ? nil : ended.region
+            requests[whole]?.note(served.stamp, of: served.store, in: region)
+        }
+        let end: HostedRuns.PartEnd =
+            isReturned ? .returned : ended.isCutShort ? .cutShort : .answered
+        runs.receive(ended.batch.outcomes, end, in: handle) { !requests.contains($0) }
+        if ended.deadline <= now.instant {
+            requests[whole]?.isExpired = true
+            runs.abandon(handle)
+        }
+        continueRun(handle, at: now, into: &effects)
+    }
+
+    mutating func abandonRun(_ handle: HostedRun.Handle, at now: Now, into effects: inout Effects) {
+        runs.abandon(handle)
+        for part in runs.partsInFlight(of: handle) where requests[part]?.isExpired == false {
+            giveUp(part, at: now, into: &effects)
+        }
+    }
+
+    private mutating func continueRun(
+        _ handle: HostedRun.Handle, at now: Now, into effects: inout Effects
+    ) {
+        while let part = runs.nextPart(of: handle, by: routing.regions) {
+            guard let whole = runs.exchange(of: handle),
+                let exchange = requests[whole]?.exchange(
+                    for: part, of: handle, by: routing.regions)
+            else { return invariant(false, "an exchange outlives its run") }
+            let added = requests.add(part: exchange)
+            runs.sent(part, of: handle, as: added)
+            // A scan over thousands of empty regions must not stay in one turn.
+            turn.spend(weight: 1)
+            sendOrDefer(exchange.run, of: added, at: now, into: &effects)
+        }
+        guard let run = runs.conclude(handle) else { return }
+        proceed(
+            run.exchange, with: run.outcomes, endsRequest: run.endsRequest, at: now, into: &effects)
+    }
+}
+
+extension CommandRequest {
+    /// Makes a request for all locks visit every region, because no store has them all.
+    mutating func inspectEveryRegion() {
+        guard case .transaction(var transaction)? = commands.first,
+            case .inspect(var inspection)? = transaction.then.first, inspection.key == nil
+        else { return }
+        inspection.range = .all
+        transaction.then = [.inspect(inspection)]
+        commands = [.transaction(transaction)]
+    }
+}

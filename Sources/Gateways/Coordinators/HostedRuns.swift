@@ -1,0 +1,116 @@
+/// The runs that span regions (`CrossRegionRun`) on one gateway, with their parts in flight.
+///
+///     begin → nextPart and sent, until there is none → receive, for each part → conclude
+///
+/// Each part is an exchange of its own, which reports to its run and not to a client. So a part
+/// waits for a leader, follows a detour and expires like any other request. A run ends only after
+/// all of its parts, even if it is abandoned.
+internal import Base
+package import Commands
+package import Coordination
+package import Messages
+package import Replication
+internal import Rows
+internal import Transactions
+
+package struct HostedRun: Sendable {
+    package typealias Handle = Slab<HostedRun>.Handle
+
+    fileprivate var coordinator: CrossRegionRun
+    fileprivate let exchange: CommandExchange.Handle
+    fileprivate let hasGroups: Bool
+    fileprivate var parts: [(exchange: CommandExchange.Handle, part: CrossRegionRun.Part)] = []
+    fileprivate var endsRequest = false
+}
+
+package struct HostedRuns: Sendable {
+    /// How a part has ended.
+    package enum PartEnd: Hashable, Sendable {
+        case answered
+        /// A write of the part may still be applied.
+        case cutShort
+        /// The part no longer fits into one region, and is cut again.
+        case returned
+    }
+
+    package struct Conclusion: Hashable, Sendable {
+        package let exchange: CommandExchange.Handle
+        package let outcomes: [Outcome]
+        /// Whether a write may still be applied, so that no later run may be sent.
+        package let endsRequest: Bool
+    }
+
+    private var hosted = Slab<HostedRun>()
+    private var groupingCount = 0
+
+    package init() {}
+
+    /// Whether the run may begin. Only the groups of queries need a limit of their own.
+    package func hasRoom(for run: [Command]) -> Bool {
+        groupingCount < Limits.groupingQueriesPerCore || !run[0].hasGroups
+    }
+
+    package mutating func begin(
+        _ run: [Command], of exchange: CommandExchange.Handle, rule: ReadRule? = nil
+    ) -> HostedRun.Handle {
+        let hasGroups = run[0].hasGroups
+        if hasGroups { groupingCount += 1 }
+        let coordinator = CrossRegionRun(run, rule: rule)
+        return hosted.insert(
+            HostedRun(coordinator: coordinator, exchange: exchange, hasGroups: hasGroups))
+    }
+
+    /// The request to which a run belongs; nil if the run has ended.
+    package func exchange(of handle: HostedRun.Handle) -> CommandExchange.Handle? {
+        hosted[handle]?.exchange
+    }
+
+    /// Returns a part that may be sent now. The caller makes it an exchange, and calls `sent`.
+    package mutating func nextPart(
+        of handle: HostedRun.Handle, by map: RegionMap
+    ) -> CrossRegionRun.Part? {
+        hosted[handle]?.coordinator.nextPart(by: map)
+    }
+
+    package mutating func sent(
+        _ part: CrossRegionRun.Part, of handle: HostedRun.Handle,
+        as exchange: CommandExchange.Handle
+    ) {
+        hosted[handle]?.parts.append((exchange, part))
+    }
+
+    /// Takes the outcomes of the one part in flight for which `hasEnded` is true.
+    package mutating func receive(
+        _ outcomes: [Outcome], _ end: PartEnd, in handle: HostedRun.Handle,
+        from hasEnded: (CommandExchange.Handle) -> Bool
+    ) {
+        guard let index = hosted[handle]?.parts.firstIndex(where: { hasEnded($0.exchange) }),
+            let part = hosted[handle]?.parts.remove(at: index).part
+        else { return invariant(false, "a run knows its parts") }
+        if end == .cutShort { hosted[handle]?.endsRequest = true }
+        hosted[handle]?.coordinator.receive(outcomes, of: part, isReturned: end == .returned)
+    }
+
+    /// Makes the run send no further part.
+    package mutating func abandon(_ handle: HostedRun.Handle) {
+        hosted[handle]?.coordinator.abandon()
+    }
+
+    package func partsInFlight(of handle: HostedRun.Handle) -> [CommandExchange.Handle] {
+        hosted[handle]?.parts.map(\.exchange) ?? []
+    }
+
+    /// Removes a run if all of its commands have an outcome.
+    package mutating func conclude(_ handle: HostedRun.Handle) -> Conclusion? {
+        guard let outcomes = hosted[handle]?.coordinator.outcomes, let run = hosted.remove(handle)
+        else { return nil }
+        if run.hasGroups { groupingCount -= 1 }
+        return Conclusion(exchange: run.exchange, outcomes: outcomes, endsRequest: run.endsRequest)
+    }
+}
+
+extension Command {
+    fileprivate var hasGroups: Bool {
+        if case .transaction(let read) = self { read.query?.hasGroups == true } else { false }
+    }
+}

@@ -1,0 +1,398 @@
+/// The client side of a node on one core: routes requests, asks shards, answers.
+///
+/// A request goes: route → commands → envelopes to the shard that owns them → outcomes → response.
+/// The gateway guarantees the order within a batch, the deadline, the request id, and exactly one
+/// response per request. It never blocks.
+///
+/// Its state is in parts, and this type passes events between them. This file has the path of a
+/// request that needs nothing else. Each folder has its parts and the extensions that use them:
+///
+///     Requests/       requests in progress, their deadlines, and the budget of a turn
+///     Access/         the check of each request by its token, and the routes of tokens
+///     Routing/        regions and leaders, and the delivery of commands to them
+///     Coordinators/   commits, range deletes and runs that span regions
+///     Open/           transactions of several requests
+///     Streams/        responses that are sent in parts, and the scans that feed them
+///     Watches/        watches, and the rounds that read their changes
+///     Backups/        backups and restores
+///     Service/        health, status, and the requests that the host answers
+///
+/// It leaves out bytes on the wire (`HTTP`), what the routes and answers look like (`API`), and
+/// storage (`Shard`).
+package import API
+package import Base
+internal import Commands
+internal import Coordination
+internal import DequeModule
+internal import Failpoints
+package import Messages
+internal import Replication
+internal import Storage
+internal import Telemetry
+package import Transactions
+
+package struct Gateway {
+    private let inPlace = InPlace()
+    let address: UnitAddress
+    let cores: Int
+    let info: NodeInfo
+    let router: Router
+    let rules: GatewayRules
+
+    var access: AccessControl
+    var meter: TokenMeter
+
+    var names: RequestNames
+    var requests = OpenRequests()
+    var turn: TurnBudget
+    var largeValues = LargeValues()
+
+    var routing: RoutingTable
+    var deliveries: Deliveries
+
+    var runs = HostedRuns()
+    let commitLimits: CommitLimits
+    var commits = Coordinators<TwoPhaseCommit>()
+    var spare = SpareTimestamps()
+    var resolvers = LockResolvers()
+    var deletions = Coordinators<CrossRegionDeletion>()
+    var open: OpenTransactions
+    var lockWaits: LockWaits
+    var lostStores = LostStores()
+    var backups = HostedBackups()
+    var oracleCalls: OracleCalls
+
+    var streams = ResponseStreams()
+    var scans: [ExchangeID: any PagedStream] = [:]
+    var watches: Watches
+    var feed: ChangeFeed
+
+    var health = NodeHealth()
+    var time = ToldTime()
+    var counters = GatewayCounters()
+
+    /// - Parameters:
+    ///   - tokens: the store's copy from before the start.
+    ///   - turnWeightLimit: a simulation sets it smaller than production does.
+    ///   - generator: gives this gateway's request ids their unique part.
+    package init(
+        address: UnitAddress, cores: Int = 1, info: NodeInfo, tokens: TokenTable? = nil,
+        turnWeightLimit: Int = Limits.batchWeightPerTurn,
+        commitLimits: CommitLimits = CommitLimits(), feedLimits: FeedLimits = FeedLimits(),
+        openBudget: OpenBudget.Sharing? = nil,
+        mutations: Mutations = Mutations(), generator: inout SeededGenerator
+    ) {
+        self.address = address
+        self.cores = cores
+        self.info = info
+        access = AccessControl(tokens, mutations: mutations)
+        meter = TokenMeter(cores: cores)
+        router = Router(hasFailpoints: info.hasFailpoints)
+        rules = GatewayRules(mutations: mutations)
+        names = RequestNames(generator: &generator)
+        open = OpenTransactions(sharing: openBudget, generator: generator)
+        lockWaits = LockWaits(cores: cores)
+        turn = TurnBudget(weightLimit: turnWeightLimit)
+        routing = RoutingTable(store: info.store, core: address.core, cores: cores)
+        self.commitLimits = commitLimits
+        deliveries = Deliveries(address: address, mutations: mutations)
+        oracleCalls = OracleCalls(mutations: mutations)
+        watches = Watches(limits: feedLimits, cores: cores)
+        feed = ChangeFeed(limits: rules.withRoomForCommits(feedLimits), mutations: mutations)
+        health.note(.tokensConfirmed(tokens == nil))
+    }
+
+    /// When the gateway wants `deadlineReached`; nil if nothing waits for a time.
+    package var nextDeadline: Instant? {
+        guard accessDeadline < .distantFuture else { return workDeadline }
+        return min(accessDeadline, workDeadline ?? .distantFuture)
+    }
+
+    private var workDeadline: Instant? {
+        if requests.isEmpty, streams.isEmpty, watches.isEmpty {
+            return isCoordinating ? coordinatorsDeadline : nil
+        }
+        let waiting = min(turn.nextDeadline, streams.nextDeadline)
+        let watching = min(watches.nextDeadline, feed.nextDeadline)
+        let next = min(min(requests.nextDeadline, coordinatorsDeadline), min(waiting, watching))
+        // Streams that wait for their clients have no deadline.
+        return requests.isEmpty && next == .distantFuture ? nil : next
+    }
+
+    /// Coordinators and their steps may outlive all requests.
+    private var isCoordinating: Bool {
+        !(commits.isEmpty && deletions.isEmpty && deliveries.isEmpty && open.isEmpty)
+    }
+
+    private var coordinatorsDeadline: Instant {
+        min(
+            min(commits.nextDeadline, deletions.nextDeadline),
+            min(deliveries.nextDeadline, min(open.nextDeadline, lockWaits.deadline)))
+    }
+
+    /// Whether every request has its answer.
+    package var isIdle: Bool {
+        requests.isEmpty && streams.isEmpty && watches.isEmpty && backups.isEmpty
+            && !isCoordinating
+    }
+
+    /// Every step ends by sending its runs. Only the requests of `Units.serve` collect for longer:
+    /// until the next step, which is the end of their turn at the latest.
+    package mutating func step(
+        _ event: consuming Event, at now: Now, into effects: inout Effects
+    ) {
+        defer { deliveries.sendRuns(into: &effects) }
+        switch consume event {
+        case .request(let exchange, let request):
+            if let question = begin(request, exchange, at: now, into: &effects) {
+                ask(question, at: now, into: &effects)
+            }
+        case .received(let envelope):
+            receive(envelope, at: now, into: &effects)
+        case .refused(let exchange, let request, let problem):
+            refuse(request, exchange, problem, at: now, into: &effects)
+        case .cancelled(let exchange): cancel(exchange, at: now, into: &effects)
+        case .disconnected(let exchange): endOpen(with: exchange, at: now, into: &effects)
+        case .computed(let result): receive(result, at: now, into: &effects)
+        case .body(let exchange, let piece): receive(piece, of: exchange, at: now, into: &effects)
+        case .writable(let exchange) where watches[exchange] != nil:
+            resumeWatch(exchange, at: now, into: &effects)
+        case .writable(let exchange): resumeStream(exchange, at: now, into: &effects)
+        case .deadlineReached:
+            reachAccessDeadline(at: now, into: &effects)
+            expireDue(at: now, into: &effects)
+            continueDueCoordinators(at: now, into: &effects)
+            sendDeferred(at: now, into: &effects)
+            answerDeferred(at: now, into: &effects)
+            if !watches.isEmpty { continueDueWatches(at: now, into: &effects) }
+            feedDeferredStreams(at: now, into: &effects)
+        case .turnEnded: turn.endTurn()
+        case .peerLost(let store): lost(store, at: now, into: &effects)
+        case .levels(let levels):
+            routing.learn(levels)
+            lostStores.forget(connectedIn: levels)
+        case .scraped(let token, let scrape): scraped(token, scrape, at: now, into: &effects)
+        case .failpoints(let token, let states):
+            failpoints(token, states, at: now, into: &effects)
+        case .stores(let token, let result): stores(token, result, at: now, into: &effects)
+        case .access(let event): handle(event, into: &effects)
+        case .diskSpace(let disk): health.note(.disk(disk.space))
+        case .storeFailed(let error): health.note(.storeFailed(error))
+        case .removed(let reason): health.note(.removed(reason: reason))
+        case .outside(let claim): health.note(.claimed(claim))
+        case .outOfService(let reason): health.note(.outOfService(reason))
+        case .stopping:
+            health.note(.stopping)
+            stopWatches(at: now, into: &effects)
+            stopOpen(at: now, into: &effects)
+            stopJobs(at: now, into: &effects)
+            stopStreams(at: now, into: &effects)
+        case .logged, .applied, .flushed, .readFinished, .snapshotEnded, .change, .peerUnreachable,
+            .placement:
+            invariant(false, "a gateway receives no replica events")
+        }
+    }
+
+    @inline(__always)
+    private mutating func receive(_ envelope: Envelope, at now: Now, into effects: inout Effects) {
+        switch envelope.body {
+        case .reply(let reply): receive(reply, from: envelope.from.store, at: now, into: &effects)
+        case .replies(let replies):
+            for reply in replies {
+                receive(reply, from: envelope.from.store, at: now, into: &effects)
+            }
+        case .leader(let place): follow(place, at: now, into: &effects)
+        case .region(let notice): follow(notice, at: now, into: &effects)
+        case .overdueLock(let lock, let primary):
+            resolve(lock, primary: primary, at: now, into: &effects)
+        case .overdueIntent(let intent): resolve(intent, at: now, into: &effects)
+        case .oracle(let call): askOracle(call, at: now, into: &effects)
+        case .caughtUp: health.note(.caughtUp)
+        case .drained(let isDrained): health.note(.drained(isDrained))
+        case .time(let told): follow(told, at: now)
+        case .hungDisk(let isHung): health.note(.hungDisk(isHung))
+        case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
+        case .located(let locations): follow(locations, at: now, into: &effects)
+        case .zones(let zones): routing.learn(zones: zones)
+        case .accessNotice(let notice):
+            receive(notice, fromCore: envelope.from.core, at: now, into: &effects)
+        case .request(let call): receive(call, from: envelope.from, at: now, into: &effects)
+        case .expire(let number):
+            cancel(call: RequestName(envelope.from, number), at: now, into: &effects)
+        case .run, .raft, .serving, .servingSeen, .shard, .placement, .access:
+            invariant(false, "a gateway receives no messages for shards")
+        }
+    }
+
+    private mutating func continueDueCoordinators(at now: Now, into effects: inout Effects) {
+        resume(deliveries.takeDue(at: now.instant), at: now, into: &effects)
+        for handle in deletions.takeDue(at: now.instant) {
+            stepDeletion(handle, .deadlineReached, at: now, into: &effects)
+        }
+        continueDueOpen(at: now, into: &effects)
+        for handle in commits.takeDue(at: now.instant) {
+            stepCommit(handle, .deadlineReached, at: now, into: &effects)
+        }
+    }
+
+    // MARK: From a request to its answer
+
+    /// - Returns: the work for a shard; nil if the request needs none.
+    package mutating func begin(
+        _ request: Request, _ exchange: ExchangeID, at now: Now, into effects: inout Effects
+    ) -> CommandQuestion? {
+        counters.requestSize.observe(UInt64(request.body?.count ?? 0))
+        let routed = router.route(request, generatedID: names.next())
+        let context = ExchangeContext(
+            exchange: exchange, method: request.method, route: routed.route,
+            requestID: routed.requestID, startedAt: now.instant, bodyBytes: request.body?.count ?? 0
+        )
+        var sender = request.sender
+        if routed.route == .token, request.headers.isForwarded { sender.isLoopback = false }
+        let permitted = admit(
+            routed, context, from: sender, bodyBytes: request.body?.count ?? 0, at: now,
+            into: &effects)
+        guard let permitted else { return nil }
+        return begin(permitted, at: now, into: &effects)
+    }
+
+    @inline(__always)
+    mutating func begin(
+        _ permitted: Permitted, at now: Now, into effects: inout Effects
+    ) -> CommandQuestion? {
+        let (routed, context) = (permitted.routed, permitted.context)
+        switch routed.result {
+        case .failure(let problem): refuse(context, problem, at: now, into: &effects)
+        case .success(.commands(var request)):
+            let foreign = request.date(
+                time.earliest(at: now), in: info.cluster, among: routing.levels)
+            if context.route == .locks, routing.isActive || !routing.levels.hasStore(below: .health)
+            {
+                request.inspectEveryRegion()
+            }
+            if let problem = health.problemOfOutsider ?? foreign
+                ?? request.misreadVersion(at: now.wall)
+            {
+                refuse(context, problem, at: now, into: &effects)
+                return nil
+            }
+            if let call = request.commands[0].call,
+                let problem = prepare(call, in: &request, context, at: now)
+            {
+                refuse(context, problem, at: now, into: &effects)
+                return nil
+            }
+            if request.isStreamed, let scan = request.stream(timeout: routed.timeout),
+                let problem = openScan(scan, context, at: now, into: &effects)
+            {
+                refuseStream(context, problem, timeout: routed.timeout, at: now, into: &effects)
+                return nil
+            }
+            return CommandQuestion(
+                context: context, request: request, deadline: deadline(routed.timeout, at: now))
+        case .success(.watch(let request)):
+            openWatch(request, context, timeout: routed.timeout, at: now, into: &effects)
+        case .success(.backup(let operation)):
+            begin(operation, context, timeout: routed.timeout, at: now, into: &effects)
+        case .success(.metrics(let format)):
+            let token = askHost(.metrics(format), context, within: routed.timeout, at: now)
+            effects.append(.scrape(token))
+        case .success(.tokens(let command, let pretty)):
+            begin(command, pretty: pretty, context, within: routed.timeout, at: now, into: &effects)
+        case .success(.failpoints(let command, let pretty)):
+            let token = askHost(
+                .failpoints(command, pretty: pretty), context, within: routed.timeout, at: now)
+            effects.append(.commandFailpoints(token, command))
+        case .success(.stores(let command, let pretty)):
+            let token = askHost(
+                .stores(pretty: pretty, changes: command.changes), context, within: routed.timeout,
+                at: now)
+            effects.append(.commandStores(token, command, timeout: routed.timeout))
+        case .success(let operation):
+            answer(
+                context, serviceResponse(operation, context, at: now), at: now, into: &effects)
+        }
+        return nil
+    }
+
+    package mutating func ask(
+        _ question: consuming CommandQuestion, at now: Now, into effects: inout Effects
+    ) {
+        let plan = commitLimits.plan(of: question.request.commands, in: routing.regions)
+        ask(question, plan: plan, at: now, into: &effects)
+    }
+
+    @inline(__always)
+    mutating func ask(
+        _ question: consuming CommandQuestion, plan: CommitPlan?, at now: Now,
+        into effects: inout Effects
+    ) {
+        var exchange = CommandExchange(question)
+        exchange.reads.distinguishRegions(of: routing.regions)
+        let run = exchange.firstRun()
+        let handle = requests.add(exchange)
+        if let plan {
+            requests[handle]?.run = run
+            beginCommit(plan, of: handle, at: now, into: &effects)
+        } else {
+            send(run, of: handle, at: now, into: &effects)
+        }
+    }
+
+    /// Responds to a request whose commands all have an outcome.
+    // Hot path: nearly every answer is small, and none of those is deferred.
+    mutating func finish(
+        _ exchange: consuming CommandExchange, at now: Now, into effects: inout Effects
+    ) {
+        guard exchange.parent == nil else { return finishPart(exchange, at: now, into: &effects) }
+        guard exchange.patience == .client else {
+            if let run = exchange.owner {
+                return finish(run, with: .ran(exchange.batch.outcomes[0]), at: now, into: &effects)
+            }
+            return finishCall(exchange, at: now, into: &effects)
+        }
+        requests.forget(exchange.context.exchange)
+        var outcomes = exchange.answer ?? exchange.batch.outcomes
+        if !lockWaits.isIdle, let problem = leaveLockWaits(exchange, &outcomes, at: now),
+            !exchange.isCancelled, !exchange.request.isStreamed
+        {
+            return refuse(exchange.context, problem, at: now, into: &effects)
+        }
+        guard !exchange.isCancelled else {
+            effects.append(.released(exchange.context.exchange))
+            return
+        }
+        reportPage(exchange, at: now, into: &effects)
+        guard !exchange.request.isStreamed else {
+            return finishPage(exchange, at: now, into: &effects)
+        }
+        conceal(&outcomes, from: exchange.context)
+        let byteCount = outcomes.reduce(0) { $0 + $1.byteCount }
+        if byteCount >= Limits.sharedAnswerBytes, exchange.answer == nil {
+            let own = byteCount - largeValues.share(&outcomes, for: exchange.request.commands)
+            if !turn.canSendLargeAnswer,
+                deferResponse(to: &exchange, with: &outcomes, byteCount: own, at: now)
+            {
+                return
+            }
+        }
+        turn.spend(answerBytes: byteCount)
+        let known =
+            byteCount >= Limits.sharedAnswerBytes
+            ? largeValues.fingerprint(of: outcomes, for: exchange.request.answer.lane) : nil
+        var response = API.respond(
+            to: exchange.request, with: outcomes, served: exchange.reads.served, known: known,
+            requestID: exchange.context.requestID)
+        if max(byteCount, response.body.count) > HeldResponses.tiny, exchange.onlyReads {
+            let isDropped =
+                byteCount >= Limits.sharedAnswerBytes
+                && outcomes.first?.refusal == .overloaded(resource: .largeAnswers)
+            response.repetition = Response.Repetition(
+                startedAt: exchange.context.startedAt,
+                within: max(now.instant, exchange.deadline).since(now.instant),
+                shortage: isDropped ? .memory : nil)
+        }
+        let failure = outcomes.lazy.compactMap(\.failure).first
+        answer(exchange.context, response, failure: failure, at: now, into: &effects)
+    }
+}

@@ -1,0 +1,121 @@
+/// The rules of a gateway that a known bug can break, each as a function that is named after the
+/// correct rule.
+///
+/// A test build can switch on one known bug (`Mutation`). Of the gateway's files only this one asks
+/// for these switches, so that the algorithms contain only the correct steps.
+internal import Base
+internal import Commands
+internal import Coordination
+internal import DequeModule
+internal import Messages
+internal import Storage
+internal import Transactions
+
+struct GatewayRules: Sendable {
+    let mutations: Mutations
+
+    /// Only the last line of a file completes a restore.
+    var restoresNeedLastLine: Bool { !mutations.has(.cutBackupIsRestored) }
+
+    /// Only a write can have an unknown outcome.
+    func canHaveUnknownOutcome(_ command: Command) -> Bool {
+        if mutations.has(.lostStepIsRefusal), command.call?.kind == .step { return false }
+        return command.isWrite || mutations.has(.readsHaveUnknownOutcome)
+    }
+
+    /// A step whose reply was lost may have taken effect (docs/dev/bugs-of-other-systems.md
+    /// row 95).
+    func outcomeOfLostReply(to command: Command) -> Outcome {
+        switch command {
+        case .commitStep(.finish) where mutations.has(.lostCommitIsRollback),
+            .commitStep(.prewrite) where mutations.has(.lostPrewriteIsRollback):
+            .commitStep(.finished(.rolledBack))
+        default: Deliveries.unanswered
+        }
+    }
+
+    /// Of a run, only a member that was certainly not proposed is sent again.
+    func repeated(
+        with refused: Parcel.Handle, after reply: RegionReply, among parcels: Slab<Parcel>
+    ) -> [Parcel.Handle] {
+        mutations.has(.wholeRunIsRepeated) && reply.outcomes[0].letsSendAgain
+            ? neighbours(of: refused, among: parcels) : []
+    }
+
+    /// The members of a run do not share a deadline or a cancellation.
+    func cancelled(with expired: Parcel.Handle, among parcels: Slab<Parcel>) -> [Parcel.Handle] {
+        mutations.has(.runSharesCancellation) ? neighbours(of: expired, among: parcels) : []
+    }
+
+    /// The other writes of clients that are on their way to the same region.
+    private func neighbours(of handle: Parcel.Handle, among parcels: Slab<Parcel>) -> [Parcel
+        .Handle]
+    {
+        guard let own = parcels[handle], own.commands[0].isWrite else { return [] }
+        return parcels.handles {
+            $0.target == own.target && $0.route == own.route && $0.patience == .client
+                && $0.commands[0].isWrite
+        }.filter { $0 != handle }
+    }
+
+    /// A grant serves only the calls that had arrived when its request was sent.
+    func callsOfGrant<Call>(asked: [Call], later: inout Deque<Call>) -> [Call] {
+        guard mutations.has(.lateCallsJoinGrant) else { return asked }
+        defer { later = [] }
+        return asked + later
+    }
+
+    /// The timestamps of the next call follow those of this one.
+    func timestampsTaken(by call: OracleCall) -> UInt64 {
+        mutations.has(.joinedCallsShareTimestamps) ? 0 : UInt64(call.request.count)
+    }
+
+    /// A coordinator keeps its locks while it revises the parts whose values have expired. A new
+    /// attempt would meet the next expiry, and might never commit.
+    func keepRevisions(
+        in effects: inout [TwoPhaseCommit.Effect], of coordinator: inout TwoPhaseCommit,
+        at now: Instant
+    ) {
+        guard mutations.has(.expiriesRestartForever), case .send(let step)? = effects.first,
+            case .prewrite(let prewrite) = step, prewrite.revisedAt != nil
+        else { return }
+        // After a lost prewrite, a coordinator rolls back and begins again.
+        effects = []
+        coordinator.step(.answered(step, Deliveries.unanswered), at: now, into: &effects)
+    }
+
+    /// The coordinator of a range delete learns of every prepare that has failed.
+    func reportingFailedPrepare(_ event: CrossRegionDeletion.Event) -> CrossRegionDeletion.Event {
+        guard mutations.has(.failedPrepareIsIgnored), case .answered(let step, _) = event,
+            step.action.isPrepare, let id = step.id
+        else { return event }
+        if case .answered(_, .rangeDeletion(.prepared)) = event { return event }
+        return .answered(step, .rangeDeletion(.prepared(id, live: 0, .none)))
+    }
+
+    /// A coordinator knows that a spare timestamp is older than its request.
+    func start(at spare: Timestamp) -> TwoPhaseCommit.Event {
+        .startedAt(spare, isOld: !mutations.has(.oldStartDecidesFailure))
+    }
+
+    var watchesSkipOwnVersions: Bool { !mutations.has(.mergedWatchRepeats) }
+
+    /// A commit checks each key from its first read, whether it has a lock or not.
+    func checkingAllReads(_ commit: consuming Transaction) -> Transaction {
+        guard let hold = commit.hold else { return commit }
+        if mutations.has(.lockHidesEarlierRead) {
+            commit.readSet?.keys.removeAll { key in hold.keys.contains { $0.key == key } }
+        }
+        if mutations.has(.lockedReadsAreTrusted) {
+            commit.hold = KeyHold(
+                hold.purpose, hold.keys.map { LockedKey($0.key) }, by: hold.holder)
+        }
+        return commit
+    }
+
+    /// An event has room for the largest commit, which is four times the largest request.
+    func withRoomForCommits(_ limits: consuming FeedLimits) -> FeedLimits {
+        if mutations.has(.eventsHoldOneRequest) { limits.commitBytes /= 4 }
+        return limits
+    }
+}

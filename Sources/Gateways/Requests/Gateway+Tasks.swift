@@ -1,0 +1,18 @@
+/// Takes the results of the work that a gateway has left to another thread (`GatewayTask`).
+internal import Base
+internal import Messages
+
+enum TaskResult: Sendable {
+    case planned(LargeCommit.Planned)
+    case encoded(LargeEvents)
+}
+
+extension Gateway {
+    mutating func receive(_ result: GatewayTask.Result, at now: Now, into effects: inout Effects) {
+        switch result.content as? TaskResult {
+        case .planned(let commit): begin(commit, at: now, into: &effects)
+        case .encoded(let events): deliver(events, at: now, into: &effects)
+        case nil: invariant(false, "a gateway gets the results of its own tasks")
+        }
+    }
+}

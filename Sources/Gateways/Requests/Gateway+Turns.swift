@@ -1,0 +1,105 @@
+/// Takes a request from one run to the next. Runs and responses for which a turn has no budget
+/// (`TurnBudget`) continue in later turns.
+internal import API
+internal import Base
+internal import Commands
+internal import Coordination
+internal import Messages
+
+extension Gateway {
+    /// Takes the final outcomes of a run, and sends the next run or the response.
+    // Hot path: the exchange is moved out of `requests` and back in, so that it is not copied.
+    mutating func proceed(
+        _ handle: CommandExchange.Handle, with outcomes: [Outcome], endsRequest: Bool = false,
+        at now: Now, into effects: inout Effects
+    ) {
+        if case .refused(.noLeader)? = outcomes.first,
+            triesLastResort(handle, at: now, into: &effects)
+        {
+            return
+        }
+        guard var exchange = requests.remove(handle) else { return }
+        turn.spend(weight: exchange.batch.received(outcomes))
+        exchange.isCutShort = endsRequest
+        if exchange.isExpired { exchange.batch.abandon(.deadlineExceeded) }
+        if endsRequest { exchange.batch.abandon(.noLeader) }
+        if let run = exchange.batch.nextRun() {
+            exchange.worker = nil
+            sendOrDefer(run, of: requests.add(exchange), at: now, into: &effects)
+        } else {
+            finish(exchange, at: now, into: &effects)
+        }
+    }
+
+    /// Takes the outcome of a commit or a range delete across regions.
+    mutating func proceed(
+        _ handle: CommandExchange.Handle, coordinated outcome: Outcome, at now: Now,
+        into effects: inout Effects
+    ) {
+        if let refusal = outcome.refusal, let exchange = requests[handle], !exchange.isExpired,
+            exchange.patience == .job, exchange.patience.repeats(exchange.run[0], after: refusal)
+        {
+            return hold(exchange.run, of: handle, after: refusal, at: now, into: &effects)
+        }
+        proceed(handle, with: [outcome], endsRequest: outcome.isUnknown, at: now, into: &effects)
+    }
+
+    mutating func sendOrDefer(
+        _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
+        into effects: inout Effects
+    ) {
+        if turn.canSendRun {
+            send(run, of: handle, at: now, into: &effects)
+        } else {
+            requests[handle]?.deferredRun = run
+            turn.deferRun(of: handle, at: now.instant)
+        }
+    }
+
+    /// Sends one run of each deferred batch, within this turn's budget.
+    mutating func sendDeferred(at now: Now, into effects: inout Effects) {
+        while let handle = turn.nextRun() {
+            // nil: its deadline passed, or its client left.
+            guard let run = requests[handle]?.deferredRun.take() else { continue }
+            send(run, of: handle, at: now, into: &effects)
+        }
+    }
+
+    /// Defers a large response to a later turn. History: forty reads of 4 MiB of control characters
+    /// (24 MiB each as JSON) arrived in one turn and blocked other clients for half a minute.
+    /// - Returns: false if the queue is full. The outcomes of reads are then replaced by refusals,
+    ///   and writes are answered at once.
+    mutating func deferResponse(
+        to exchange: inout CommandExchange, with outcomes: inout [Outcome], byteCount: Int,
+        at now: Now
+    ) -> Bool {
+        guard turn.canDeferAnswer(byteCount: byteCount) else {
+            if exchange.onlyReads {
+                counters.answersRefused += 1
+                let refusal = Outcome.refused(.overloaded(resource: .largeAnswers))
+                outcomes = exchange.request.commands.map { _ in refusal }
+            }
+            return false
+        }
+        exchange.answer = outcomes
+        let handle = requests.add(completed: exchange)
+        turn.deferAnswer(of: handle, byteCount: byteCount, at: now.instant)
+        return true
+    }
+
+    /// Sends deferred responses in order, within this turn's budget.
+    mutating func answerDeferred(at now: Now, into effects: inout Effects) {
+        while let handle = turn.nextAnswer(at: now.instant) {
+            // A cancelled exchange stays in the queue; `finish` releases it.
+            guard let exchange = requests.remove(handle) else {
+                invariant(false, "a deferred response keeps its exchange")
+                continue
+            }
+            finish(exchange, at: now, into: &effects)
+        }
+    }
+}
+
+extension CommandExchange {
+    var onlyReads: Bool { !request.commands.contains { $0.isWrite && $0.call?.isRead != true } }
+}

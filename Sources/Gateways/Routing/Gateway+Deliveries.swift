@@ -1,0 +1,199 @@
+/// Gives commands and news of leaders to `Deliveries`, and each of its reports to the owner.
+internal import API
+internal import Base
+internal import Commands
+internal import Coordination
+internal import Messages
+internal import Replication
+internal import Transactions
+
+extension Gateway {
+    // MARK: Sending
+
+    mutating func send(
+        _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
+        into effects: inout Effects
+    ) {
+        // A query takes several steps, even within one region.
+        let isWholeQuery = run[0].isQuery && requests[handle]?.parent == nil
+        guard !isWholeQuery, let route = routing.regions.route(ofAll: run) else {
+            return sendAcrossRegions(run, of: handle, at: now, into: &effects)
+        }
+        var run = run
+        if let (store, level) = routing.programUnderstandingPart(of: run, by: route) {
+            let refusal = Refusal.notUnderstood(.outdated(store))
+            run = requests[handle]?.batch.refuse(refusal) { $0.level > level } ?? run
+        }
+        guard var parcel = requests[handle]?.pack(run, as: handle, at: now.instant) else { return }
+        if run.count > 1 { turn.spend(weight: BatchCoordinator.weight(of: run)) }
+        parcel.route = route
+        if let id = run[0].call?.id, let since = lostStores.loss(ofCoordinator: id) {
+            parcel.beginWait(at: since)
+        }
+        if !run[0].isWrite {
+            parcel.rule = requests[handle]?.reads.rule(in: route.region, by: routing.regions)
+        }
+        let sent = deliveries.send(parcel, by: routing, into: &effects)
+        requests[handle]?.worker = .parcel(sent)
+    }
+
+    /// Sends writes after a pause, or after the lookup of these keys.
+    mutating func hold(
+        _ run: [Command], of handle: CommandExchange.Handle, seeking keys: [Key] = [],
+        after obstacle: Refusal? = nil, at now: Now, into effects: inout Effects
+    ) {
+        guard var parcel = requests[handle]?.pack(run, as: handle, at: now.instant) else { return }
+        parcel.soughtKeys = keys
+        _ = parcel.waits(after: obstacle ?? .noLeader, by: routing, at: now.instant)
+        let held = deliveries.hold(parcel, at: now.instant, into: &effects)
+        requests[handle]?.worker = .parcel(held)
+    }
+
+    mutating func send(
+        _ step: Command, for owner: Parcel.Owner, until deadline: Instant,
+        into effects: inout Effects
+    ) {
+        // The time of the start matters only for reads with a consistency option.
+        var parcel = Parcel([step], of: owner, .step, until: deadline, at: .origin)
+        parcel.route = routing.regions.route(of: step)
+        deliveries.send(parcel, by: routing, into: &effects)
+    }
+
+    // MARK: News
+
+    /// Takes the leader of region 1.
+    mutating func follow(_ place: LeaderPlace, at now: Now, into effects: inout Effects) {
+        routing.follow(place)
+        guard place != .unknown else { return }
+        let ready = deliveries.takePaused { _ in true }
+        resume(ready + deliveries.misdirected(in: .first, by: routing), at: now, into: &effects)
+    }
+
+    mutating func follow(_ notice: RegionNotice, at now: Now, into effects: inout Effects) {
+        routing.follow(notice)
+        guard notice.leader != .unknown else { return }
+        let region = notice.descriptor.route.region
+        let ready = deliveries.takePaused {
+            routing.regions.route(of: $0.commands[0]).region == region
+        }
+        resume(ready + deliveries.misdirected(in: region, by: routing), at: now, into: &effects)
+    }
+
+    /// Takes the result of a lookup.
+    mutating func follow(_ locations: [RegionLocation], at now: Now, into effects: inout Effects) {
+        routing.learn(lookup: locations)
+        let regions = Set(locations.map(\.region.route.region))
+        var ready = deliveries.takePaused { parcel in
+            if let key = parcel.soughtKeys.first { return routing.knows(key) }
+            let route = routing.regions.route(of: parcel.commands[0])
+            // The local shard would refuse it again, and begin the next lookup without a pause.
+            return regions.contains(route.region)
+                && routing.target(of: parcel.commands[0], by: route).store != nil
+        }
+        if regions.contains(.first), routing.leader(of: .first) != .unknown {
+            ready += deliveries.misdirected(in: .first, by: routing)
+        }
+        resume(ready, at: now, into: &effects)
+    }
+
+    mutating func resume(_ handles: [Parcel.Handle], at now: Now, into effects: inout Effects) {
+        for handle in handles {
+            let report = deliveries.resume(handle, by: routing, at: now.instant, into: &effects)
+            pass(report, at: now, into: &effects)
+        }
+    }
+
+    mutating func lost(_ store: StoreID, at now: Now, into effects: inout Effects) {
+        lostStores.note(store, at: Now(instant: now.instant, wall: time.earliest(at: now)))
+        for handle in deliveries.inFlight(to: store) {
+            let report = deliveries.lose(handle, by: &routing, at: now.instant, into: &effects)
+            pass(report, at: now, into: &effects)
+        }
+    }
+
+    // MARK: Reports
+
+    mutating func receive(
+        _ reply: RegionReply, from store: StoreID?, at now: Now, into effects: inout Effects
+    ) {
+        let report = deliveries.receive(
+            reply, from: store, by: &routing, at: now.instant, into: &effects)
+        pass(report, at: now, into: &effects)
+    }
+
+    mutating func pass(_ report: Deliveries.Report?, at now: Now, into effects: inout Effects) {
+        guard let report else { return }
+        if case .request(let handle) = report.parcel.owner {
+            return pass(report, to: handle, at: now, into: &effects)
+        }
+        let outcome = report.outcomes?.first ?? .refused(.staleRoute([]))
+        switch (report.parcel.owner, report.parcel.commands[0]) {
+        case (.commit(let commit), .commitStep(let step)):
+            note(report, in: commits.exchange(of: commit))
+            stepCommit(commit, .answered(step, outcome), at: now, into: &effects)
+        case (.deletion(let deletion), .rangeDeletion(let step)):
+            note(report, in: deletions.exchange(of: deletion))
+            let event: CrossRegionDeletion.Event =
+                report.outcomes == nil ? .returned(step) : .answered(step, outcome)
+            stepDeletion(deletion, event, at: now, into: &effects)
+        case (.resolver(let lock), .commitStep(let step)):
+            continueResolution(of: lock, after: step, outcome, at: now, into: &effects)
+        case (.feed(let group), .feed(let step)):
+            continueFeed(of: group, after: step, outcome, at: now, into: &effects)
+        case (.open(let number, let errand), _):
+            let event = OpenTransaction.Event.answered(
+                errand, report.parcel.commands, report.outcomes)
+            stepOpen(.init(number: number), event, at: now, into: &effects)
+        case (.leases, .open(.renew(_, let renewals))):
+            follow(renewals, after: outcome, at: now, into: &effects)
+        case (.leaders, _): finishOracleCalls(with: outcome, at: now, into: &effects)
+        default: invariant(false, "a step is of the same kind as its owner")
+        }
+    }
+
+    @inline(__always)
+    private mutating func note(_ report: Deliveries.Report, in handle: CommandExchange.Handle?) {
+        guard let stamp = report.stamp, let handle else { return }
+        let store = report.parcel.target?.store ?? info.store
+        let region = report.parcel.patience == .step ? nil : report.parcel.route.region
+        requests[handle]?.note(stamp, of: store, in: region)
+    }
+
+    @inline(__always)
+    private mutating func pass(
+        _ report: Deliveries.Report, to handle: CommandExchange.Handle, at now: Now,
+        into effects: inout Effects
+    ) {
+        let run = report.parcel.commands
+        requests[handle]?.unpack(report.parcel)
+        guard let outcomes = report.outcomes else {
+            if returnsToPlanner(handle, at: now, into: &effects) { return }
+            guard !report.parcel.soughtKeys.isEmpty,
+                let plan = commitLimits.plan(of: run, in: routing.regions)
+            else { return send(run, of: handle, at: now, into: &effects) }
+            return beginCommit(plan, of: handle, at: now, into: &effects)
+        }
+        if outcomes.first?.isBlocked == true {
+            return repeatBlocked(handle, at: now, into: &effects)
+        }
+        if outcomes.contains(where: { $0.heldKey != nil }) {
+            return waitForLocks(handle, after: outcomes, at: now, into: &effects)
+        }
+        if let call = run[0].call,
+            asksRecord(of: call, after: outcomes[0], handle, at: now, into: &effects)
+        {
+            return
+        }
+        note(report, in: handle)
+        // A leader has taken some of the writes, and the others wait for the next one.
+        if outcomes.count > 1,
+            (1..<outcomes.count).contains(outcomes.count(where: \.letsSendAgain)),
+            !report.parcel.isExpired, let rest = requests[handle]?.batch.rest(after: outcomes)
+        {
+            return hold(withTicket(rest, of: handle), of: handle, at: now, into: &effects)
+        }
+        let isInDoubt = report.isInDoubt || run[0].kind == .open && outcomes[0].isUnknown
+        // A write that may still be applied must not be overtaken by later commands of its request.
+        proceed(handle, with: outcomes, endsRequest: isInDoubt, at: now, into: &effects)
+    }
+}

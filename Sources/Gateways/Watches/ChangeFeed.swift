@@ -1,0 +1,249 @@
+/// Keeps the watches of a gateway up to date, in as few rounds as possible.
+///
+///     follow ─▶ queued ─▶ polling region 1 ─▶ reading regions (`FeedRound`) ─▶ polling ─▶ …
+///
+/// A new watch begins in a group of its own, or with others of about its version. A group that has
+/// caught up merges with the one that waits for news, so normally all watches share one poll. That
+/// poll is replaced by one that does not wait, which no merge interrupts: otherwise a stream of new
+/// watches would keep the old ones from ever getting a reply.
+///
+/// The watches of a slow region leave their group, so that they delay no others.
+package import API
+package import Base
+package import Commands
+internal import Coordination
+internal import DequeModule
+package import Messages
+package import Replication
+package import Transactions
+
+package struct ChangeFeed: Sendable {
+    /// Identifies a group. Numbers are never reused.
+    package typealias GroupNumber = UInt64
+
+    package enum Failure: Hashable, Sendable {
+        case refused(Refusal)
+        /// The watch begins above the last version of the cluster.
+        case unissued(last: Timestamp)
+        /// The watch begins at a version of another history. That of the cluster goes on at `next`.
+        case foreign(next: Timestamp)
+        case commitTooLarge(Timestamp)
+    }
+
+    package enum Output: Hashable, Sendable {
+        case send(FeedStep, GroupNumber)
+        /// The outcomes of the group's steps so far are no longer needed.
+        case withdraw(GroupNumber)
+        /// Region 1 has accepted the version from which the watch follows.
+        case accepted(ExchangeID, at: Timestamp)
+        /// The watch has all commits from before it began to follow.
+        case caughtUp(ExchangeID)
+        case deliver(WatchGroup.Delivery, through: Timestamp, announcedAt: Instant)
+        /// The watch has left the feed at this version.
+        case failed(ExchangeID, Failure, at: Timestamp?)
+    }
+
+    /// What the steps of the feed need of their gateway, and what they leave for it.
+    package struct Turn {
+        let map: RegionMap
+        let pageBytes: Int
+        let now: Instant
+        package internal(set) var outputs: [Output] = []
+
+        package init(map: RegionMap, pageBytes: Int, at now: Instant) {
+            self.map = map
+            self.pageBytes = pageBytes
+            self.now = now
+        }
+    }
+
+    struct Group: Sendable {
+        var members: WatchGroup
+        /// The members that have not completed a round in it. Some may have left.
+        var arrivals: [ExchangeID] = []
+        /// The poll in flight.
+        var poll: FeedPoll?
+        var round: FeedRound?
+        /// Whether the round reads only keys that every member watches.
+        var isRoundExact = false
+        /// When the first attempt of the poll was sent, or when the round got its news.
+        var since = Instant.origin
+        /// When the round is next examined for slow regions.
+        var checkAt = Instant.distantFuture
+    }
+
+    /// What the members of a queued group have in common.
+    private struct Admission: Hashable, Sendable {
+        let detail: ChangeDetail
+        let second: UInt64?
+    }
+
+    let limits: FeedLimits
+    private let mutations: Mutations
+    var groups: [GroupNumber: Group] = [:]
+    private var places: [ExchangeID: (group: GroupNumber, ranges: [KeyRange])] = [:]
+    /// The groups that poll or read, oldest first.
+    private(set) var running: [GroupNumber] = []
+    private var queue: Deque<GroupNumber> = []
+    /// The last group that had the turn to read a large commit.
+    var largeReader: GroupNumber?
+    private var admissions: [Admission: GroupNumber] = [:]
+    private var admissionOfGroup: [GroupNumber: Admission] = [:]
+    private var lastNumber: GroupNumber = 0
+    /// No round has to be examined before this time.
+    package internal(set) var nextDeadline = Instant.distantFuture
+
+    package init(limits: FeedLimits = FeedLimits(), mutations: Mutations = Mutations()) {
+        self.limits = limits
+        self.mutations = mutations
+    }
+
+    package var groupCount: Int { groups.count }
+
+    /// The version up to which the watch has all commits; nil if it does not follow, or has none.
+    package func version(of watch: ExchangeID) -> Timestamp? {
+        places[watch].flatMap { groups[$0.group]?.members.version(of: watch) }
+    }
+
+    // MARK: Watches
+
+    /// - Parameter version: nil to begin now.
+    package mutating func follow(
+        _ watch: ExchangeID, of ranges: [KeyRange], after version: Timestamp?, detail: ChangeDetail,
+        in turn: inout Turn
+    ) {
+        let admission = Admission(
+            detail: detail, second: version.map { $0.wall.milliseconds / 1000 })
+        let number = admissions[admission] ?? enqueueGroup(at: version, detail: detail)
+        admissions[admission] = number
+        admissionOfGroup[number] = admission
+        groups[number]?.members.add(watch, of: ranges, at: version)
+        groups[number]?.arrivals.append(watch)
+        places[watch] = (number, ranges)
+        startQueued(in: &turn)
+    }
+
+    package mutating func leave(_ watch: ExchangeID, in turn: inout Turn) {
+        guard let number = places[watch]?.group else { return }
+        remove(watch)
+        dissolveIfEmpty(number, in: &turn)
+        startQueued(in: &turn)
+    }
+
+    private mutating func remove(_ watch: ExchangeID) {
+        guard let place = places.removeValue(forKey: watch) else { return }
+        groups[place.group]?.members.remove(watch, of: place.ranges)
+    }
+
+    mutating func fail(_ watches: [ExchangeID], _ failure: Failure, in turn: inout Turn) {
+        for watch in watches {
+            turn.outputs.append(.failed(watch, failure, at: version(of: watch)))
+            remove(watch)
+        }
+    }
+
+    /// The arrivals of a group that are still its members.
+    func arrivals(of number: GroupNumber) -> [ExchangeID] {
+        groups[number]?.arrivals.filter { places[$0]?.group == number } ?? []
+    }
+
+    /// The members of a group, divided into those that watch the same keys.
+    func audiences(of number: GroupNumber) -> [[ExchangeID]] {
+        var indices: [[KeyRange]: Int] = [:]
+        var audiences: [[ExchangeID]] = []
+        for watch in groups[number]?.members.watches() ?? [] {
+            guard let ranges = places[watch]?.ranges else { continue }
+            let index = indices[ranges] ?? audiences.count
+            if index == audiences.count { audiences.append([]) }
+            indices[ranges] = index
+            audiences[index].append(watch)
+        }
+        return audiences
+    }
+
+    // MARK: Groups
+
+    private mutating func enqueueGroup(at version: Timestamp?, detail: ChangeDetail) -> GroupNumber
+    {
+        lastNumber += 1
+        let members = WatchGroup(at: version, detail: detail, mutations: mutations)
+        groups[lastNumber] = Group(members: members)
+        // Groups whose clients have left would pile up while no place becomes free.
+        if queue.count > 2 * groups.count { queue = Deque(queue.filter { groups[$0] != nil }) }
+        queue.append(lastNumber)
+        return lastNumber
+    }
+
+    mutating func startQueued(in turn: inout Turn) {
+        while running.count < Limits.roundsPerCore, let number = queue.popFirst() {
+            guard groups[number] != nil else { continue }
+            closeAdmission(to: number)
+            running.append(number)
+            beginPoll(of: number, waits: false, in: &turn)
+        }
+    }
+
+    /// Gives the place of a group that is catching up to one that waits. It keeps its versions, and
+    /// begins with a poll when its turn comes again. History that this prevents: (1) a hundred
+    /// clients resume from long ago, (2) a new watch waits until they have read all their pages.
+    /// - Returns: false if the group goes on.
+    mutating func yieldPlace(of number: GroupNumber, in turn: inout Turn) -> Bool {
+        guard !queue.isEmpty, groups[number]?.arrivals.isEmpty == false else { return false }
+        groups[number]?.round = nil
+        groups[number]?.checkAt = .distantFuture
+        running.removeAll { $0 == number }
+        queue.append(number)
+        turn.outputs.append(.withdraw(number))
+        return true
+    }
+
+    private mutating func closeAdmission(to number: GroupNumber) {
+        if let admission = admissionOfGroup.removeValue(forKey: number) {
+            admissions[admission] = nil
+        }
+    }
+
+    mutating func dissolveIfEmpty(_ number: GroupNumber, in turn: inout Turn) {
+        guard groups[number]?.members.count == 0 else { return }
+        groups[number] = nil
+        closeAdmission(to: number)
+        guard let place = running.firstIndex(of: number) else { return }
+        running.remove(at: place)
+        turn.outputs.append(.withdraw(number))
+        if running.isEmpty { nextDeadline = .distantFuture }
+    }
+
+    /// Moves members of one group into a new one, which begins with a poll.
+    mutating func separate(_ watches: [ExchangeID], from number: GroupNumber) {
+        guard let first = watches.first, let detail = groups[number]?.members.detail else { return }
+        let new = enqueueGroup(at: version(of: first), detail: detail)
+        move(watches, to: new)
+        groups[new]?.arrivals = watches
+    }
+
+    /// Merges a group that has caught up with the one that waits for news, if there is one.
+    /// - Returns: the merged group, which has no step in flight.
+    mutating func mergeWithWaiting(_ number: GroupNumber, in turn: inout Turn) -> GroupNumber? {
+        let detail = groups[number]?.members.detail
+        let waiting = running.first {
+            groups[$0]?.poll?.waits == true && groups[$0]?.members.detail == detail
+        }
+        guard let waiting else { return nil }
+        let isLarger = groups[number]?.members.count ?? 0 > groups[waiting]?.members.count ?? 0
+        let (kept, merged) = isLarger ? (number, waiting) : (waiting, number)
+        move(groups[merged]?.members.watches() ?? [], to: kept)
+        dissolveIfEmpty(merged, in: &turn)
+        if kept == waiting { turn.outputs.append(.withdraw(kept)) }
+        return kept
+    }
+
+    private mutating func move(_ watches: [ExchangeID], to number: GroupNumber) {
+        for watch in watches {
+            guard let ranges = places[watch]?.ranges else { continue }
+            let version = version(of: watch)
+            remove(watch)
+            groups[number]?.members.add(watch, of: ranges, at: version)
+            places[watch] = (number, ranges)
+        }
+    }
+}

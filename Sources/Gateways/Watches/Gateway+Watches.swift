@@ -1,0 +1,229 @@
+/// Opens and ends watches, and connects them (`Watches`) with their streams, the pages of their
+/// snapshots, and the time. Gateway+Feed brings them their commits.
+internal import API
+internal import Base
+internal import Commands
+internal import Coordination
+internal import DequeModule
+internal import Messages
+internal import Transactions
+
+extension Gateway {
+    mutating func openWatch(
+        _ request: WatchRequest, _ context: ExchangeContext, timeout: Duration, at now: Now,
+        into effects: inout Effects
+    ) {
+        var problem = health.isStopping ? .watchOfStoppingNode : health.problemOfOutsider
+        if problem == nil, watches.isFull {
+            problem = .tooManyWatches(limit: watches.limits.watches)
+        }
+        if let problem {
+            let refusal = request.refusal(problem, requestID: context.requestID)
+            return answer(context, refusal, at: now, into: &effects)
+        }
+        watches.open(Watch(request, context, timeout: timeout))
+        watches.setDue(context.exchange, at: now.instant + timeout + (request.format.wait ?? .zero))
+        if request.format.wait == nil { streams.open(context) }
+        continueWatch(context.exchange, at: now, into: &effects)
+    }
+
+    /// Lets a watch without unsent events read on.
+    private mutating func continueWatch(
+        _ exchange: ExchangeID, at now: Now, into effects: inout Effects
+    ) {
+        switch watches[exchange]?.stage {
+        case .snapshot?:
+            watches.queueForPage(exchange)
+            readSnapshots(at: now, into: &effects)
+        case .paused?: joinFeed(exchange, at: now, into: &effects)
+        case .queuedForPage?, .readingPage?, .following?, .encoding?, .starved?, nil: break
+        }
+    }
+
+    /// Continues the watches that have waited for memory, or for their turn. It is not called
+    /// during a delivery, whose later commits would overtake those that a watch has skipped.
+    mutating func continueWaitingWatches(at now: Now, into effects: inout Effects) {
+        readSnapshots(at: now, into: &effects)
+        guard !health.isStopping else { return }
+        for exchange in watches.takeStarved() { joinFeed(exchange, at: now, into: &effects) }
+    }
+
+    // MARK: The stream
+
+    /// Queues the first progress event. The client may resume from here on.
+    mutating func beginWatch(
+        _ exchange: ExchangeID, at version: Timestamp, at now: Now, into effects: inout Effects
+    ) {
+        guard watches[exchange]?.isResumable == false,
+            let format = watches[exchange]?.request.format
+        else { return }
+        watches[exchange]?.isResumable = true
+        watches[exchange]?.version = version
+        guard format.wait == nil else { return }
+        sendHead(of: exchange, at: now, into: &effects)
+        queue(format.progress(at: version), for: exchange, at: now)
+    }
+
+    private mutating func sendHead(
+        of exchange: ExchangeID, at now: Now, into effects: inout Effects
+    ) {
+        guard streams[exchange]?.begunAt == nil, let watch = watches[exchange] else { return }
+        let head = watch.request.format.head(requestID: watch.context.requestID)
+        streams.begin(exchange, with: head, at: now.instant, into: &effects)
+    }
+
+    /// The caller feeds the streams afterwards.
+    /// - Returns: whether the watch has to pause.
+    @discardableResult
+    mutating func queue(_ part: Bytes, for exchange: ExchangeID, at now: Now) -> Bool {
+        if watches[exchange]?.isWritable == true { streams.markReady(exchange, at: now.instant) }
+        return watches.queue(part, for: exchange, at: now.instant)
+    }
+
+    /// The connection of a watch has room.
+    mutating func resumeWatch(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+        watches.noteWritable(exchange)
+        if watches[exchange]?.hasParts == true {
+            resumeStream(exchange, at: now, into: &effects)
+        } else {
+            continueWatch(exchange, at: now, into: &effects)
+        }
+        continueWaitingWatches(at: now, into: &effects)
+    }
+
+    /// It is the turn of this stream.
+    mutating func feedWatch(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+        guard let part = watches.takePart(of: exchange), let context = watches[exchange]?.context
+        else { return }
+        charge(context, byteCount: part.count, at: now.instant)
+        turn.spend(answerBytes: part.count)
+        streams.send(part, on: exchange, into: &effects)
+    }
+
+    // MARK: Snapshots
+
+    private mutating func readSnapshots(at now: Now, into effects: inout Effects) {
+        while !health.isStopping, let (watch, rest) = watches.nextPage() {
+            let request = watch.request.snapshotPage(
+                of: rest, at: watch.version, limit: watches.snapshotEntries)
+            let question = CommandQuestion(
+                context: watch.context, request: request, deadline: deadline(watch.timeout, at: now)
+            )
+            ask(question, at: now, into: &effects)
+        }
+    }
+
+    /// Takes the outcome of a page.
+    mutating func finishSnapshot(
+        _ outcome: Outcome, of exchange: ExchangeID, at now: Now, into effects: inout Effects
+    ) {
+        guard case .transaction(let read) = outcome, case .page(let page)? = read.results.first,
+            let format = watches[exchange]?.request.format
+        else {
+            let refusal =
+                if case .refused(let refusal) = outcome { refusal } else { Refusal.noLeader }
+            return endWatch(exchange, with: Problem(ofWatch: refusal), at: now, into: &effects)
+        }
+        watches.pageArrived(for: exchange, rest: page.rest)
+        watches[exchange]?.version = read.version
+        sendHead(of: exchange, at: now, into: &effects)
+        if !page.entries.isEmpty {
+            queue(format.snapshot(page, at: read.version), for: exchange, at: now)
+        }
+        if watches[exchange]?.stage == .paused {
+            beginWatch(exchange, at: read.version, at: now, into: &effects)
+        }
+        if watches[exchange]?.isWritable == true { resumeWatch(exchange, at: now, into: &effects) }
+        readSnapshots(at: now, into: &effects)
+    }
+
+    // MARK: Time
+
+    mutating func continueDueWatches(at now: Now, into effects: inout Effects) {
+        stepFeed(at: now, into: &effects) { $0.separateSlowRegions(in: &$1) }
+        continueWaitingWatches(at: now, into: &effects)
+        for exchange in watches.takeDue(at: now.instant) {
+            guard let watch = watches[exchange] else { continue }
+            let version =
+                watch.stage == .starved || watch.stage == .encoding
+                ? watch.version : feed.version(of: exchange)
+            if watch.request.format.wait != nil, watch.hasCaughtUp, let version {
+                answerWatch(exchange, with: nil, through: version, at: now, into: &effects)
+            } else if streams[exchange]?.begunAt == nil {
+                endWatch(exchange, with: .watchTimeout, at: now, into: &effects)
+            } else if watch.isWritable, !watch.hasParts, let version {
+                queue(watch.request.format.progress(at: version), for: exchange, at: now)
+            }
+        }
+    }
+
+    // MARK: The end
+
+    /// Responds to a request for changes.
+    /// - Parameter body: nil if nothing has changed up to the version.
+    mutating func answerWatch(
+        _ exchange: ExchangeID, with body: Bytes?, through version: Timestamp, at now: Now,
+        into effects: inout Effects
+    ) {
+        let begun = watches[exchange]?.version
+        guard let watch = removeWatch(exchange, at: now, into: &effects) else { return }
+        var response = watch.request.format.answer(
+            [], through: version, byteLimit: 0, requestID: watch.context.requestID)
+        if let body { response.body = body }
+        turn.spend(answerBytes: response.body.count)
+        let since = watch.request.since == nil ? begun?.rawValue : nil
+        answer(watch.context, response, since: since ?? 0, at: now, into: &effects)
+    }
+
+    /// Ends a watch or a request for changes with a problem. A stream that has begun gets its
+    /// queued events first, and the version at which they end. Any other exchange is left alone.
+    mutating func endWatch(
+        _ exchange: ExchangeID, with problem: Problem, at now: Now, into effects: inout Effects
+    ) {
+        guard let watch = removeWatch(exchange, at: now, into: &effects) else { return }
+        if streams[exchange]?.begunAt == nil {
+            _ = streams.close(exchange)
+            let refusal = watch.request.refusal(problem, requestID: watch.context.requestID)
+            answer(watch.context, refusal, at: now, into: &effects)
+        } else {
+            let last = watch.request.format.problem(
+                problem, at: watch.isResumable ? watch.version : nil,
+                requestID: watch.context.requestID)
+            for part in watch.unsent + [last] { streams.send(part, on: exchange, into: &effects) }
+            // A stopping node waits for a complete response, however slow its client is.
+            let step: StreamStep = health.isStopping && watch.hasParts ? .abort : .end
+            endStream(exchange, with: step, problem: problem.code, into: &effects)
+        }
+        if case .commands(let page)? = requests.place(of: exchange) {
+            abandon(page, at: now, into: &effects)
+        }
+    }
+
+    /// The client has left. The caller cancels the stream, and a page in progress.
+    mutating func cancelWatch(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+        defer { continueWaitingWatches(at: now, into: &effects) }
+        guard removeWatch(exchange, at: now, into: &effects) != nil,
+            streams[exchange]?.begunAt == nil, requests.place(of: exchange) == nil
+        else { return }
+        _ = streams.close(exchange)
+        counters.cancelled += 1
+        effects.append(.released(exchange))
+    }
+
+    mutating func stopWatches(at now: Now, into effects: inout Effects) {
+        for exchange in watches.exchanges {
+            endWatch(exchange, with: .watchOfStoppingNode, at: now, into: &effects)
+        }
+    }
+
+    /// - Returns: the watch, with the version that it has reached.
+    private mutating func removeWatch(
+        _ exchange: ExchangeID, at now: Now, into effects: inout Effects
+    ) -> Watch? {
+        guard var watch = watches.remove(exchange) else { return nil }
+        watch.version = feed.version(of: exchange) ?? watch.version
+        stepFeed(at: now, into: &effects) { $0.leave(exchange, in: &$1) }
+        readSnapshots(at: now, into: &effects)
+        return watch
+    }
+}

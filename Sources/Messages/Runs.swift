@@ -1,0 +1,88 @@
+/// Joins the writes of one turn for one region into a run, and likewise the replies to a gateway.
+///
+/// A run has one envelope, and is one step of its receiver. Each member keeps its own number,
+/// deadline and reply, so only the fate of a log entry is shared. Histories otherwise:
+/// - (1) One member waits for a lock, or is cancelled, (2) the others wait or fail with it.
+/// - (1) A split refuses one member, (2) all are sent again, (3) an increment counts twice.
+///
+/// Runs exist only within a node. A connection carries the members, and its reader joins them.
+internal import Commands
+internal import Replication
+
+package struct Runs: Sendable {
+    private struct Run: Sendable {
+        let from: UnitAddress
+        let to: UnitAddress
+        /// nil for replies.
+        let region: GroupID?
+        var requests: [RegionRequest] = []
+        var replies: [RegionReply] = []
+
+        var body: Envelope.Body {
+            guard requests.isEmpty else {
+                return requests.count == 1 ? .request(requests[0]) : .run(requests)
+            }
+            return replies.count == 1 ? .reply(replies[0]) : .replies(replies)
+        }
+    }
+
+    /// Number of members at which their owner sends them. It bounds the search for the run of a
+    /// member, and more would save nothing. Their bytes count towards the limits of their requests.
+    private static let membersMax = 128
+
+    private var runs: [Run] = []
+    private var memberCount = 0
+
+    package init() {}
+
+    package var isEmpty: Bool { memberCount == 0 }
+    package var isFull: Bool { memberCount >= Self.membersMax }
+
+    package mutating func add(_ write: consuming RegionRequest, from: UnitAddress, to: UnitAddress)
+    {
+        let place = join(write.route.region, from: from, to: to)
+        runs[place].requests.append(write)
+    }
+
+    package mutating func add(_ reply: consuming RegionReply, from: UnitAddress, to: UnitAddress) {
+        let place = join(nil, from: from, to: to)
+        runs[place].replies.append(reply)
+    }
+
+    private mutating func join(_ region: GroupID?, from: UnitAddress, to: UnitAddress) -> Int {
+        memberCount += 1
+        for place in runs.indices.reversed() where runs[place].region == region {
+            if runs[place].to == to, runs[place].from == from { return place }
+        }
+        runs.append(Run(from: from, to: to, region: region))
+        return runs.count - 1
+    }
+
+    /// Removes all runs. A run of one has the envelope of its member.
+    package mutating func send(_ deliver: (Envelope) -> Void) {
+        guard !isEmpty else { return }
+        for run in runs { deliver(Envelope(from: run.from, to: run.to, body: run.body)) }
+        runs.removeAll(keepingCapacity: true)
+        memberCount = 0
+    }
+
+    package mutating func send(into effects: inout Effects) { send { effects.append(.send($0)) } }
+}
+
+extension Envelope {
+    /// An envelope for each member of a run; otherwise this one.
+    package var members: [Envelope] {
+        switch body {
+        case .run(let requests): requests.map { Envelope(from: from, to: to, body: .request($0)) }
+        case .replies(let replies): replies.map { Envelope(from: from, to: to, body: .reply($0)) }
+        default: [self]
+        }
+    }
+}
+
+extension RegionRequest {
+    /// Reads are answered at once, and a call goes to a gateway.
+    package var joinsRun: Bool {
+        if case .open(.call) = commands[0] { false } else { commands[0].isWrite }
+    }
+}

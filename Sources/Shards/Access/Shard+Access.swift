@@ -1,0 +1,218 @@
+/// Connects the parts with which the shard of core 0 takes part in access control.
+///
+///     gateways ─▶ calls ─────────▶ TokenKeeper, on the leader of region 1 ─▶ log
+///         ▲                           │ changes   ▲ confirmations
+///         └──────── TokenReporter ◀───┘───────────┘
+///                        └─▶ host: the file, the peer secret
+///
+/// They send nothing until a token is first asked for.
+internal import API
+internal import Base
+internal import DequeModule
+internal import Messages
+internal import Placement
+internal import Raft
+internal import Replication
+internal import Storage
+internal import Telemetry
+
+struct StoreAccess: Sendable {
+    /// The keeper of one term of region 1, and the fate of its write.
+    struct Seat: Sendable {
+        var keeper: TokenKeeper
+        let term: Term
+        var write: DirectorSeat.Write?
+    }
+
+    var reporter: TokenReporter
+    /// Present while this store leads region 1, from the first message about tokens on.
+    var seat: Seat?
+    /// The earliest deadline of the parts, as of the last end of a turn.
+    var deadline: Instant
+    /// Whether the end of a turn has anything to look at.
+    var isInUse: Bool
+    /// The age of the copy at the last end of a turn, for the metrics.
+    var age = Duration.zero
+    var startedAt: Instant?
+
+    init(_ table: TokenTable?, cores: Int) {
+        reporter = TokenReporter(table, cores: cores)
+        isInUse = table != nil
+        deadline = reporter.nextDeadline
+    }
+
+    func measure(into scrape: inout Scrape) {
+        let table = reporter.copy?.table
+        scrape.add(.tokens, UInt64(table?.count ?? 0))
+        scrape.add(.tokensEnforced, table?.head.isEnforced == true ? 1 : 0)
+        scrape.add(.tokenCopyAge, age.wholeNanoseconds / 1_000_000_000)
+    }
+}
+
+extension Shard {
+    mutating func handle(_ event: AccessEvent, at now: Now) {
+        guard case .saved(let revision) = event else {
+            return invariant(false, "a shard draws no secrets")
+        }
+        stepReporter(.saved(revision: revision), at: now)
+    }
+
+    mutating func receive(_ notice: AccessNotice, fromCore core: Int, at now: Now) {
+        access.isInUse = true
+        switch notice {
+        case .adopted(let revision): stepReporter(.adopted(revision: revision, core: core), at: now)
+        case .ask(let ticket, let request):
+            execute(call: placement.calls.begin(request, core: core, ticket: ticket, at: now))
+            placement.deadline = .origin
+        case .copy, .answer, .used: invariant(false, "this notice is for gateways")
+        }
+    }
+
+    mutating func receive(_ message: AccessMessage, from sender: StoreID, at now: Now) {
+        guard state.failure == nil else { return }
+        (access.isInUse, access.deadline) = (true, .origin)
+        switch message {
+        case .reply, .nudge: stepReporter(.received(message, from: sender), at: now)
+        case .answer(let number, let answer):
+            execute(
+                call: placement.calls.receive(answer, number: number, from: sender, at: now.instant)
+            )
+        case .unconfirmed(let number, let revision, let answer):
+            _ = placement.calls.receive(
+                answer, unconfirmed: revision, number: number, from: sender, at: now.instant)
+        case .report, .offer, .ask, .confirm:
+            followFirstRegion(at: now)
+            followKeeper(at: now)
+            if access.seat == nil { seatKeeper() }
+            guard access.seat == nil else {
+                return stepKeeper(.received(message, from: sender), at: now)
+            }
+            switch message {
+            case .ask(let number, _), .confirm(let number, _):
+                send(access: .answer(number: number, .refused(.notLeader)), to: sender)
+            default: break
+            }
+        }
+    }
+
+    /// Called at the end of each turn, after the director has followed the leadership.
+    // Hot path: the end of every turn of core 0, once there are tokens.
+    mutating func endAccessTurn(at now: Now) {
+        // A failed store confirms nothing, so its copy grows old.
+        guard state.failure == nil else { return access.deadline = .distantFuture }
+        followKeeper(at: now)
+        if access.reporter.isDue(for: leaderOfFirst, at: now.instant) {
+            stepReporter(.deadlineReached, at: now)
+        }
+        var deadline = access.reporter.nextDeadline
+        deadline = min(deadline, access.seat?.keeper.nextDeadline ?? .distantFuture)
+        if case .refused? = access.seat?.write { deadline = .origin }
+        access.deadline = deadline
+    }
+
+    /// This store counts from the turn in which it serves, so a single node confirms its copy
+    /// before its port opens.
+    var leaderOfFirst: StoreID? {
+        guard placement.seat == nil else { return ownStore }
+        let leader = isPlaced ? placement.contact.target : first.standing.leader?.store
+        return leader == ownStore ? nil : leader
+    }
+
+    /// nil unless the store is connected.
+    func level(of store: StoreID) -> ProgramLevel? {
+        store == ownStore ? .current : state.levels[store]
+    }
+
+    mutating func send(access message: AccessMessage, to store: StoreID) {
+        let receiver = UnitAddress(core: 0, unit: .shard, store: store == ownStore ? nil : store)
+        state.send(.access(message), to: receiver)
+    }
+
+    private mutating func stepReporter(_ event: TokenReporter.Event, at now: Now) {
+        var effects: [TokenReporter.Effect] = []
+        access.reporter.step(event, leader: leaderOfFirst, at: now.instant, into: &effects)
+        for effect in effects {
+            switch effect {
+            case .send(let message, let store): send(access: message, to: store)
+            case .tellGateways(let copy): state.tellGateways(.accessNotice(.copy(copy)))
+            case .save(let table): state.effects.append(.access(.save(table)))
+            }
+        }
+        let startedAt = access.startedAt ?? now.instant
+        access.startedAt = startedAt
+        if let copy = access.reporter.copy {
+            access.age = now.instant.since(copy.confirmedAt ?? startedAt)
+        }
+    }
+
+    // MARK: The keeper
+
+    /// The copy saves the read of all tokens, unless it lags.
+    private mutating func seatKeeper() {
+        guard let term = placement.seat?.term else { return }
+        do throws(StorageError) {
+            var table = access.reporter.copy?.table
+            if try TokenTable.storedHead(in: state.engine.latest) != table?.head {
+                table = try TokenTable.stored(in: state.engine.view())
+            }
+            let keeper = TokenKeeper(table, mutations: settings.mutations)
+            access.seat = StoreAccess.Seat(keeper: keeper, term: term)
+        } catch {
+            state.effects.append(.damaged(error))
+        }
+    }
+
+    /// Ends the keeper with its term, and gives it what is due.
+    private mutating func followKeeper(at now: Now) {
+        guard let term = access.seat?.term else { return }
+        guard term == placement.seat?.term else {
+            stepKeeper(.deposed, at: now)
+            access.seat = nil
+            return
+        }
+        switch access.seat?.write {
+        case .inFlight(let id)? where !table.regions[RegionTable.firstSlot].proposals.contains(id):
+            // An entry that the log has taken is lost only with the leadership.
+            access.seat?.write = nil
+            stepKeeper(.written(isApplied: true), at: now)
+        case .refused?:
+            access.seat?.write = nil
+            stepKeeper(.written(isApplied: false), at: now)
+        case .inFlight?, nil: break
+        }
+        if access.seat?.keeper.nextDeadline ?? .distantFuture <= now.instant {
+            stepKeeper(.deadlineReached, at: now)
+        }
+    }
+
+    private mutating func stepKeeper(_ event: TokenKeeper.Event, at now: Now) {
+        var members: TokenKeeper.Members = [:]
+        do throws(StorageError) {
+            if access.seat?.keeper.needsMembers(for: event) == true { members = try allStores() }
+        } catch {
+            return state.effects.append(.damaged(error))
+        }
+        let time = table.regions[RegionTable.firstSlot].groupTime(now)
+        var effects: [TokenKeeper.Effect] = []
+        access.seat?.keeper.step(event, among: members, at: time, into: &effects)
+        for effect in effects {
+            switch effect {
+            case .send(let message, let store): send(access: message, to: store)
+            case .write(let batch):
+                var proposal: ProposalID?
+                withFirst(at: now) { proposal = $0.proposeAlone(batch, at: $1, on: &$2) }
+                access.seat?.write = proposal.map { .inFlight($0) } ?? .refused
+            }
+        }
+    }
+
+    /// Every store whose join may have been answered. The local copy of the cluster state could
+    /// lack one.
+    private func allStores() throws(StorageError) -> TokenKeeper.Members {
+        var stores = (first.replica?.raft.membership.everyone ?? []).map(\.store)
+        if let cluster = try ClusterState.stored(in: state.engine.latest), cluster.isActive {
+            stores += cluster.stores.keys
+        }
+        return Dictionary(stores.map { ($0, level(of: $0)) }) { $1 }
+    }
+}

@@ -1,0 +1,29 @@
+/// The rules of the change feed that a known bug breaks, each named after the correct rule.
+internal import Base
+internal import Messages
+internal import Transactions
+
+extension RegionRules {
+    var watchesCheckSafePoint: Bool { !mutations.has(.watchIgnoresSafePoint) }
+    var changesWaitForGrant: Bool { !mutations.has(.changesPassGrant) }
+    var changesWaitForLocks: Bool { !mutations.has(.changesPassLocks) }
+    var cleanupWaitsForExpiries: Bool { !mutations.has(.cleanupPassesExpiry) }
+
+    var checksOfChanges: ChangeSearch.Checks {
+        var checks = ChangeSearch.Checks()
+        checks.ofSafePoint = watchesCheckSafePoint
+        checks.ofMark = !mutations.has(.childTrustsEmptyIndex)
+        return checks
+    }
+
+    /// The keys of all parts. A coordinator of an earlier program names none.
+    func rangesNamed(by prewrite: Prewrite) -> [KeyRange] {
+        let own = mutations.has(.asyncPartNamesOnlyItself) ? prewrite.work.extent : nil
+        return own.map { [$0] } ?? prewrite.writes ?? [.all]
+    }
+
+    /// A leader knows nothing of the timestamps that were issued before it began to remember.
+    func floorOfRecentWrites(_ last: Timestamp) -> Timestamp {
+        mutations.has(.recentWritesBeginEmpty) ? .zero : last
+    }
+}

@@ -1,0 +1,283 @@
+/// The locks of two-phase commit as the leader of a region knows them, and the writes that wait.
+///
+/// A new leader loads the stored locks before it serves. A prewrite claims its lock here when it is
+/// admitted, before the lock is stored. So a write needs no read to learn that its keys are free.
+///
+/// The time to live is only kept here, on the monotonic clock: a heartbeat costs no log entry, and
+/// a new leader gives every coordinator the full time to find it.
+internal import Base
+package import Messages
+internal import Replication
+package import Transactions
+
+package struct LockTable: Sendable {
+    package struct Entry: Sendable {
+        var lock: PartLock
+        let keys: KeySet
+        /// The prewrite that has claimed the lock; nil once the lock is stored.
+        var claimant: WriteTask.Handle?
+        /// From then on a primary lock is rolled back.
+        var expiresAt = Instant.distantFuture
+        /// When the leader next asks the primary for the verdict.
+        var checkAt = Instant.distantFuture
+        var waiting: [WriteTask.Handle] = []
+        /// Whether the claimant belongs to an async commit.
+        var isAsync = false
+        /// Whether a verdict has arrived. The transaction then waits for no other lock.
+        var isEnding = false
+        /// nil for a large or a revised part, and for one that an earlier leader has locked.
+        var intents: KeptIntents?
+
+        fileprivate var isLarge: Bool {
+            keys.count > Limits.keysPerPart / 4 || lock.commitBytes > Limits.bytesPerPart / 4
+        }
+    }
+
+    package typealias Handle = Slab<Entry>.Handle
+
+    private let timeToLive: Duration
+    private var entries = Slab<Entry>()
+    private var byID: [LockID: Handle] = [:]
+    private var byKey: [Key: Handle] = [:]
+    private var byName: [Key: Handle] = [:]
+    /// The locks that have ranges, and the number of those ranges.
+    private var ranged: [Handle] = []
+    private var rangeCount = 0
+    /// The size of the `intents` of all entries.
+    private var keptBytes = 0
+    /// Changes with the leadership. A write that was admitted earlier may have missed locks.
+    private(set) var generation: UInt64 = 0
+    /// No lock has to be checked before this time.
+    private(set) var nextCheck = Instant.distantFuture
+
+    /// Whether a large part is overdue, and waits for the end of another one.
+    private var hasDeferred = false
+
+    init(timeToLive: Duration) { self.timeToLive = timeToLive }
+
+    var isEmpty: Bool { entries.isEmpty }
+    var count: Int { entries.count }
+    var all: [PartLock] { entries.handles.compactMap { entries[$0]?.lock } }
+    var isFull: Bool { byKey.count + byName.count + rangeCount >= Limits.lockedKeys }
+    /// The space that the commits of all locks will need.
+    var reservedBytes: Int {
+        entries.handles.reduce(0) { $0 + (entries[$1]?.lock.commitBytes ?? 0) }
+    }
+    var oldestStart: Timestamp? { byID.keys.lazy.map(\.start).min() }
+
+    func contains(_ id: LockID) -> Bool { byID[id] != nil }
+    func contains(_ handle: Handle) -> Bool { entries.contains(handle) }
+
+    /// Replaces all locks, and returns the writes that waited.
+    mutating func reset(to stored: [PartLock], at now: Instant) -> [WriteTask.Handle] {
+        let waiting = entries.handles.flatMap { remove($0) }
+        generation += 1
+        for lock in stored {
+            claim(lock, for: nil)
+            noteStored(lock.id, at: now)
+        }
+        return waiting
+    }
+
+    // MARK: Conflicts
+
+    package func id(of handle: Handle) -> LockID? { entries[handle]?.lock.id }
+    func holder(ofName name: Key) -> Handle? { byName[name] }
+
+    /// Whether the transaction has locked a key or a range here.
+    func hasKeys(of start: Timestamp) -> Bool {
+        byID.contains { $0.key.start == start && entries[$0.value]?.keys.count != 0 }
+    }
+
+    func firstHolder(of keys: KeySet) -> Handle? {
+        if keys.ranges.isEmpty {
+            for key in keys.keys { if let holder = byKey[key] { return holder } }
+        }
+        return candidates(for: keys).first { entries[$0]?.keys.overlaps(keys) == true }
+    }
+
+    /// The locks on any of these keys or ranges.
+    package func holders(of keys: KeySet) -> [Handle] {
+        var found = Set(keys.keys.compactMap { byKey[$0] })
+        found.formUnion(candidates(for: keys).filter { entries[$0]?.keys.overlaps(keys) == true })
+        return found.sorted { $0.index < $1.index }
+    }
+
+    /// The locks that `byKey` cannot find.
+    private func candidates(for keys: KeySet) -> [Handle] {
+        keys.ranges.isEmpty ? ranged : entries.handles
+    }
+
+    /// Whether the lock's transaction may commit at or below a version that is issued already. Its
+    /// commit timestamp is issued after all its locks are stored, or is at least `minCommit`.
+    func mayCommit(_ handle: Handle, upTo version: Timestamp) -> Bool {
+        guard let entry = entries[handle] else { return false }
+        if let minCommit = entry.lock.minCommit { return minCommit <= version }
+        return isStored(handle) && entry.lock.id.start < version
+    }
+
+    /// A lock belongs to the region of its anchor, so a split waits for locks across its border.
+    /// History: (1) one lock covers `a` and `z`, (2) the child takes it along with `a`, (3) the
+    /// parent lets another transaction write `z`.
+    func hasLock(across border: Key) -> Bool { all.contains { $0.spans(border: border) } }
+
+    func isClaimed(_ id: LockID, by write: WriteTask.Handle) -> Bool {
+        byID[id].flatMap { entries[$0]?.claimant } == write
+    }
+
+    func isStored(_ handle: Handle) -> Bool { entries[handle]?.claimant == nil }
+    func isEnding(_ handle: Handle) -> Bool { entries[handle]?.isEnding == true }
+
+    /// The intents that the data has for this lock, if they are in memory.
+    func intents(of id: LockID) -> KeptIntents? {
+        byID[id].flatMap { isStored($0) ? entries[$0]?.intents : nil }
+    }
+
+    /// Whether the lock has no ranges, and so few keys that an event loop may read them.
+    func isNarrow(_ id: LockID) -> Bool {
+        guard let keys = byID[id].flatMap({ entries[$0]?.keys }) else { return false }
+        return keys.ranges.isEmpty && keys.count <= Limits.keysDecidedInline
+    }
+
+    /// Whether an async commit may have a timestamp for the key, but no stored intent yet.
+    func hasAsyncClaim(on key: Key) -> Bool {
+        !isEmpty
+            && holders(of: KeySet(Transaction.Footprint(keys: [key]))).contains {
+                entries[$0]?.isAsync == true && !isStored($0)
+            }
+    }
+
+    /// Queues a write until the lock is removed. Withdrawn writes leave the queue now and then.
+    mutating func enqueue(_ write: WriteTask.Handle, at handle: Handle, _ writes: Slab<WriteTask>) {
+        if entries[handle]?.waiting.count ?? 0 > 2 * writes.count {
+            entries[handle]?.waiting.removeAll { !writes.contains($0) }
+        }
+        entries[handle]?.waiting.append(write)
+    }
+
+    // MARK: The life of a lock
+
+    mutating func claim(_ lock: PartLock, for write: WriteTask.Handle?, isAsync: Bool = false) {
+        var lock = lock
+        lock.written = []
+        lock.footprint.keys = lock.footprint.keys.ascending
+        let keys = KeySet(lock.footprint)
+        lock.footprint = Transaction.Footprint(keys: keys.keys, ranges: keys.ranges)
+        let handle = entries.insert(
+            Entry(lock: lock, keys: keys, claimant: write, isAsync: isAsync))
+        byID[lock.id] = handle
+        byKey.reserveCapacity(byKey.count + keys.keys.count)
+        for key in lock.footprint.keys { byKey[key] = handle }
+        if let name = lock.name { byName[name] = handle }
+        if !keys.ranges.isEmpty { ranged.append(handle) }
+        rangeCount += keys.ranges.count
+    }
+
+    /// The prewrite is in the next log entry.
+    mutating func noteDecided(
+        _ id: LockID, commitBytes: Int, minCommit: Timestamp?, intents: KeptIntents?
+    ) {
+        guard let handle = byID[id] else { return }
+        keptBytes -= entries[handle]?.intents.take()?.byteCount ?? 0
+        if let intents,
+            intents.byteCount <= Limits.smallPartBytes
+                || keptBytes + intents.byteCount <= Limits.keptIntentBytesPerRegion
+        {
+            entries[handle]?.intents = intents
+            keptBytes += intents.byteCount
+        }
+        entries[handle]?.lock.commitBytes = commitBytes
+        entries[handle]?.lock.minCommit = minCommit
+    }
+
+    mutating func noteEnding(_ id: LockID) {
+        if let handle = byID[id] { entries[handle]?.isEnding = true }
+    }
+
+    /// Takes back `noteEnding` after a heartbeat, and returns the writes that relied on it. History
+    /// that this prevents: (1) a resolver's rollback of T1 is refused, (2) T2 waits for that lock,
+    /// and holds a higher one, (3) the coordinator of T1 resumes, and waits for T2.
+    mutating func noteAlive(_ id: LockID) -> [WriteTask.Handle] {
+        guard let handle = byID[id], let entry = entries[handle], entry.isEnding else { return [] }
+        entries[handle]?.isEnding = false
+        entries[handle]?.waiting = []
+        return entry.waiting
+    }
+
+    mutating func noteStored(_ id: LockID, at now: Instant) {
+        if let handle = byID[id] { entries[handle]?.claimant = nil }
+        extend(id, at: now)
+    }
+
+    mutating func extend(_ id: LockID, at now: Instant) {
+        guard let handle = byID[id], entries[handle]?.claimant == nil else { return }
+        let end = now + timeToLive
+        entries[handle]?.expiresAt = end
+        entries[handle]?.checkAt = end
+        nextCheck = min(nextCheck, end)
+    }
+
+    func isAlive(_ id: LockID, at now: Instant) -> Bool {
+        byID[id].flatMap { entries[$0] }.map { now < $0.expiresAt } ?? false
+    }
+
+    /// The locks whose primary has to be asked now. They are due again a little later.
+    ///
+    /// The large parts of a transaction take turns, as at their coordinator. History otherwise: (1)
+    /// 64 MiB are committed, (2) all parts are overdue, (3) their finishes stall the event loop.
+    mutating func takeDue(at now: Instant) -> [PartLock] {
+        var due: [PartLock] = []
+        var largeCounts: [Timestamp: Int] = [:]
+        (nextCheck, hasDeferred) = (.distantFuture, false)
+        for handle in entries.handles {
+            if let entry = entries[handle], entry.claimant == nil, entry.isLarge {
+                largeCounts[entry.lock.id.start, default: 0] += 1
+                if largeCounts[entry.lock.id.start] ?? 0 > Limits.partsInFlight {
+                    hasDeferred = true
+                    continue
+                }
+            }
+            if let entry = entries[handle], entry.checkAt <= now {
+                due.append(entry.lock)
+                entries[handle]?.checkAt = now + min(Limits.lockHeartbeat, timeToLive)
+            }
+            nextCheck = min(nextCheck, entries[handle]?.checkAt ?? nextCheck)
+        }
+        return due
+    }
+
+    /// Removes the claim of this prewrite, or with nil the stored lock.
+    /// - Returns: The writes that waited for it.
+    mutating func remove(_ id: LockID, claimant: WriteTask.Handle?) -> [WriteTask.Handle] {
+        guard let handle = byID[id], entries[handle]?.claimant == claimant else { return [] }
+        return remove(handle)
+    }
+
+    /// Removes the locks that a split has given away, and returns the writes that waited.
+    mutating func removeAll(outside keys: KeyRange) -> [WriteTask.Handle] {
+        all.filter { !keys.contains($0.id.anchor) }.compactMap { byID[$0.id] }.flatMap {
+            remove($0)
+        }
+    }
+
+    private mutating func remove(_ handle: Handle) -> [WriteTask.Handle] {
+        guard let entry = entries.remove(handle) else { return [] }
+        byID[entry.lock.id] = nil
+        for key in entry.lock.footprint.keys { byKey[key] = nil }
+        if let name = entry.lock.name { byName[name] = nil }
+        if !entry.keys.ranges.isEmpty { ranged.removeAll { $0 == handle } }
+        rangeCount -= entry.keys.ranges.count
+        keptBytes -= entry.intents?.byteCount ?? 0
+        if hasDeferred, entry.isLarge { nextCheck = .origin }
+        if entries.isEmpty { (byKey, nextCheck) = ([:], .distantFuture) }
+        return entry.waiting
+    }
+}
+
+extension PartLock {
+    /// - Parameter border: a stored key of either space.
+    func spans(border: Key) -> Bool {
+        guard case (.versioned, let key) = KeySpace.position(of: border) else { return false }
+        return spans(key)
+    }
+}

@@ -1,0 +1,97 @@
+/// Region 1's side of the change feed: it remembers the ranges of the timestamps that it issues,
+/// answers polls, and turns the `ChangeIndex` of all regions on and off.
+///
+/// The first poll turns the index on, in the `TimeRecord`, and grants pass that on. An earlier
+/// program writes no index, so it goes off again when one appears. As the leader of region 1, such
+/// a program drops the field itself with its first timestamp. So a cluster can still be downgraded.
+internal import Base
+internal import Commands
+internal import Messages
+internal import Replication
+internal import Transactions
+
+extension Region {
+    // MARK: Timestamps
+
+    /// - Parameter ranges: nil if an earlier program has asked, which may write any key.
+    mutating func noteIssued(_ versions: ClosedRange<Timestamp>, for ranges: [KeyRange]?) {
+        leadership?.polls.note(ranges ?? [.all], at: versions)
+        if ranges == nil { leadership?.time.endIndex() }
+    }
+
+    /// Answers a request for timestamps. Its sender learns of them only after the end of the index
+    /// is recorded, or the next leader would trust an index that lacks their commits.
+    mutating func answer(
+        _ write: WriteTask.Handle, withTimestamps outcome: StepOutcome, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard leadership?.time.isIndexEnding == true else {
+            return answerWhenRecorded(time.last, write, .commitStep(outcome), at: now, on: &shard)
+        }
+        recordBound(for: time.last)
+        leadership?.time.recordExpired()
+        joinNext(write, .commitStep(outcome), at: now, on: &shard)
+    }
+
+    /// An earlier program also finishes two-phase commits, for which it needs no timestamp.
+    mutating func followLevels(on shard: borrowing ShardState) {
+        if shard.levels.hasStore(below: .services) { leadership?.time.endIndex() }
+    }
+
+    // MARK: Polls
+
+    /// The caller has confirmed the leadership.
+    mutating func begin(
+        _ poll: FeedPoll, _ handle: PendingRequest.Handle, at now: Now, on shard: inout ShardState
+    ) {
+        // History: (1) nothing is written for an hour, and a watch stays at its version, (2) the
+        // node restarts, and the safe point moves on, (3) the client cannot resume.
+        if let history = leadership?.cleanup.historyKept,
+            now.wall.elapsed(since: time.last.wall) > history / 4
+        {
+            recordBound(for: time.issuePresent(at: now.wall))
+        }
+        let last = time.last
+        if !shard.levels.hasStore(below: .services) { leadership?.time.beginIndex(after: last) }
+        if leadership?.polls.add(poll, of: handle, last: last, at: now.instant) != true {
+            refuseReads(handle, .overloaded(resource: .readerQueue), on: &shard)
+        }
+    }
+
+    /// Called at the end of each turn, so that one reply covers all timestamps of the turn.
+    mutating func answerPolls(at now: Now, on shard: inout ShardState) {
+        guard hasLeadership, leadership?.polls.isEmpty == false,
+            let bound = leadership?.time.record.bound
+        else { return }
+        let (last, indexedFrom) = (time.last, leadership?.time.indexedFrom)
+        leadership?.polls.keep { shard.requests.contains($0) }
+        let pauses = leadership?.pauses ?? VersionPauses()
+        leadership?.polls.collectNews(last: last, pauses: pauses, at: now.instant)
+        for (handle, var news) in leadership?.polls.takeRecorded(through: bound) ?? [] {
+            guard news.quietThrough >= safePoint || !rules.watchesCheckSafePoint else {
+                refuseReads(handle, .versionExpired(oldest: safePoint.rawValue), on: &shard)
+                continue
+            }
+            news.indexedFrom = indexedFrom
+            if !news.pauses.bounds.isEmpty { news.safePoint = safePoint }
+            complete(CommandPlace(request: handle, index: 0), .feed(.news(news)), on: &shard)
+        }
+        // Usually the entry of the write that has woken the poll has the bound.
+        guard let version = leadership?.polls.unrecordedVersion, proposals.countInFlight == 0,
+            mayDecide
+        else { return }
+        recordBound(for: version)
+    }
+
+    mutating func refusePolls(_ refusal: Refusal, on shard: inout ShardState) {
+        for handle in leadership?.polls.takeAll() ?? [] { refuseReads(handle, refusal, on: &shard) }
+    }
+}
+
+extension FeedPolls: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? { region.leadership?.polls.deadline }
+
+    static func endTurn(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.answerPolls(at: now, on: &shard)
+    }
+}

@@ -1,0 +1,191 @@
+/// Puts what the `Cleanup` decides into log entries: safe points, holds and deleted versions.
+internal import Base
+internal import Commands
+internal import Messages
+internal import Raft
+internal import Replication
+internal import Storage
+internal import Transactions
+
+extension Region {
+    /// Whether this replica leads, and there may be something to clean up.
+    var cleansUp: Bool {
+        guard isServing, let record = leadership?.time.record else { return false }
+        return range.mayHaveVersions(by: record)
+    }
+
+    var safePoint: Timestamp { leadership?.cleanup.safePoint ?? .zero }
+
+    var cleanupLag: Duration { cleansUp ? leadership?.cleanup.lag ?? .zero : .zero }
+
+    /// Reads what earlier leaders have recorded.
+    func storedCleanup(
+        hasVersions: Bool, on shard: borrowing ShardState
+    ) throws(StorageError) -> Cleanup.Stored {
+        var stored = Cleanup.Stored()
+        if isOracle || !range.keys.versioned.isEmpty {
+            let records = group.records
+            stored.safePoint =
+                try SafePoint.read(shard.readRecord(.raw, records.safePoint)) ?? .zero
+            stored.progress = try CleanupProgress(shard.readRecord(.raw, records.cleanup))
+            // Every leader has an entry in the log, also one of a program without marks.
+            let marked = stored.progress.cleanTerm
+            if let trail = replica?.raft.trail, marked > 0, trail.base.term < status.term {
+                stored.isClean =
+                    trail.last(through: .max, termAtMost: status.term - 1).term == marked
+            }
+        }
+        guard isOracle else { return stored }
+        stored.settings = try ClusterSettings(shard.readRecord(.raw, ClusterSettings.key))
+        guard hasVersions else { return stored }
+        guard let holds = try HoldRecord(shard.readRecord(.raw, HoldRecord.key)) else {
+            throw .failed("the record of held versions was not read from the disk")
+        }
+        stored.holds = holds
+        return stored
+    }
+
+    /// After an entry was applied or refused: a change counts if the data contains it.
+    mutating func followSettings(on shard: inout ShardState) {
+        guard let entry = leadership?.cleanup.settingsEntry, entry <= proposals.settledThrough
+        else { return }
+        do throws(StorageError) {
+            let found = try ClusterSettings(shard.readRecord(.raw, ClusterSettings.key))
+            leadership?.cleanup.adopt(found)
+        } catch {
+            shard.effects.append(.damaged(error))
+        }
+    }
+
+    // MARK: Holds
+
+    /// Whether the next leader would keep every version that this one holds.
+    var areHoldsRecorded: Bool {
+        guard let entry = leadership?.cleanup.entryOfHolds else { return true }
+        return entry <= proposals.settledThrough
+    }
+
+    /// Keeps a version that a client reads from being removed.
+    mutating func hold(_ use: VersionUse, at now: Now) {
+        guard isOracle else {
+            leadership?.oracle.hold(use)
+            return
+        }
+        let entry = proposals.nextEntry
+        guard let record = leadership?.cleanup.hold(use, entry: entry, at: now) else { return }
+        proposals.put(HoldRecord.key, record.encoded)
+    }
+
+    // MARK: Rounds
+
+    mutating func cleanUpWhenDue(at now: Now, on shard: inout ShardState) {
+        let isShared = !range.hasAllVersions
+        guard cleansUp, let due = leadership?.cleanup.deadline(isShared: isShared),
+            due <= now.instant
+        else { return }
+        if let round = leadership?.cleanup.roundDeadline(isShared: isShared), round <= now.instant {
+            if isOracle {
+                beginOwnRound(at: now)
+            } else {
+                awaitTimestamp(for: .cleanup, at: now, on: &shard)
+            }
+            leadership?.cleanup.planNextRound(at: now.instant)
+        }
+        goOnWithCleanup(at: now, on: &shard)
+    }
+
+    private mutating func beginOwnRound(at now: Now) {
+        // No later read is older than the last timestamp, and no later leader issues one that is
+        // not above the record.
+        let issued = min(time.last, .last(of: recordedStart))
+        let (lock, entry) = (admission.locks.oldestStart, proposals.nextEntry)
+        record(
+            leadership?.cleanup.beginRound(issued: issued, oldestLock: lock, entry: entry, at: now))
+    }
+
+    mutating func beginRound(with grant: TimestampGrant, at now: Now, on shard: inout ShardState) {
+        let (lock, entry) = (admission.locks.oldestStart, proposals.nextEntry)
+        record(leadership?.cleanup.beginRound(with: grant, oldestLock: lock, entry: entry, at: now))
+        goOnWithCleanup(at: now, on: &shard)
+    }
+
+    private mutating func record(_ records: Cleanup.Records?) {
+        if let holds = records?.holds { proposals.put(HoldRecord.key, holds.encoded) }
+        guard let safePoint = records?.safePoint, !injectBugInsteadOfSafePoint() else { return }
+        let start = range.sharesVersionedKeys ? range.writable.versioned.start : nil
+        proposals.put(group.records.safePoint, SafePoint.encode(safePoint, ofKeysFrom: start))
+    }
+
+    // MARK: Passes
+
+    /// Takes the next step, after a round, a search or an entry.
+    mutating func goOnWithCleanup(at now: Now, on shard: inout ShardState) {
+        if leadership?.cleanup.awaitsEntry == true {
+            let entry = proposals.settledThrough
+            leadership?.cleanup.settled(through: entry)
+        }
+        guard cleansUp else { return }
+        let (keys, last) = (range.keys.versioned, time.last)
+        let unlocked = shard.store.unlockedBelow
+        guard
+            let search = leadership?.cleanup.nextSearch(
+                of: keys, last: last, unlockedBelow: unlocked, at: now.instant)
+        else {
+            let term = status.term
+            guard let mark = leadership?.cleanup.takeMark(term: term) else { return }
+            return proposals.put(group.records.cleanup, mark.encoded)
+        }
+        readElsewhere(search, .collect(slot), at: now, on: &shard)
+    }
+
+    /// Deletes what a search has found.
+    mutating func removeVersions(
+        _ result: Result<Outcome, Refusal>, at now: Now, on shard: inout ShardState
+    ) {
+        succession.searchEnded()
+        // Too many reads wait, the store fails, or the region has changed.
+        guard case .success(.ruled(.garbage(let finding))) = result,
+            leadership?.cleanup.isSearching(range.writable.versioned) == true,
+            hasSpace(toDelete: finding.keys, on: &shard)
+        else {
+            leadership?.cleanup.fail(at: now.instant)
+            return
+        }
+        let entry = proposals.nextEntry
+        guard let progress = leadership?.cleanup.take(finding, entry: entry) else {
+            return goOnWithCleanup(at: now, on: &shard)
+        }
+        // The next leader's clock begins at the record: it must not expect an outcome that is gone.
+        if isOracle { leadership?.time.recordExpired() }
+        proposals.add { batch in for key in finding.keys { batch.delete(.raw, key) } }
+        proposals.put(group.records.cleanup, progress.encoded)
+        shard.counters.versionsCollected += UInt64(finding.versionCount)
+    }
+
+    /// The cleanup frees space, so a full disk does not stop it.
+    private func hasSpace(toDelete keys: [Key], on shard: inout ShardState) -> Bool {
+        let byteCount = keys.reduce(0) { $0 + $1.bytes.count }
+        return byteCount == 0
+            || shard.disk?.admit(byteCount, storesNothing: rules.cleansUpOnFullDisk) == nil
+    }
+}
+
+extension Cleanup: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? {
+        let isShared = !region.range.hasAllVersions
+        return region.leadsVersions()
+            ? region.leadership?.cleanup.deadline(isShared: isShared) : nil
+    }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.cleanUpWhenDue(at: now, on: &shard)
+    }
+
+    static func settle(
+        _ entry: UInt64, isApplied: Bool, in region: inout Region, at now: Now,
+        on shard: inout ShardState
+    ) {
+        region.goOnWithCleanup(at: now, on: &shard)
+        region.followSettings(on: &shard)
+    }
+}

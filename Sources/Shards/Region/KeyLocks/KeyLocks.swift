@@ -1,0 +1,366 @@
+/// The locks of open transactions in one region, and the writes that wait for them.
+///
+/// Each key has one holder, and a queue in the order of arrival (`LockLines`). After a release, the
+/// ordinary writes at the head of the queue are called together, and the next transaction gets the
+/// lock when they have left. History otherwise: (1) a write is woken, and waits for the two-phase
+/// commit of the last holder, (2) it finds the next holder, and goes to the end of the queue.
+///
+/// A transaction has a lease for its locks and also for its place in a queue. History otherwise:
+/// (1) a node with 100 waiters dies, (2) each of them gets the key, and keeps it for a whole lease.
+///
+/// While keys are *sealed* for the next leader (`Region+LockHandover`), none gets a new holder or
+/// waiter, and no lease ends. A woken write asks again, and so learns how its wait has ended.
+package import Base
+internal import DequeModule
+package import Replication
+package import Transactions
+
+package struct KeyLocks: Sendable {
+    package enum Turn: Hashable, Sendable {
+        case passes, waits
+        /// The key is not free, and the write may not wait for it here.
+        case held(Key)
+        case timedOut(Key)
+        /// The gateway has to send the write again.
+        case dismissed
+        case noRoomToLock, noRoomToWait
+    }
+
+    /// It lasts from the first wait of a write until that leaves.
+    private struct Wait: Sendable {
+        var end: Instant
+        var result: Turn?
+    }
+
+    /// Bytes of the locks of one region: 30 transactions with the most locks and short keys.
+    private static let bytesMax = 64 << 20
+    /// Waiting writes of one region. Other stores need room for their renewals beside them.
+    private static let waitsMax = Limits.requestsFromPeers / 4
+    /// The least time between two searches for overdue waits, each of which visits all waits.
+    private static let searchPause = Duration.milliseconds(10)
+
+    private let lease: Duration
+    private(set) var lines = LockLines()
+    private(set) var reservations = Reservations()
+    private var leases: [OpenID: Instant] = [:]
+    private var waits: [WriteTask.Handle: Wait] = [:]
+    private var sealed: KeyRange?
+    /// No lease and no wait ends before this time.
+    package private(set) var deadline = Instant.distantFuture
+
+    package init(lease: Duration) { self.lease = lease }
+
+    // Hot path: every versioned write.
+    package var isEmpty: Bool { lines.all.isEmpty && waits.isEmpty && reservations.isEmpty }
+    var count: Int { lines.all.count }
+
+    func isSealed(_ range: KeyRange) -> Bool { sealed?.overlaps(range) == true }
+    private func isSealed(_ key: Key) -> Bool { sealed?.contains(key) == true }
+
+    func hasWaited(_ write: WriteTask.Handle) -> Bool { waits[write] != nil }
+
+    func isQueued(_ write: WriteTask.Handle) -> Bool {
+        lines.place(of: write).map { !lines.isCalled($0) } ?? false
+    }
+
+    // MARK: Taking and passing
+
+    /// Takes the keys in their order. Without a wait, it still waits for called writes.
+    /// - Parameter limit: the end of all waits, by the timeout of the request.
+    package mutating func take(
+        _ hold: KeyHold, for write: WriteTask.Handle, until limit: Instant, at now: Instant,
+        on work: inout CoreWork
+    ) -> Turn {
+        if let result = waits[write]?.result { return result }
+        guard !isQueued(write) else { return .waits }
+        guard !hold.keys.contains(where: { isSealed($0.key) }) else { return .dismissed }
+        let id = hold.holder
+        if leases[id] == nil || waits[write] == nil { extendLease(of: id, at: now) }
+        for key in hold.keys.lazy.map(\.key) {
+            let line = lines.all[key]
+            if line?.holder == id { continue }
+            let isFree = line == nil
+            let isReserved = reservations.holdsBack(id, at: key)
+            if isFree, !isReserved {
+                guard lines.byteCount < Self.bytesMax else { return .noRoomToLock }
+                lines.grant(key, to: id)
+                continue
+            }
+            let end = waits[write]?.end ?? (hold.wait > .zero ? min(limit, now + hold.wait) : limit)
+            if let number = vacantPlace(of: id, where: { $0 == key }) {
+                attach(write, to: number, isTaker: true, until: end)
+            } else if hold.wait == .zero, isReserved || stops(id, at: key) {
+                return .held(key)
+            } else if !enqueue(write, of: id, at: key, isTaker: true, until: end) {
+                return .noRoomToWait
+            }
+            advance(key, on: &work)
+            return .waits
+        }
+        return .passes
+    }
+
+    /// Decides on a write that takes no lock. It waits once at most, and for one key.
+    /// - Parameter end: nil if it may not wait.
+    package mutating func pass(
+        _ write: WriteTask.Handle, _ keys: Transaction.Footprint, of id: OpenID?,
+        until end: Instant?, on work: inout CoreWork
+    ) -> Turn {
+        if let result = waits[write]?.result { return result }
+        if let id, let end, waits[write] == nil,
+            let number = vacantPlace(of: id, where: keys.keys.contains),
+            let key = lines.places[number]?.key
+        {
+            attach(write, to: number, isTaker: false, until: end)
+            if !lines.isCalled(number) {
+                advance(key, on: &work)
+                return .waits
+            }
+        }
+        guard !isQueued(write) else { return .waits }
+        let own = lines.place(of: write).flatMap { lines.places[$0]?.key }
+        guard let busy = obstacle(to: id, among: keys, besides: own) else { return .passes }
+        guard let end, waits[write] == nil else { return .held(busy) }
+        guard !isSealed(busy) else { return .dismissed }
+        return enqueue(write, of: id, at: busy, isTaker: false, until: end) ? .waits : .noRoomToWait
+    }
+
+    private func obstacle(to id: OpenID?, among keys: Transaction.Footprint, besides own: Key?)
+        -> Key?
+    {
+        if let key = keys.keys.first(where: { $0 != own && stops(id, at: $0) }) { return key }
+        guard !keys.ranges.isEmpty else { return nil }
+        let ranges = KeySet(Transaction.Footprint(ranges: keys.ranges))
+        return lines.all.keys.filter { ranges.contains($0) && $0 != own && stops(id, at: $0) }.min()
+    }
+
+    /// Whether the key has another holder, or a waiter that a newcomer must not overtake.
+    private func stops(_ id: OpenID?, at key: Key) -> Bool {
+        if let holder = lines.all[key]?.holder { return holder != id }
+        return reservations.holdsBack(id, at: key, isTaker: false) || next(at: key) != nil
+    }
+
+    // MARK: Queues
+
+    private func vacantPlace(of id: OpenID, where matches: (Key) -> Bool) -> LockLines.Number? {
+        lines.places(of: id).first { number in
+            lines.places[number].map { $0.write == nil && matches($0.key) } ?? false
+        }
+    }
+
+    private mutating func enqueue(
+        _ write: WriteTask.Handle, of id: OpenID?, at key: Key, isTaker: Bool, until end: Instant
+    ) -> Bool {
+        guard lines.places.count < Self.waitsMax else { return false }
+        lines.append(LockLines.Place(key: key, id: id, isTaker: isTaker, write: write, end: end))
+        (waits[write], deadline) = (Wait(end: end), min(deadline, end))
+        return true
+    }
+
+    /// The `wait_seconds` of a transaction do not begin anew when it returns to its place.
+    private mutating func attach(
+        _ write: WriteTask.Handle, to number: LockLines.Number, isTaker: Bool, until end: Instant
+    ) {
+        let end = lines.places[number].map { $0.isTaker ? min($0.end, end) : end } ?? end
+        lines.attach(write, to: number, isTaker: isTaker, until: end)
+        (waits[write], deadline) = (Wait(end: end), min(deadline, end))
+    }
+
+    /// The first waiter that no reservation holds back.
+    private func next(at key: Key) -> LockLines.Number? {
+        lines.all[key]?.queue.first { number in
+            lines.places[number].map {
+                !reservations.holdsBack($0.id, at: key, isTaker: $0.isTaker)
+            } ?? true
+        }
+    }
+
+    /// Gives a key without a holder to its next waiters.
+    private mutating func advance(_ key: Key, on work: inout CoreWork) {
+        guard !isSealed(key), lines.all[key]?.holder == nil else { return }
+        while let number = next(at: key), let place = lines.places[number] {
+            if place.isTaker, let id = place.id {
+                guard lines.all[key]?.called.isEmpty == true else { return }
+                lines.grant(key, to: id)
+                // A command that was sent again must not wait for its own first copy.
+                for own in lines.places(of: id) where lines.places[own]?.key == key {
+                    if let write = lines.remove(own)?.write { work.admitAgain([write]) }
+                }
+                return
+            }
+            guard let write = place.write else { return }
+            lines.call(number)
+            work.admitAgain([write])
+        }
+    }
+
+    private mutating func advanceAll(on work: inout CoreWork) {
+        for key in lines.awaitedKeys { advance(key, on: &work) }
+    }
+
+    /// Removes a place, and wakes its write with this result unless it was called.
+    private mutating func endWait(
+        _ number: LockLines.Number, _ result: Turn, on work: inout CoreWork
+    ) {
+        let wasCalled = lines.isCalled(number)
+        guard let write = lines.remove(number)?.write, !wasCalled else { return }
+        waits[write]?.result = result
+        work.admitAgain([write])
+    }
+
+    /// Keeps the place of an ordinary write that its gateway will send again, for one lease.
+    package mutating func expectReturn(of write: WriteTask.Handle, at now: Instant) {
+        guard let number = lines.place(of: write), let place = lines.places[number],
+            !place.isTaker, place.id != nil
+        else { return }
+        lines.detach(number, until: now + lease)
+        deadline = min(deadline, now + lease)
+    }
+
+    /// The place of a transaction stays until that releases the key, or its wait or lease ends.
+    // Hot path: every versioned write.
+    package mutating func leave(_ write: WriteTask.Handle, on work: inout CoreWork) {
+        guard !waits.isEmpty, waits.removeValue(forKey: write) != nil,
+            let number = lines.place(of: write), let place = lines.places[number]
+        else { return }
+        guard !place.isTaker else { return lines.detach(number, until: place.end) }
+        lines.remove(number)
+        advance(place.key, on: &work)
+    }
+
+    // MARK: Holders
+
+    /// Notes the version at which a transaction is told of its locks.
+    /// - Returns: false if the next leader would not know that, so that it must not be told.
+    package mutating func confirm(_ hold: KeyHold, at version: Timestamp) -> Bool {
+        guard !hold.keys.contains(where: { isSealed($0.key) }) else { return false }
+        for lock in hold.keys { lines.confirm(lock.key, of: hold.holder, at: version) }
+        return true
+    }
+
+    /// The locks that the transaction has not held without a break since it was told of them.
+    package func interrupted(of hold: KeyHold) -> [LockedKey] {
+        hold.keys.filter { lock in
+            guard let told = lock.since else { return false }
+            let line = lines.all[lock.key]
+            return line?.holder != hold.holder || line?.since ?? .newest > told
+        }
+    }
+
+    private mutating func extendLease(of id: OpenID, at now: Instant) {
+        (leases[id], deadline) = (now + lease, min(deadline, now + lease))
+    }
+
+    /// Returns false if the transaction has lost some of its locks in the range.
+    package mutating func renew(_ renewal: LeaseRenewal, at now: Instant) -> Bool {
+        leases[renewal.id]? = now + lease
+        let held = lines.heldKeys[renewal.id]?.count(where: renewal.range.contains) ?? 0
+        return held >= renewal.count
+    }
+
+    /// Releases some locks of a transaction and its places in their queues, or with nil all.
+    package mutating func release(_ id: OpenID, _ keys: Set<Key>? = nil, on work: inout CoreWork) {
+        var awaited: [Key] = []
+        for number in lines.places(of: id) {
+            guard let key = lines.places[number]?.key, keys?.contains(key) != false else {
+                continue
+            }
+            endWait(number, .dismissed, on: &work)
+            awaited.append(key)
+        }
+        awaited += lines.free(keys, of: id)
+        if keys == nil { leases[id] = nil }
+        for key in awaited.sorted() { advance(key, on: &work) }
+        if isEmpty, leases.isEmpty { deadline = .distantFuture }
+    }
+
+    package mutating func reserve(_ new: RangeReservation, at now: Instant, on work: inout CoreWork)
+    {
+        deadline = min(deadline, now + lease)
+        if reservations.set(new, until: now + lease) { advanceAll(on: &work) }
+    }
+
+    package mutating func unreserve(_ range: KeyRange, of id: OpenID, on work: inout CoreWork) {
+        reservations.remove(of: id, in: range)
+        advanceAll(on: &work)
+    }
+
+    /// Ends the waits, leases and reservations whose time is over.
+    package mutating func expire(at now: Instant, on work: inout CoreWork) {
+        guard deadline <= now else { return }
+        let lapsed = sealed == nil ? Set(leases.filter { $0.value <= now }.keys) : []
+        let overdue = lines.places.filter { number, place in
+            if place.id.map(lapsed.contains) == true { return true }
+            return place.end <= now
+                && (place.write == nil ? sealed == nil : !lines.isCalled(number))
+        }
+        for (number, place) in overdue.sorted(by: { $0.key < $1.key }) {
+            endWait(number, place.end <= now ? .timedOut(place.key) : .dismissed, on: &work)
+        }
+        for id in lapsed.sorted() { release(id, on: &work) }
+        reservations.remove(expiredAt: now)
+        advanceAll(on: &work)
+        let ends = Array(leases.values) + lines.places.values.map(\.end) + [reservations.deadline]
+        deadline = max(ends.filter { $0 > now }.min() ?? .distantFuture, now + Self.searchPause)
+    }
+
+    // MARK: Changes of the leader and of the range
+
+    package func handover(of range: KeyRange, at now: Instant, on work: borrowing CoreWork)
+        -> LockHandover
+    {
+        LockHandover(
+            lines: lines.handedOver(in: range, at: now, among: work.writes),
+            reservations: reservations.all.filter { $0.range.overlaps(range) })
+    }
+
+    /// Seals these keys in the place of those before; nil seals none. All leases begin anew,
+    /// because renewals may not have found the leader meanwhile.
+    package mutating func seal(_ range: KeyRange?, at now: Instant, on work: inout CoreWork) {
+        guard exchange(&sealed, with: range) != nil, range != .all else { return }
+        for id in Array(leases.keys) { extendLease(of: id, at: now) }
+        for (number, place) in lines.places where place.write == nil && !place.isTaker {
+            lines.detach(number, until: now + lease)
+        }
+        deadline = now
+        advanceAll(on: &work)
+    }
+
+    /// Takes over the locks in the range from an earlier leader. They are sealed at first.
+    package mutating func inherit(_ handover: LockHandover, in range: KeyRange, at now: Instant) {
+        sealed = .all
+        for line in handover.lines where range.contains(line.key) {
+            if let holder = line.holder {
+                lines.grant(line.key, to: holder)
+                if let since = line.since { lines.confirm(line.key, of: holder, at: since) }
+                extendLease(of: holder, at: now)
+            }
+            for waiter in line.waiters {
+                lines.append(
+                    LockLines.Place(
+                        key: line.key, id: waiter.id, isTaker: waiter.isTaker,
+                        end: now + waiter.wait))
+                if waiter.isTaker { extendLease(of: waiter.id, at: now) }
+            }
+        }
+        for one in handover.reservations { _ = reservations.set(one, until: now + lease) }
+    }
+
+    /// Forgets the keys outside a range, or with nil everything. All queued writes are dismissed,
+    /// because their requests may have keys on both sides. Those inside keep their places.
+    package mutating func keep(inside range: KeyRange?, on work: inout CoreWork) {
+        for (number, place) in lines.places.sorted(by: { $0.key < $1.key }) {
+            if range?.contains(place.key) != true {
+                endWait(number, .dismissed, on: &work)
+            } else if let write = place.write, !lines.isCalled(number) {
+                waits[write]?.result = .dismissed
+                work.admitAgain([write])
+            }
+        }
+        for (id, held) in lines.heldKeys {
+            _ = lines.free(held.filter { range?.contains($0) != true }, of: id)
+        }
+        guard range == nil else { return }
+        (leases, reservations, sealed, deadline) = ([:], Reservations(), nil, .distantFuture)
+    }
+}

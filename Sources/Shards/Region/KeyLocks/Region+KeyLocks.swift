@@ -1,0 +1,158 @@
+/// A leader's part in open transactions: it lets writes wait for their locks (`KeyLocks`).
+///
+/// This comes before the rest of the `Admission`, and again whenever a write is woken there. A
+/// write holds nothing while it waits here. The locks stop only writes. History otherwise: (1) A
+/// has locked `a` and read `b`, B the reverse, (2) each commit waits for the other's lock.
+internal import Base
+internal import Commands
+internal import Messages
+internal import Replication
+internal import Transactions
+
+extension Region {
+    /// Returns nil if the write may go on.
+    mutating func turnAtKeyLocks(
+        _ write: WriteTask.Handle, _ command: Command, at now: Now, on shard: inout ShardState
+    ) -> Admission.Turn? {
+        guard let work = command.work, let task = shard.writes[write], !admission.hasLetIn(task)
+        else { return nil }
+        guard !work.isExpiry, work.restoringUndo == nil else { return nil }
+        let isTaker = work.hold?.purpose == .take
+        let mayWait = isTaker || mayWaitWithoutLock(task)
+        if mayWait, let refusal = mayDecide ? range.refusal(ofWrite: command) : .noLeader {
+            return .refused(refusal)
+        }
+        let end = mayWait ? Admission.endOfWait(before: task.deadline, at: now.instant) : nil
+        let turn: KeyLocks.Turn
+        if isTaker, let hold = work.hold, let end {
+            turn = admission.keyLocks.take(
+                hold, for: write, until: end, at: now.instant, on: &shard.work)
+        } else {
+            let keys = rules.keysThatLocksStop(work)
+            turn = admission.keyLocks.pass(
+                write, keys, of: work.hold?.holder, until: end, on: &shard.work)
+        }
+        switch turn {
+        case .passes: return nil
+        case .waits:
+            admission.stepAside(write, on: &shard.work)
+            shard.counters.lockWaits += 1
+            return .waits(.turn)
+        case .held(let key):
+            guard work.identity != nil, work.hold == nil, command.kind == .transaction else {
+                return .answered(.commitStep(.held(key)))
+            }
+            shard.writes[write]?.heldKey = key
+            return nil
+        case .timedOut(let key):
+            return .answered(isTaker ? .commitStep(.held(key)) : .refused(.keyLocked(key)))
+        case .dismissed: return .answered(.refused(.dismissed))
+        case .noRoomToLock: return .refused(.overloaded(resource: .keyLocks))
+        case .noRoomToWait: return .refused(.overloaded(resource: .lockWaits))
+        }
+    }
+
+    /// An ordinary write waits only with a ticket of its gateway (`LockWaits`).
+    private func mayWaitWithoutLock(_ task: WriteTask) -> Bool {
+        let needsTicket = task.command.kind == .transaction && !task.waitsWithoutTicket
+        return rules.waitsWithoutCoordinator(task.command)
+            && (!needsTicket || task.command.hold != nil)
+    }
+
+    /// Called before a write leaves. Returns the outcome that its gateway gets.
+    mutating func leaveKeyLocks(
+        _ write: WriteTask.Handle, with outcome: Outcome, at now: Now, on shard: inout ShardState
+    ) -> Outcome {
+        if outcome.letsSendAgain, admission.keyLocks.hasWaited(write) {
+            admission.keyLocks.expectReturn(of: write, at: now.instant)
+            if case .staleRoute? = outcome.refusal { return outcome }
+            return .refused(.dismissed)
+        }
+        // The next waiter need not wait for the release by the coordinator.
+        if case .transaction = outcome, let hold = shard.writes[write]?.command.hold,
+            hold.purpose == .commit || hold.purpose == .pass
+        {
+            admission.keyLocks.release(hold.holder, on: &shard.work)
+        }
+        return outcome
+    }
+
+    /// Checks the locks that a failure has interrupted, as `KeyHold` explains.
+    /// - Returns: the command for the rule; nil if the write has ended, or waits for the time.
+    mutating func checkingLostLocks(
+        _ hold: KeyHold, of write: WriteTask.Handle, _ task: WriteTask, at now: Now,
+        on shard: inout ShardState
+    ) -> Command? {
+        let lost = admission.keyLocks.interrupted(of: hold)
+        guard !lost.isEmpty, rules.checksLostLocks else { return task.command }
+        let oldest = max(safePoint, leadership?.time.next.heldUntil ?? .zero)
+        if let doubtful = lost.first(where: { $0.since ?? .newest < oldest }) {
+            answer(write, .commitStep(.held(doubtful.key)), at: now, on: &shard)
+            return nil
+        }
+        // The trace of this commit has to be later than the lock of any other holder.
+        if hold.purpose == .commit, task.attempt.hasOldTime(isOracle: isOracle) {
+            awaitTimestamp(for: .decide(write), at: now, on: &shard)
+            return nil
+        }
+        return task.command.with(hold.interrupted(at: lost))
+    }
+
+    /// Lets the next entry record a commit that holds a key without writing it.
+    /// - Parameter version: nil for a prewrite, whose commit is later than all known versions.
+    mutating func traceLocks(of work: Transaction, at version: Timestamp?) {
+        guard let hold = work.hold, work.commitsUnwrittenLock, rules.tracesLocks else { return }
+        let known = hold.keys.compactMap(\.since).reduce(time.last, max)
+        leadership?.time.noteHolder(until: version ?? Timestamp(rawValue: known.rawValue &+ 1))
+    }
+
+    mutating func answer(_ step: OpenStep, at now: Now, on shard: inout ShardState) -> Outcome {
+        // The next leader has to hear of every change.
+        if let keys = step.changedKeys, !mayDecide || admission.keyLocks.isSealed(keys) {
+            return .refused(.noLeader)
+        }
+        switch step {
+        case .renew(_, let renewals):
+            let lost = renewals.filter { !admission.keyLocks.renew($0, at: now.instant) }
+            let uses = lost.map { KeyUse($0.id, $0.range.start) }
+            return .open(OpenReport(lost.isEmpty ? .open : .absent, uses: uses))
+        case .findBlocker(let waiter):
+            let blocker = admission.keyLocks.lines.blocker(of: waiter.id)
+            return .open(OpenReport(.open, uses: blocker.map { [$0] } ?? []))
+        case .release(let id, _, let keys):
+            admission.keyLocks.release(id, keys.isEmpty ? nil : Set(keys), on: &shard.work)
+        case .reserve(let reservation):
+            guard rules.reservesRanges else { break }
+            admission.keyLocks.reserve(reservation, at: now.instant, on: &shard.work)
+            if reservation.stopsWrites,
+                reservation.cutoff == RangeReservation.closed
+                    || admission.keyLocks.isClear(for: reservation)
+            {
+                return .open(OpenReport(.open))
+            }
+        case .unreserve(let id, let range):
+            admission.keyLocks.unreserve(range, of: id, on: &shard.work)
+        case .call: break
+        }
+        return .open(OpenReport(.absent))
+    }
+
+    /// Adds the open transactions to the outcome of `/v1/locks`.
+    func listingKeyLocks(in outcome: Outcome, of command: Command?) -> Outcome {
+        guard case .transaction(var found) = outcome,
+            case .inspected(var report)? = found.results.first,
+            case .inspect(let asked)? = command?.work?.then.first, asked.key == nil
+        else { return outcome }
+        report.add(admission.keyLocks.listing, limit: asked.limit)
+        found.results = [.inspected(report)]
+        return .transaction(found)
+    }
+}
+
+extension KeyLocks: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? { region.admission.keyLocks.deadline }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.admission.keyLocks.expire(at: now.instant, on: &shard.work)
+    }
+}

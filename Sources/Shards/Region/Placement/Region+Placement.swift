@@ -1,0 +1,153 @@
+/// Moves the leader of a region when a sweep visits it: off a store that leaves, for equal counts,
+/// and as its `LeaderPlacement` decides.
+internal import Base
+internal import Messages
+internal import Placement
+internal import Raft
+internal import Replication
+internal import Storage
+
+extension Region {
+    /// Catches up on changes that concern the whole store. This happens at the region's next step
+    /// or in the next sweep, so that one broken connection does not wake all regions at once.
+    mutating func followStore(at now: Now, on shard: inout ShardState) {
+        let isCrowded =
+            shard.store.regionCount > settings.regionsUncrowded
+            && placement.maySleepEarly(at: now.instant)
+        replica?.keptLog.hasPlentyOfDisk = shard.disk?.hasPlenty ?? true
+        replica?.isCrowded = isCrowded
+        for store in placement.takeLosses(shard.losses, count: shard.lossCount) {
+            unreachable(store, at: now, on: &shard)
+        }
+        guard preference.isDrained != shard.store.demands.avoidsLeading else { return }
+        setDrained(shard.store.demands.avoidsLeading, at: now, on: &shard)
+        // A sleeping leader would not learn the new priority.
+        stepReplica(.wake, at: now, on: &shard)
+    }
+
+    /// Whether this replica leads although another voter exists.
+    var leadsOtherVoters: Bool {
+        replica?.status.isLeader == true && replica?.raft.membership.voters.ids.count ?? 0 > 1
+    }
+
+    /// Transfers the leadership off a store that is drained or leaves.
+    /// - Returns: false if no other store should lead instead.
+    mutating func moveLeaderAway(at now: Now, on shard: inout ShardState) -> Bool {
+        guard canChange, let raft = replica?.raft else { return false }
+        let leaving = shard.store.demands.leaving
+        let mustMove = leaving.contains(raft.id.store)
+        let targets = raft.responsiveVoters(at: now.instant).filter {
+            !leaving.contains($0.id.store) && (mustMove || $0.priority >= 0)
+        }
+        guard let target = raft.leastLoaded(of: targets, shard.store.leaderCounts) else {
+            return false
+        }
+        transferWhenAwake(to: target, at: now, on: &shard)
+        return true
+    }
+
+    /// Moves the leadership to a store that leads clearly fewer regions, and fewer of this core.
+    /// - Parameter counts: how many regions of this core each store leads.
+    /// - Returns: whether it has begun to.
+    mutating func balance(
+        among counts: [StoreID: Int], at now: Now, on shard: inout ShardState
+    ) -> Bool {
+        guard canChange, standing.hasFollowers,
+            placement.mayMove(at: now.instant, settings: settings), let raft = replica?.raft
+        else { return false }
+        let own = raft.id.store
+        let targets = raft.healthyVoters(at: now.instant).filter {
+            shard.store.leadsClearlyMore(than: $0.id.store, as: own)
+                && counts[$0.id.store] ?? 0 < counts[own] ?? 0
+                && placement.fits(on: $0.id.store, shard.store.loads, settings: settings)
+        }
+        guard let target = raft.leastLoaded(of: targets, counts) else { return false }
+        if placement.changesWork(shard.store.loads) {
+            guard shard.store.loads.settledAt <= now.instant else { return false }
+            // The second reply from now has the work after this transfer.
+            shard.store.loads.settledAt = now.instant + settings.placement.reportPause * 3
+        }
+        if transferWhenAwake(to: target, at: now, on: &shard) {
+            shard.counters.leadersBalanced += 1
+        }
+        return true
+    }
+
+    /// Carries out the planner's order to give the leadership to a cooler store.
+    mutating func handOver(forHeatTo target: ReplicaID, at now: Now, on shard: inout ShardState) {
+        guard canChange, placement.mayMove(at: now.instant, settings: settings),
+            replica?.raft.healthyVoters(at: now.instant).contains(where: { $0.id == target })
+                == true,
+            transferWhenAwake(to: target, at: now, on: &shard)
+        else { return }
+        shard.counters.leadersBalanced += 1
+    }
+
+    /// The load of this region, if this store leads it and it has any.
+    var heat: HeatReport.Region? {
+        guard isServing, placement.load.rate > 0, let voters = replica?.raft.membership.voters.ids
+        else { return nil }
+        return HeatReport.Region(group, placement.load.rates, voters: voters)
+    }
+
+    /// The split that the load asks for, or why a busy region stays whole.
+    func splitForLoad(at now: Instant, on shard: borrowing ShardState) -> Result<
+        LeaderPlacement.Split, SplitObstacle
+    >? {
+        guard isServing, let voters = replica?.raft.healthyVoters(at: now) else { return nil }
+        return placement.split(
+            onCore: shard.address.core, among: voters.map(\.id), shard.store.loads,
+            settings: settings)
+    }
+
+    /// Gives the region to a much less busy store, or else half of it to a calm loop.
+    mutating func shedLoad(at now: Now, on shard: inout ShardState) {
+        let loads = shard.store.loads
+        placement.endWindowWhenDue(
+            at: now.instant, onCore: shard.address.core, loads, settings: shard.settings)
+        guard placement.load.rate > 0, loads.settledAt <= now.instant, canChange,
+            let tenure = settings.leaderTenure,
+            let voters = replica?.raft.healthyVoters(at: now.instant).map(\.id)
+        else { return }
+        // The leader of region 1 is the leader of the cluster, which only an operator moves.
+        if group != .first, loads.ownWork == nil,
+            let target = placement.target(among: voters, loads, settings: settings),
+            placement.mayMove(at: now.instant, settings: settings),
+            transferWhenAwake(to: target, at: now, on: &shard)
+        {
+            shard.counters.leadersBalanced += 1
+        } else if case .success(let split)? = splitForLoad(at: now.instant, on: shard),
+            shard.store.regionCount < Limits.regionsPerStore
+        {
+            requestSplit(nil, at: split.border, place: split.place, at: now, on: &shard)
+        } else {
+            return
+        }
+        shard.store.loads.settledAt = now.instant + max(tenure, Limits.loadWindow * 2)
+    }
+
+    /// Returns false if the region had to wake first.
+    @discardableResult
+    private mutating func transferWhenAwake(
+        to target: ReplicaID, at now: Now, on shard: inout ShardState
+    ) -> Bool {
+        guard !wakeIfAsleep(at: now, on: &shard) else { return false }
+        placement.noteMove(at: now.instant)
+        // The next regions of this portion decide with this move in their counts.
+        shard.store.leaderCounts[target.store, default: 0] += 1
+        if let own = replica?.raft.id { shard.store.leaderCounts[own.store, default: 0] -= 1 }
+        begin(nil, .transfer(target), at: now, on: &shard)
+        return true
+    }
+
+    /// A sleeping leader does not know which followers are alive. It wakes now, and decides in the
+    /// next sweep.
+    @discardableResult
+    mutating func wakeIfAsleep(at now: Now, on shard: inout ShardState) -> Bool {
+        guard replica?.raft.isAsleep == true else { return false }
+        placement.stayAwake(from: now.instant)
+        replica?.isCrowded = false
+        stepReplica(.wake, at: now, on: &shard)
+        return true
+    }
+}

@@ -1,0 +1,360 @@
+/// Reads of a region: from memory on the loop, else on a reader thread.
+///
+/// The loop never waits for a disk. A point read, and a scan of few entries, asks memory first;
+/// what memory does not have, and every long scan or count, goes to a reader thread and comes back
+/// as an event.
+///
+/// The reads of one request are in order: none sees an older state than one before it. History that
+/// this prevents: (1) a batch reads cold k twice, on two reader threads, (2) the first read is
+/// slow, and k=2 is written meanwhile, (3) the second one has seen k=1 and the first one sees k=2.
+/// So from the first read on that has to go elsewhere, all of them read one view. A batch that
+/// memory can answer takes none: a view costs the engine's lock.
+internal import Base
+internal import Commands
+internal import Messages
+internal import Raft
+internal import Raw
+internal import Replication
+internal import Storage
+internal import Transactions
+
+/// A read at a reader thread, and what happens with its result.
+enum PendingRead: Sendable {
+    typealias Handle = Slab<PendingRead>.Handle
+
+    /// The outcome is the command's answer.
+    case answer(CommandPlace, Command)
+    /// The current value for a conditional write.
+    case decide(WriteTask.Handle)
+    /// The count of a range that is then deleted.
+    case countRange(WriteTask.Handle)
+    /// Old versions, which are then deleted.
+    case collect(RegionSlot)
+    /// Expired values, which are then replaced by expiry records.
+    case expire(RegionSlot)
+    /// The stored locks, for a new leader.
+    case locks(RegionSlot)
+}
+
+extension Region {
+    /// Serves a single read from memory under the lease; nil if that is not possible.
+    mutating func readAtOnce(
+        _ command: Command, at now: Now, on shard: inout ShardState
+    ) -> ShardRead? {
+        guard hasLease(at: now.instant), !isBeingWritten(command, on: shard) else { return nil }
+        // As an argument, this mutating call would make the next one copy the region.
+        let shown = groupTime(now)
+        let time = firstTime(at: shown)
+        guard let outcome = readInline(command, looksAgain: true, by: time, on: &shard),
+            !outcome.isUnrecorded, !outcome.isBlocked, !outcome.isClosed
+        else { return nil }
+        shard.counters.leaseReads += 1
+        placement.record(command)
+        if isSplit { use.note(command, at: now.instant) }
+        shard.traffic.record(command, in: group, slot: slot, at: now.instant)
+        return ShardRead(outcome: outcome, role: servingRole)
+    }
+
+    // Hot path: a request of one point read answers without touching the slabs.
+    mutating func begin(
+        reads request: RegionRequest, from requester: UnitAddress, at now: Now,
+        on shard: inout ShardState
+    ) {
+        if let rule = request.rule {
+            begin(request, by: rule, from: requester, at: now, on: &shard)
+            return
+        }
+        if case .feed = request.commands[0] {
+            if awaitsGrant(request, from: requester, on: &shard) { return }
+        } else if request.needsTimestamp {
+            guard isOracle else {
+                return awaitVersion(for: request, from: requester, at: now, on: &shard)
+            }
+        } else if isBeingWritten(request.commands[0], on: shard) {
+            return reply(request.number, [.commitStep(.blocked)], to: requester, on: &shard)
+        }
+        guard certainlyLeads(for: request, at: now) else {
+            beginWithoutLease(request, from: requester, at: now, on: &shard)
+            return
+        }
+        guard hasReplica || !request.needsTimestamp else {
+            shard.passOn(.request(request), from: requester)
+            return
+        }
+        shard.counters.leaseReads += 1
+        var isCold = request.commands.count == 1 && shard.missedRead.take() == request.commands[0]
+        if isCold {
+            shard.counters.readsCold += 1
+        } else if request.commands.count == 1 {
+            let outcome = readInline(request.commands[0], by: firstTime(at: now), on: &shard)
+            if let outcome, !outcome.isUnrecorded {
+                reply(request.number, [outcome], to: requester, on: &shard)
+                return
+            }
+            isCold = outcome == nil
+        }
+        read(
+            request, shard.insert(request, from: requester), isCold: isCold, at: now, on: &shard)
+    }
+
+    /// Whether a read needs no other replica: the lease holds, and the local data has every entry
+    /// that a follower may have applied. History: (1) a follower hears that an entry is committed,
+    /// applies it and shows it to a client, (2) the leader, whose disk was slower, has not applied
+    /// it and shows what was there before.
+    @inline(__always)
+    func hasLease(at now: Instant) -> Bool {
+        now < standing.leaseEnd
+            && (!standing.hasFollowers || status.isCurrent
+                || !rules.leaseReadsWaitForApply)
+    }
+
+    /// Timestamps are issued, and reads are answered, while this replica certainly leads.
+    func certainlyLeads(for request: RegionRequest, at now: Now) -> Bool {
+        hasLease(at: now.instant) || !rules.needsLease(request) && hasLeadership
+    }
+
+    /// Whether a latest read has to become a read at a version, because a write of its key may have
+    /// a timestamp already. History that this prevents: (1) a put of `a` gets 10 and is not
+    /// applied, (2) another region acknowledges `b` at 12, (3) that client reads the old `a`,
+    /// although the state at 11 has the new `a` with the old `b`.
+    // Hot path: every read of one key, as far as the first condition.
+    private mutating func isBeingWritten(_ command: Command, on shard: borrowing ShardState) -> Bool
+    {
+        guard case .transaction(let read) = command, range.sharesVersionedKeys,
+            let key = read.pointRead, rules.latestReadsWaitForWrites
+        else { return false }
+        // A failed store has released the keys of writes that may still commit.
+        if shard.failure != nil { return true }
+        return admission.isBeingWritten(key, on: shard.work)
+    }
+
+    /// Runs the reads of a request. The caller has checked that the local data is fresh enough.
+    /// - Parameters:
+    ///   - given: the view to read, if one was already taken.
+    ///   - isCold: a read from memory has already missed.
+    mutating func read(
+        _ request: RegionRequest, _ handle: PendingRequest.Handle,
+        of given: (any EngineView)? = nil, isCold: Bool, at now: Now, on shard: inout ShardState
+    ) {
+        if request.needsTimestamp {
+            beginVersionRead(request, handle, at: now, on: &shard)
+            return
+        }
+        var view = given
+        // Border marks describe the state that the other reads of the request see.
+        if view == nil, case .rangeDeletion? = request.commands.last { view = shard.engine.view() }
+        // The entries that a follower is applying may close keys and load a block at once.
+        if view == nil, hasReplica, !hasLeadership, replica?.status.isSettled == false {
+            view = shard.engine.view()
+        }
+        let time = readTime(of: handle, at: now, on: shard)
+        for (index, command) in request.commands.enumerated() {
+            let place = CommandPlace(request: handle, index: index)
+            if !isCold, let outcome = readInline(command, of: view, by: time, on: &shard) {
+                complete(place, outcome, on: &shard)
+                continue
+            }
+            if let refusal = refusalOfRestore(ofRead: command, in: view, on: &shard) {
+                complete(place, shard.refuse(command, refusal), on: &shard)
+                continue
+            }
+            if view == nil, index + 1 < request.commands.count,
+                rules.ordersReadsOfRequest
+            {
+                view = shard.engine.view()
+            }
+            shard.requests[handle]?.restoreMark = view == nil ? restoreMark : nil
+            readElsewhere(
+                command.read, of: view, .answer(place, command), at: now, on: &shard)
+        }
+    }
+
+    /// The outcome if it can be had without waiting.
+    /// - Parameter looksAgain: a request follows after nil, which counts the miss.
+    mutating func readInline(
+        _ command: Command, of view: (any EngineView)? = nil, looksAgain: Bool = false,
+        by time: ReadTime, on shard: inout ShardState
+    ) -> Outcome? {
+        switch command {
+        case .raw(.scan(let scan)) where scan.limit > settings.entriesScannedInline: return nil
+        case .raw(.count), .raw(.deleteRange), .commitStep, .feed, .restore, .open: return nil
+        case .transaction(let transaction) where !transaction.isPointRead: return nil
+        case .raw(.get), .raw(.scan), .raw(.put), .raw(.delete), .raw(.compareAndSwap),
+            .raw(.touch), .raw(.increment), .transaction, .rangeDeletion:
+            break
+        }
+        if let refusal = refusalOfRestore(ofRead: command, in: view, on: &shard) {
+            return shard.refuse(command, refusal)
+        }
+        // History: a hundred reads of 4 MiB, all of it in memory, blocked the loop for a second.
+        guard shard.readBytes < Limits.answerBytesPerTurn else { return nil }
+        do {
+            let time = rules.timeOfCachedRead(time)
+            let outcome = try command.read.run(
+                on: shard.engine, view, at: time, tier: .cached, limits: settings.rules)
+            guard let outcome else {
+                if looksAgain { shard.missedRead = command } else { shard.counters.readsCold += 1 }
+                return nil
+            }
+            if outcome.isUnrecorded { return outcome }
+            // A latest read never skips an intent. Its gateway repeats it at a version.
+            if outcome.isBlocked {
+                return try rules.outcome(ofBlocked: command, last: self.time.last, in: shard.engine)
+            }
+            shard.readBytes += outcome.byteCount
+            shard.counters.count(command, outcome)
+            return rules.page(withInnerMarks(outcome, of: command))
+        } catch {
+            shard.counters.readErrors += 1
+            return shard.refuse(command, Refusal(error))
+        }
+    }
+
+    /// Answers a short scan of versions from memory. Returns false if it needs a reader thread.
+    mutating func scanInline(
+        _ read: Transaction, at version: Timestamp, of view: any EngineView,
+        for place: CommandPlace, at now: Now, on shard: inout ShardState
+    ) -> Bool {
+        guard read.comparisons.isEmpty, read.then.count == 1, case .scan(let scan) = read.then[0],
+            scan.limit <= settings.entriesScannedInline, scan.delimiter == nil,
+            shard.readBytes < Limits.answerBytesPerTurn
+        else { return false }
+        let pending = PendingRead.answer(place, .transaction(read))
+        do {
+            let time = readTime(of: place.request, at: now, on: shard)
+            let found = try EngineRead.atVersion(read, version).run(
+                on: shard.engine, view, at: time, tier: .cached, limits: settings.rules)
+            guard let found else {
+                shard.counters.readsCold += 1
+                return false
+            }
+            shard.readBytes += found.byteCount
+            conclude(pending, .success(found), at: now, on: &shard)
+        } catch {
+            shard.counters.readErrors += 1
+            conclude(pending, .failure(Refusal(error)), at: now, on: &shard)
+        }
+        return true
+    }
+
+    mutating func readElsewhere(
+        _ read: EngineRead, of view: (any EngineView)? = nil, _ pending: PendingRead, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard shard.reads.count < settings.readsWaitingLimit || !rules.boundsWaitingReads else {
+            conclude(pending, .failure(.overloaded(resource: .readerQueue)), at: now, on: &shard)
+            return
+        }
+        let handle = shard.reads.insert(pending)
+        var time = firstTime(at: now)
+        switch pending {
+        case .collect, .expire, .locks: break
+        case .answer(let place, _):
+            time = readTime(of: place.request, at: now, on: shard)
+            shard.requests[place.request]?.commands[place.index] = .reading(handle)
+        case .decide(let write), .countRange(let write):
+            time.mayBeClosed = false
+            if case .countRange = pending { time.rule = .clock }
+            shard.writes[write]?.read = handle
+            shard.writes[write]?.term = term
+        }
+        shard.effects.append(.read(handle.number, read, view, rules.timeOfDiskRead(time)))
+    }
+
+    mutating func finishRead(
+        _ token: ReadToken, _ result: Result<Outcome, StorageError>, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard let pending = shard.reads.remove(Slab.Handle(number: token)) else {
+            invariant(false, "a read that finishes was begun")
+            return
+        }
+        if case .failure = result { shard.counters.readErrors += 1 }
+        conclude(pending, result.mapError { Refusal($0) }, at: now, on: &shard)
+    }
+
+    private mutating func conclude(
+        _ pending: PendingRead, _ result: Result<Outcome, Refusal>, at now: Now,
+        on shard: inout ShardState
+    ) {
+        switch (pending, result) {
+        case (.collect, _): removeVersions(result, at: now, on: &shard)
+        case (.locks, _): locksWereRead(result, at: now, on: &shard)
+        case (.expire, _): recordExpiries(result, at: now, on: &shard)
+        case (.answer(let place, _), .success(.expiryUnrecorded)):
+            complete(place, .expiryUnrecorded, on: &shard)
+        case (.answer(let place, let command), .success(var outcome)):
+            if case .feed(.page(var page)) = outcome, let scan = page.scan.take() {
+                // History: (1) a read waits for a lock, (2) a split takes the lock away, and the
+                // read is refused after its scan, (3) the child serves pages without that commit.
+                if page.next != nil, range.accepts(command, by: descriptor.route) {
+                    shard.scans.keep(scan, limits: settings.feed, at: now.instant)
+                }
+                outcome = .feed(.page(page))
+            }
+            if let refusal = refusalOfRestore(afterRead: command, of: place.request, on: &shard) {
+                return complete(place, shard.refuse(command, refusal), on: &shard)
+            }
+            if case .transaction(let read) = outcome, read.hasNextPage,
+                case .transaction(let scan) = command,
+                shard.requests[place.request]?.reads?.rule == nil
+            {
+                let kind: VersionUse.Kind = scan.use == .named ? .scanBegins : .page
+                hold(VersionUse(kind, of: read.version), at: now)
+            }
+            let answer = withInnerMarks(command.answer(toRead: outcome), of: command)
+            shard.counters.count(command, answer)
+            complete(place, rules.page(answer), on: &shard)
+        case (.answer(let place, let command), .failure(let refusal)):
+            complete(place, shard.refuse(command, refusal), on: &shard)
+        case (.decide(let write), .success(.expiryUnrecorded)):
+            decide(write, current: nil, recordsTime: true, at: now, on: &shard)
+        case (.decide(let write), .success(.ruled(let ruling))):
+            settle(write, ruling, at: now, on: &shard)
+        case (.decide(let write), .success(.refused(let refusal))):
+            abandon(write, refusal, at: now, on: &shard)
+        case (.decide(let write), .success(let outcome)):
+            decide(write, current: outcome.value, at: now, on: &shard)
+        case (.countRange(let write), .success(let outcome)):
+            deleteCounted(write, outcome, at: now, on: &shard)
+        case (.decide(let write), .failure(let refusal)),
+            (.countRange(let write), .failure(let refusal)):
+            abandon(write, refusal, at: now, on: &shard)
+        }
+    }
+}
+
+extension Command {
+    /// The read that answers a command that writes nothing.
+    fileprivate var read: EngineRead {
+        switch self {
+        case .raw(let raw):
+            switch raw {
+            case .get(let key): return .get(key)
+            case .scan(let scan): return .scan(scan)
+            case .count(let range), .deleteRange(let range, _): return .count(range)
+            case .put, .delete, .compareAndSwap, .touch, .increment: break
+            }
+        case .transaction(let transaction):
+            if let key = transaction.pointRead { return .newest(key) }
+        case .commitStep, .feed, .restore, .open: break
+        case .rangeDeletion: return .marks
+        }
+        invariant(false, "\(self) is a write")
+        return .count(KeyRange(start: .least, end: .least))
+    }
+
+    fileprivate func answer(toRead outcome: Outcome) -> Outcome {
+        if case .raw(.deleteRange) = self, case .raw(.counted(let count)) = outcome {
+            return .raw(.rangeDeleted(count: count, dryRun: true))
+        }
+        return outcome
+    }
+}
+
+extension Outcome {
+    /// The value that a point read found.
+    fileprivate var value: RawValue? {
+        if case .raw(.found(let value)) = self { value } else { nil }
+    }
+}

@@ -1,0 +1,167 @@
+/// Gives a read of the versioned space its timestamp, and runs it when `VersionReads` allows that.
+internal import Base
+internal import Commands
+internal import Messages
+internal import Storage
+internal import Transactions
+
+extension Region {
+    /// The caller has confirmed the leadership.
+    mutating func beginVersionRead(
+        _ request: RegionRequest, _ handle: PendingRequest.Handle, at now: Now,
+        on shard: inout ShardState
+    ) {
+        // A new leader knows which timestamps were issued once it has applied all that was
+        // committed.
+        guard hasLeadership else {
+            return refuse(request.commands, of: handle, .noLeader, on: &shard)
+        }
+        // History: (1) the store fails while a commit at 10 is in flight, which settles its entry,
+        // (2) a read at 12 misses the commit, (3) a restart finds it in the log and applies it.
+        if let failure = shard.failure {
+            return refuse(request.commands, of: handle, Refusal(failure), on: &shard)
+        }
+        switch request.commands[0] {
+        case .feed(.poll(let poll)): return begin(poll, handle, at: now, on: &shard)
+        case .feed(.changes(let query)):
+            let (entry, locks) = (unapplied.lastEntry(upTo: query.through), admission.locks)
+            let read = leadership?.versionReads.plan(query, of: handle, after: entry, among: locks)
+            return runWhenReady(read, at: now, on: &shard)
+        default: break
+        }
+        guard let commands = withVersions(request.commands, of: handle, at: now, on: &shard) else {
+            return
+        }
+        let version =
+            shard.requests[handle]?.granted ?? time.issueRead(recorded: recordedStart, at: now)
+        recordBound(for: version)
+        let entry = hasNext ? proposals.nextEntry : proposals.lastEntry
+        let read = leadership?.versionReads.plan(
+            commands, of: handle, at: version, after: entry, among: admission.locks)
+        runWhenReady(read, at: now, on: &shard)
+    }
+
+    private mutating func runWhenReady(
+        _ planned: VersionReads.Read?, at now: Now, on shard: inout ShardState
+    ) {
+        guard var read = planned else { return }
+        if !read.locks.isEmpty {
+            noteLockWait(at: now, on: &shard)
+            let deadline = shard.requests[read.handle]?.deadline ?? .distantFuture
+            read.givesUpAt = admission.endOfLockWait(before: deadline, at: now.instant)
+        }
+        let isReady = leadership?.versionReads.isReady(
+            read, settledThrough: proposals.settledThrough, among: admission.locks)
+        if areHoldsRecorded, isReady == true {
+            run(read, at: now, on: &shard)
+        } else if leadership?.versionReads.add(read) != true {
+            refuse(read, .overloaded(resource: .readerQueue), on: &shard)
+        }
+    }
+
+    /// Replaces each time by its version, and holds the versions. Returns nil after a refusal.
+    private mutating func withVersions(
+        _ given: [Command], of handle: PendingRequest.Handle, at now: Now,
+        on shard: inout ShardState
+    ) -> [Command]? {
+        var commands = given
+        for (index, command) in given.enumerated() {
+            guard case .transaction(var transaction) = command, transaction.asOf != .latest
+            else { continue }
+            switch namedVersion(of: transaction, at: now) {
+            case .success(let version):
+                // Another region has sent the hold with its request for the timestamp.
+                if isOracle { hold(VersionUse(transaction.use, of: version), at: now) }
+                transaction.asOf = .version(version)
+                commands[index] = .transaction(transaction)
+            case .failure(let refusal):
+                for place in given.indices {
+                    let outcome = shard.refuse(command, place == index ? refusal : .noLeader)
+                    complete(CommandPlace(request: handle, index: place), outcome, on: &shard)
+                }
+                return nil
+            }
+        }
+        return commands
+    }
+
+    /// Continues the reads whose entries were applied or refused, or whose locks are gone.
+    ///
+    /// History: (1) a leader that hands over issues a timestamp, and the entry with the bound above
+    /// it is refused; (2) the read is answered anyway; (3) the next leader knows only the old bound
+    /// and commits at a lower timestamp, so the state at that version changes.
+    mutating func goOnWithVersionReads(at now: Now, on shard: inout ShardState) {
+        guard leadership?.versionReads.isEmpty == false else { return }
+        leadership?.versionReads.keep { shard.requests.contains($0) }
+        guard areHoldsRecorded else { return }
+        let (entry, locks) = (proposals.settledThrough, admission.locks)
+        for read in leadership?.versionReads.takeReady(settledThrough: entry, among: locks) ?? [] {
+            if isRecorded(read.version) {
+                run(read, at: now, on: &shard)
+            } else {
+                refuse(read, .noLeader, on: &shard)
+            }
+        }
+    }
+
+    /// Refuses the reads that have waited for a lock until their timeout.
+    mutating func endOverdueVersionReads(at now: Now, on shard: inout ShardState) {
+        for read in leadership?.versionReads.all ?? [] {
+            if read.givesUpAt > now.instant {
+                admission.expectTimeout(at: read.givesUpAt)
+            } else if let lock = read.locks.compactMap({ admission.locks.id(of: $0) }).first {
+                refuse(read, .locked(lock), on: &shard)
+            }
+        }
+    }
+
+    mutating func refuseVersionReads(_ refusal: Refusal, on shard: inout ShardState) {
+        for read in leadership?.versionReads.takeAll() ?? [] { refuse(read, refusal, on: &shard) }
+        refusePolls(refusal, on: &shard)
+    }
+
+    private mutating func refuse(
+        _ read: VersionReads.Read, _ refusal: Refusal, on shard: inout ShardState
+    ) {
+        guard shard.requests.contains(read.handle) else { return }
+        refuse(read.commands, of: read.handle, refusal, on: &shard)
+    }
+
+    private mutating func run(_ read: VersionReads.Read, at now: Now, on shard: inout ShardState) {
+        guard shard.requests.contains(read.handle) else { return }
+        let view = shard.engine.view()
+        for (index, command) in read.commands.enumerated() {
+            let place = CommandPlace(request: read.handle, index: index)
+            if case .feed(.changes(let query)) = command {
+                readChanges(query, at: place, of: view, at: now, on: &shard)
+            }
+            guard case .transaction(let transaction) = command else { continue }
+            let version = transaction.namedVersion ?? read.version
+            if let refusal = refusalOfRestore(ofRead: transaction, at: version) {
+                complete(place, shard.refuse(command, refusal), on: &shard)
+                continue
+            }
+            if scanInline(transaction, at: version, of: view, for: place, at: now, on: &shard) {
+                continue
+            }
+            readElsewhere(
+                .atVersion(transaction, version), of: view, .answer(place, command), at: now,
+                on: &shard)
+        }
+    }
+}
+
+extension VersionReads: RegionPart {
+    static func settle(
+        _ entry: UInt64, isApplied: Bool, in region: inout Region, at now: Now,
+        on shard: inout ShardState
+    ) {
+        if !isApplied {
+            if region.leadership?.cleanup.refused(entry, at: now.instant) == .holds {
+                region.refuseVersionReads(.noLeader, on: &shard)
+            }
+            region.leadership?.closing.noteRefusal()
+        }
+        region.goOnWithVersionReads(at: now, on: &shard)
+    }
+}

@@ -1,0 +1,200 @@
+/// Splits, as the parent's leader runs them, and the ids that region 1 grants for their children.
+///
+///     requestSplit ─▶ id from region 1 ─▶ one log entry ─▶ applied ─▶ the child campaigns
+///
+/// Writes that were decided earlier precede the entry in the log. `RegionRange` refuses later
+/// writes of the child's keys.
+internal import Base
+internal import Messages
+internal import Raft
+internal import Replication
+internal import Storage
+internal import Transactions
+
+extension Region {
+    mutating func adopt(_ new: RegionDescriptor) {
+        range.adopt(new)
+        placement.forgetLoad()
+    }
+
+    /// Takes the size on disk, which some limits follow.
+    mutating func note(bytes: UInt64) {
+        replica?.keptLog.note(regionBytes: Int(clamping: bytes))
+        leadership?.cleanup.note(regionBytes: Int(clamping: bytes))
+    }
+
+    // MARK: The leader
+
+    /// Every split begins here: that of an operator, that of a large region, and that of a busy
+    /// one.
+    mutating func requestSplit(
+        _ id: GroupChangeID?, at key: Key, place: RegionAllocation.Place? = nil, at now: Now,
+        on shard: inout ShardState
+    ) {
+        // The split has happened, for example by an earlier attempt of the same request.
+        if key == descriptor.range.start { return shard.report(id, .done) }
+        guard leadership?.split == nil else { return shard.report(id, .underWay) }
+        if let obstacle = splitObstacle(at: key, on: shard) { return shard.report(id, obstacle) }
+        leadership?.split = SplitRequest(id, border: key, place: place, at: now.instant)
+        requestIDWhenDue(at: now, on: &shard)
+    }
+
+    mutating func requestIDWhenDue(at now: Now, on shard: inout ShardState) {
+        guard let request = leadership?.split, request.deadline <= now.instant else { return }
+        let isHeldBack = holdsBackSplit(at: request.border)
+        switch leadership?.split?.step(isHeldBack: isHeldBack, at: now.instant) {
+        case .ask?:
+            let allocation = RegionAllocation(parent: descriptor.route, place: request.place)
+            shard.tellDirectory(.allocation(allocation))
+        case .giveUp?:
+            leadership?.split = nil
+            shard.report(request.id, .timedOut)
+        case .wait?, nil: break
+        }
+    }
+
+    /// Continues a requested split with the id that region 1 has granted for that route.
+    mutating func split(
+        _ route: RegionRoute, into child: GroupID, at now: Now, on shard: inout ShardState
+    ) {
+        guard route == descriptor.route, let request = leadership?.split.take() else { return }
+        guard changes.isIdle else { return shard.report(request.id, .underWay) }
+        begin(request.id, .split(at: request.border, child: child), at: now, on: &shard)
+    }
+
+    mutating func refuseSplit(leader: ReplicaID?, on shard: inout ShardState) {
+        guard let request = leadership?.split.take() else { return }
+        shard.report(request.id, .notLeader(leader?.store))
+    }
+
+    /// The child would inherit neither the intent of a range delete, nor a part of a lock, nor a
+    /// record of restores that is not applied yet.
+    private func holdsBackSplit(at border: Key) -> Bool {
+        admission.isDeleting && rules.splitsWaitForIntent || restores.isChanging
+            || admission.locks.hasLock(across: border) && rules.splitsWaitForLocks
+    }
+
+    /// Why the region cannot split there now; nil if it can.
+    private func splitObstacle(at key: Key, on shard: borrowing ShardState) -> GroupChangeResult? {
+        guard isServing, hasLeadership, let raft = replica?.raft else {
+            return .notLeader(standing.leader?.store)
+        }
+        guard descriptor.canSplit(border: key) else {
+            return .impossible("the key is not inside region \(group); see GET /v1/regions")
+        }
+        guard !raft.membership.isJoint else { return .underWay }
+        guard !preference.hasNoRoom, shortageOfOthers == nil else {
+            return .impossible("a disk is full; free some space first")
+        }
+        // After the first split, stores with older programs are refused.
+        guard !isSplit, !shard.store.demands.isPlaced else { return nil }
+        switch shard.levels.obstacle(to: .regions, among: raft.membership, from: raft.id) {
+        case nil: return nil
+        case .outdated(let store):
+            return .impossible("store \(store) runs a version without splits; upgrade it first")
+        case .unreachable(let store):
+            return .impossible("the first split needs every store; start or remove store \(store)")
+        }
+    }
+
+    mutating func proposeSplit(
+        at key: Key, child: GroupID, at now: Now, on shard: inout ShardState
+    ) {
+        if let obstacle = splitObstacle(at: key, on: shard) {
+            return finishChange(obstacle, at: now, on: &shard)
+        }
+        guard !holdsBackSplit(at: key) else { return finishChange(.underWay, at: now, on: &shard) }
+        let isAutomatic = changes.isAutomatic && key != KeySpace.systemBorder
+        let split = RegionSplit(of: descriptor, border: key, child: child, isAutomatic: isAutomatic)
+        range.beginSplit(split)
+        // The writes that are already decided go first, with the time that the child inherits.
+        leadership?.time.recordExpired()
+        proposeNext(at: now, on: &shard)
+        var command = split.command(inheriting: rules.timeOfChild(leadership?.time.next))
+        let border = isNumbered && group != .first ? DeletionID(region: child, number: 0) : nil
+        if let border, let (own, other) = leadership?.intent.records(dividedBy: border) {
+            command.put(.raw, DeletionRecord.key(of: group), own.encoded)
+            command.put(.raw, DeletionRecord.key(of: child), other.encoded)
+        } else if let marks = leadership?.intent.recordOfChild {
+            command.put(.raw, DeletionRecord.key(of: child), marks.encoded)
+        }
+        if let obstacle = handOverLocks(to: split.child, in: &command, at: now, on: &shard) {
+            return finishChange(obstacle, at: now, on: &shard)
+        }
+        inheritRestores(of: split.child, in: &command)
+        inheritClosedVersion(of: split.child, in: &command)
+        if !split.child.versionedRange.isEmpty {
+            ExpiryIndex.addBacklog(split.child.versionedRange, of: child.records, to: &command)
+            if rules.childInheritsSafePoint {
+                command.put(.raw, child.records.safePoint, SafePoint.encode(safePoint))
+            }
+            do throws(StorageError) {
+                command.append(try inheritedIndex(of: split.child, on: shard))
+            } catch {
+                return shard.effects.append(.damaged(error))
+            }
+        }
+        stepReplica(.propose(GroupChanges.proposal, command), at: now, on: &shard)
+        if let border, !changes.isIdle { leadership?.intent.markStart(border) }
+    }
+
+    // MARK: Region 1
+
+    /// Grants an id once the log contains it. A request that cannot be served now is dropped, and
+    /// its sender repeats it.
+    /// - Parameter highest: the highest local region. After a quorum recovery the registry may
+    ///   lack the last ids.
+    mutating func allocate(
+        _ request: RegionAllocation, of sender: ReplicaID?, above highest: GroupID, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard isServing else {
+            guard sender == nil, let leader = standing.leader, leader != replica?.raft.id else {
+                return
+            }
+            stepReplica(.wake, at: now, on: &shard)
+            return send(request, to: leader, at: now, on: &shard)
+        }
+        guard proposals.countInFlight < Limits.regionIDsWaiting else { return }
+        let proposal = changeRegistry(at: now, on: &shard) {
+            $0.lastRegion = max($0.lastRegion, highest).next(on: request.place)
+        }
+        guard let proposal, let id = leadership?.registry?.lastRegion else { return }
+        let allocation = RegionAllocation(parent: request.parent, granted: id)
+        proposals.grant(allocation, to: sender, by: proposal)
+    }
+
+    /// - Parameter receiver: nil for this store.
+    mutating func send(
+        _ allocation: RegionAllocation, to receiver: ReplicaID?, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard let receiver, let own = replica?.raft.id else {
+            return shard.tellDirectory(.allocation(allocation))
+        }
+        var message = PeerMessage(
+            group: group, message: RaftMessage(from: own, to: receiver, term: 0, body: .wakeUp))
+        message.allocation = allocation
+        send(message, at: now, on: &shard)
+    }
+
+    /// Proposes a change of the registry; nil if the log has refused it.
+    mutating func changeRegistry(
+        at now: Now, on shard: inout ShardState, _ change: (inout RegionRegistry) -> Void
+    ) -> ProposalID? {
+        guard var registry = leadership?.registry ?? shard.storedRegistry() else { return nil }
+        change(&registry)
+        proposals.put(RegionRegistry.key, registry.encoded)
+        guard let proposal = proposeNext(at: now, on: &shard) else { return nil }
+        leadership?.registry = registry
+        return proposal
+    }
+}
+
+extension SplitRequest: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? { region.leadership?.split?.deadline }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.requestIDWhenDue(at: now, on: &shard)
+    }
+}

@@ -1,0 +1,156 @@
+/// How the leader of a region carries out the steps of two-phase commit, and ends abandoned locks.
+///
+/// A prewrite has claimed its lock in the `Admission`. The rule of a step runs on a reader
+/// thread, unless memory is enough (`Region+SmallSteps`). The prewrite of an async commit then
+/// takes a timestamp, its `minCommit`. Every read that has not seen the claim has an earlier one,
+/// so the transaction cannot commit below that read.
+///
+/// No request resolves a lock: the leader does that for every lock that is overdue.
+internal import Base
+internal import Commands
+internal import Messages
+internal import Storage
+internal import Transactions
+
+extension Region {
+    /// The step holds its latch, and this replica may decide.
+    mutating func decide(
+        _ step: CommitStep, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
+    ) {
+        if case .grant(let request) = step { return grant(request, write, at: now, on: &shard) }
+        if let id = step.lock {
+            let wall = max(time.ofCommit(at: now), id.start.wall)
+            let step = rules.carriedOut(step.atOnce)
+            if decideInMemory(step, write, by: wall, at: now, on: &shard) { return }
+            return readElsewhere(.commitStep(step, wall), .decide(write), at: now, on: &shard)
+        }
+        let version = time.issueCommit(at: now.wall)
+        if case .commitTimestamp(let writes) = step { noteIssued(version...version, for: writes) }
+        answer(write, withTimestamps: .timestamp(version), at: now, on: &shard)
+    }
+
+    /// Adds what the rule of a step has decided to the next entry.
+    mutating func store(
+        _ decision: StepDecision, of write: WriteTask.Handle, _ task: WriteTask, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard case .commitStep(let step) = task.command, let id = step.lock else { return }
+        let isPrewrite = if case .prewrite = step { true } else { false }
+        var decision = decision
+        var minCommit: Timestamp?
+        if isPrewrite, isTooMuch(task, on: shard) {
+            return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
+        }
+        if decision.needsMinCommit, case .prewrite(let prewrite) = step {
+            decision.namedRanges = rules.rangesNamed(by: prewrite)
+            guard
+                isOracle || task.attempt.hasTimestamp
+                    || injectBug(insteadOfAskingOracle: .minCommitIsNotFromOracle)
+            else {
+                return awaitTimestamp(for: .prewrite(write, decision), at: now, on: &shard)
+            }
+            let version = time.issueCommit(at: now.wall)
+            if isOracle { noteIssued(version...version, for: decision.namedRanges) }
+            decision.setMinCommit(version)
+            minCommit = version
+        }
+        let outcome = Outcome.commitStep(rules.reportedOutcome(of: step, decision))
+        // A rollback is in the log before a resolver hears of it.
+        guard !decision.batch.isEmpty, rules.logsDecision(of: step) else {
+            return answerUnchanged(write, outcome, at: now, on: &shard)
+        }
+        // A prewrite takes the space for both phases. History that this prevents: (1) a prewrite
+        // uses the last free bytes, (2) commit and rollback are refused, (3) readers wait forever.
+        if isPrewrite || !rules.finishesOnFullDisk,
+            let refusal = takeSpace(
+                for: task.command, decision.batch.byteCount + decision.reservedBytes,
+                freesSpace: decision.freesSpace, on: &shard)
+        {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
+        if case .prewrite(let prewrite) = step {
+            admission.noteDecided(
+                id, commitBytes: decision.reservedBytes, minCommit: minCommit,
+                intents: rules.intentsKept(after: prewrite, decision, among: admission.locks))
+            // What has expired for the prewrite must have expired at the commit timestamp, even if
+            // another leader issues that.
+            recordBound(for: time.issuePresent(at: now.wall))
+            traceLocks(of: prewrite.work, at: nil)
+        }
+        proposals.add { $0.append(decision.batch) }
+        noteFinish(decision)
+        injectBug(afterStepOf: id)
+        shard.writes[write]?.attempt.noteStored(decision)
+        joinNext(write, outcome, at: now, on: &shard)
+    }
+
+    /// Whether the write is a finish that waits for the next entry (`WaitingFinishes`).
+    mutating func letsWait(_ write: WriteTask.Handle, _ command: Command, at now: Now) -> Bool {
+        guard case .commitStep(.finishLater(let id, _)) = command,
+            admission.locks.intents(of: id) != nil,
+            leadership?.finishes.add(write, at: now.instant) == true
+        else { return false }
+        admission.noteEnding(id)
+        return true
+    }
+
+    mutating func noteLockWait(at now: Now, on shard: inout ShardState) {
+        shard.counters.lockWaits += 1
+        leadership?.finishes.hurry(at: now.instant)
+    }
+
+    /// Called at the end of each turn, before the next entry is proposed.
+    mutating func admitWaitingFinishes(at now: Now, on shard: inout ShardState) {
+        guard let due = leadership?.finishes.deadline, due < .distantFuture else { return }
+        let hasEntry = isNextDue() ? !proposals.waitsForMore : false
+        guard hasEntry || due <= now.instant else { return }
+        for write in leadership?.finishes.takeAll() ?? [] {
+            proposeIfFull(at: now, on: &shard)
+            resume(write, isLatched: false, at: now, on: &shard)
+        }
+    }
+
+    /// The entry of a step is applied.
+    mutating func noteApplied(
+        _ step: CommitStep, _ task: WriteTask, at now: Now, on shard: inout ShardState
+    ) {
+        guard let id = step.lock, admission.hasSeenAllLocks(task.pass) else { return }
+        if case .prewrite = step { return admission.noteStored(id, at: now.instant) }
+        // A slice of an oversize part leaves the lock in place.
+        if task.outcome != .commitStep(.undecided) { admission.unlock(id, on: &shard.work) }
+        // The time of versions, because the clock of this region may be far ahead of region 1.
+        // The cleanup would then repeat its rounds until the safe point had reached that time.
+        var settledAt = max(time.ofCommit(at: now), id.start.wall)
+        if case .finish(_, .committed(let version), _) = step.atOnce {
+            settledAt = max(settledAt, version.wall)
+        }
+        let expiries = task.attempt.expiries
+        leadership?.cleanup.noteWrite(max(settledAt, expiries?.upperBound ?? settledAt))
+        leadership?.cleanup.noteOutcome()
+        guard let first = expiries?.lowerBound else { return }
+        // The commit may be long ago, and a search that comes too early does no harm.
+        let latest = Now(instant: now.instant, wall: max(settledAt, now.wall))
+        leadership?.expiries.noteLate(first, at: latest)
+    }
+
+    @inline(__always)
+    var locksDeadline: Instant { rules.resolvesLocks ? admission.locks.nextCheck : .distantFuture }
+
+    /// The primary may be in another region, so the gateway of this core asks for the verdict.
+    mutating func resolveOverdueLocks(at now: Now, on shard: inout ShardState) {
+        guard locksDeadline <= now.instant else { return }
+        for lock in admission.takeOverdueLocks(at: now.instant) {
+            shard.tellOwnGateway(.overdueLock(lock.id, primary: rules.decidingPart(of: lock)))
+        }
+    }
+}
+
+extension WaitingFinishes: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? {
+        region.leadership?.finishes.deadline
+    }
+
+    static func endTurn(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.admitWaitingFinishes(at: now, on: &shard)
+    }
+}

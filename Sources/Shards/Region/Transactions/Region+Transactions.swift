@@ -1,0 +1,305 @@
+/// Decides a versioned write that the `Admission` has let begin, and adds it to the next log entry.
+///
+/// Nothing that a transaction reads changes until its entry is applied. So the rule decides over
+/// the newest state, and the writes get the next timestamp (`TransactionAttempt`).
+internal import Base
+internal import Commands
+internal import Messages
+internal import Replication
+internal import Storage
+internal import Transactions
+
+extension Region {
+    /// - Parameter wall: by when values have expired; nil for the usual time.
+    mutating func decideTransaction(
+        _ write: WriteTask.Handle, by wall: WallTime? = nil, at now: Now, on shard: inout ShardState
+    ) {
+        guard let task = shard.writes[write] else { return }
+        if let refusal = refusalToDecide(on: shard) {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
+        guard admission.hasSeenAllLocks(task.pass) else {
+            return abandon(write, .noLeader, at: now, on: &shard)
+        }
+        shard.writes[write]?.state = .reading
+        let isUnissued = task.command.readSet.map { $0.version > time.last } ?? false
+        if task.attempt.hasOldTime(isOracle: isOracle), isUnissued || task.command.isUndo {
+            return awaitTimestamp(for: .decide(write), at: now, on: &shard)
+        }
+        if isUnissued {
+            let refusal = Refusal.versionUnknown(at: time.last.rawValue)
+            return refuseWhenConfirmed(write, refusal, at: now, on: &shard)
+        }
+        var command = task.command
+        if let hold = command.holdOfWork {
+            guard let checked = checkingLostLocks(hold, of: write, task, at: now, on: &shard) else {
+                return
+            }
+            command = checked
+        }
+        switch command {
+        case .commitStep(let step): decide(step, write, at: now, on: &shard)
+        case .transaction(var transaction):
+            if task.heldKey != nil { transaction = transaction.searchForRecord }
+            if transaction.readSet != nil {
+                transaction.readSet = rules.checkedReads(of: transaction, above: safePoint)
+            }
+            let wall =
+                wall ?? (transaction.isExpiry ? time.ofCommit(at: now) : decisionTime(at: now))
+            shard.writes[write]?.attempt.noteDecision(by: wall)
+            evaluate(transaction, write, by: wall, at: now, on: &shard)
+        case .raw, .rangeDeletion, .restore, .feed, .open:
+            invariant(false, "only a versioned write has a timestamp")
+        }
+    }
+
+    private mutating func evaluate(
+        _ transaction: Transaction, _ write: WriteTask.Handle, by wall: WallTime, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard !transaction.isUndo else {
+            return restore(transaction, write, by: wall, at: now, on: &shard)
+        }
+        // The keys of expired values are seldom in memory.
+        guard shard.conditionBytes < Limits.conditionBytesPerTurn, !transaction.isExpiry,
+            transaction.isDecidedInline
+        else {
+            return readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
+        }
+        do throws(StorageError) {
+            let ruling = try decideInline(transaction, by: wall, in: shard.engine)
+            if case .notCached = ruling {
+                shard.counters.readsCold += 1
+                readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
+                return
+            }
+            if !transaction.isBlind, case .decided(let decision) = ruling {
+                shard.conditionBytes += decision.results.reduce(decision.writes.storedBytes) {
+                    $0 + $1.byteCount
+                }
+            }
+            settle(write, ruling, at: now, on: &shard)
+        } catch {
+            shard.counters.readErrors += 1
+            abandon(write, Refusal(error), at: now, on: &shard)
+        }
+    }
+
+    /// Returns `notCached` also if the decision needs more work than an event loop may do. History:
+    /// 200 scans with 5,000 folders each, all of them in memory, caused an election.
+    private mutating func decideInline(
+        _ transaction: Transaction, by wall: WallTime, in engine: any KeyValueEngine
+    ) throws(StorageError) -> TransactionRuling {
+        // It needs no view, which costs the engine's lock, and its work follows from its size.
+        if transaction.isBlind {
+            return try transaction.decide(
+                with: VersionReader(NothingToRead.view, at: .newest, wall: wall, tier: .cached))
+        }
+        let state = rules.view(of: transaction, engine)
+        var looksLeft = rules.boundsInlineWork ? settings.looksInline : .max
+        let ruling = try EngineRead.ruling(
+            of: transaction, state, wall: wall, tier: .cached, records: group.records,
+            limits: settings.rules
+        ) {
+            looksLeft -= 1
+            return looksLeft >= 0
+        }
+        return looksLeft < 0 ? .notCached : ruling
+    }
+
+    /// An undo reads the history of its range, which is always the work of a reader thread.
+    private mutating func restore(
+        _ transaction: Transaction, _ write: WriteTask.Handle, by wall: WallTime, at now: Now,
+        on shard: inout ShardState
+    ) {
+        switch namedVersion(of: transaction, at: now) {
+        case .success(let version):
+            // Requests for the rest of a large range name the same version.
+            if transaction.restoringUndo == nil { hold(VersionUse(.named, of: version), at: now) }
+            var transaction = transaction
+            transaction.asOf = .version(version)
+            if case .undo(let undo) = transaction.then[0] {
+                let own = undo.range.intersection(range.keys.versioned)
+                transaction.then = [transaction.then[0].restricted(to: own)]
+            }
+            readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
+        case .failure(let refusal): refuseWhenConfirmed(write, refusal, at: now, on: &shard)
+        }
+    }
+
+    /// Acts on the result of evaluating a transaction or a step.
+    mutating func settle(
+        _ write: WriteTask.Handle, _ ruling: TransactionRuling, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard let task = shard.writes[write] else { return }
+        let goesOnAlone = task.isEndingLock && rules.completesBegunSteps
+        if let refusal = refusalAfterWait(of: task, goesOnAlone: goesOnAlone, shard) {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
+        if let key = task.heldKey, case .decided = ruling {
+            return answer(write, .commitStep(.held(key)), at: now, on: &shard)
+        }
+        if case .conflicting = ruling { shard.counters.conflicts += 1 }
+        switch task.attempt.step(after: ruling, isNamed: task.command.isNamed, isOracle: isOracle) {
+        case .askForTime: awaitTimestamp(for: .decide(write), at: now, on: &shard)
+        case .commit(let decision):
+            let decision = range.withRestOfUndo(decision, of: task.command)
+            commit(decision, of: write, task, at: now, on: &shard)
+        case .store(let decision): store(decision, of: write, task, at: now, on: &shard)
+        case .answer(let outcome):
+            if outcome.isReplayed { shard.counters.replays += 1 }
+            answerUnchanged(write, .transaction(outcome), at: now, on: &shard)
+        case .refuse(let refusal): refuseWhenConfirmed(write, refusal, at: now, on: &shard)
+        }
+    }
+
+    private mutating func commit(
+        _ decision: TransactionDecision, of write: WriteTask.Handle, _ task: WriteTask,
+        at now: Now, on shard: inout ShardState
+    ) {
+        if !decision.writes.isEmpty, isTooMuch(task, on: shard) {
+            return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
+        }
+        guard
+            isOracle || task.attempt.hasTimestamp
+                || injectBug(insteadOfAskingOracle: .regionsIssueTimestamps)
+        else {
+            return awaitTimestamp(for: .commit(write, decision), at: now, on: &shard)
+        }
+        let writes = !decision.writes.isEmpty || task.command.isNamed
+        let end = rules.expiriesAreConflicts ? decision.validUntil : nil
+        switch shard.writes[write]?.attempt.stamp(
+            writes: writes, validUntil: end, from: &time, at: now)
+        {
+        case .version(let version)? where writes:
+            store(decision, as: version, of: write, task.command, at: now, on: &shard)
+        case .version(let version)?:
+            if let hold = task.command.hold, !admission.keyLocks.confirm(hold, at: version) {
+                return abandon(write, .noLeader, at: now, on: &shard)
+            }
+            let outcome = Outcome.transaction(decision.outcome(at: version))
+            answerWhenRecorded(version, write, outcome, at: now, on: &shard)
+        case .outdated(let wall, let isStarved)?:
+            // `blocked` makes the gateway commit in two phases, where a part can be decided at the
+            // commit timestamp. A write that shares its request with others reads one key, which
+            // expires only once.
+            guard isStarved, rules.outrunsExpiries,
+                shard.requests[task.place.request]?.commands.count == 1
+            else { return decideTransaction(write, by: wall, at: now, on: &shard) }
+            answer(write, .commitStep(.blocked), at: now, on: &shard)
+        case nil: break
+        }
+    }
+
+    private mutating func store(
+        _ decision: TransactionDecision, as version: Timestamp, of write: WriteTask.Handle,
+        _ command: Command, at now: Now, on shard: inout ShardState
+    ) {
+        let (outcome, identity) = (decision.outcome(at: version), command.identity)
+        let record = identity.map { RecordedOutcome.encode(outcome, of: $0) } ?? []
+        guard record.count <= Limits.outcomeBytes else {
+            return abandon(write, .answerTooLarge, at: now, on: &shard)
+        }
+        let indexBytes = writesIndex ? decision.writes.keys.byteCount : 0
+        if let refusal = takeSpace(
+            for: command, decision.writes.storedBytes + record.count + indexBytes,
+            freesSpace: decision.writes.areDeletions, on: &shard)
+        {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
+        let expiries = decision.writes.expiries(from: version.wall)
+        let (records, entry) = (group.records, proposals.nextEntry)
+        leadership?.cleanup.noteWrite(expiries?.upperBound ?? version.wall)
+        if let first = expiries?.lowerBound {
+            leadership?.expiries.note(first, at: Now(instant: now.instant, wall: version.wall))
+        }
+        if decision.writes.settings != nil { leadership?.cleanup.noteSettings(in: entry) }
+        proposals.add { decision.writes.store(at: version, in: records, into: &$0) }
+        noteCommit(of: decision.writes, at: version)
+        if let identity, rules.recordsOutcome(of: identity) {
+            proposals.put(OutcomeSpace.key(identity, at: version), record)
+            if case .transaction(let named) = command, let alias = named.alias {
+                proposals.put(OutcomeSpace.key(alias, at: version), RecordedOutcome.taken)
+            }
+            leadership?.cleanup.noteOutcome()
+        }
+        if command.hold != nil, outcome.isCommitted, let work = command.work {
+            traceLocks(of: work, at: version)
+        }
+        recordBound(for: version)
+        joinNext(write, .transaction(outcome), at: now, on: &shard)
+    }
+
+    /// Answers a write that changes nothing but reports a timestamp.
+    mutating func answerWhenRecorded(
+        _ version: Timestamp, _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now,
+        on shard: inout ShardState
+    ) {
+        if recordBound(for: version) {
+            joinNext(write, outcome, at: now, on: &shard)
+        } else {
+            answerUnchanged(write, outcome, at: now, on: &shard)
+        }
+    }
+}
+
+extension Command {
+    /// The identity of a request with an `Idempotency-Key`.
+    fileprivate var identity: TransactionIdentity? {
+        if case .transaction(let transaction) = self { transaction.identity } else { nil }
+    }
+
+    fileprivate var isNamed: Bool {
+        if case .transaction(let transaction) = self { transaction.identity != nil } else { false }
+    }
+
+    fileprivate var isUndo: Bool {
+        if case .transaction(let transaction) = self { transaction.isUndo } else { false }
+    }
+
+    fileprivate var readSet: Transaction.ReadSet? {
+        if case .commitStep(.prewrite(let prewrite)) = self { return prewrite.work.readSet }
+        if case .transaction(let transaction) = self { return transaction.readSet }
+        return nil
+    }
+}
+
+extension Transaction {
+    /// Finds the same record as the request, and writes no key.
+    fileprivate var searchForRecord: Transaction {
+        Transaction(
+            comparisons: identity.map { [Comparison($0.anchor, .present)] } ?? [], then: [],
+            identity: identity)
+    }
+
+    /// Whether its decision is short enough for an event loop. The check of a range reads all of
+    /// it.
+    fileprivate var isDecidedInline: Bool {
+        guard !isBlind else { return true }
+        let operationCount = max(then.count, otherwise.count) + (hold?.keys.count ?? 0)
+        return (readSet?.ranges.isEmpty ?? true)
+            && comparisons.count + operationCount + (readSet?.keys.count ?? 0)
+                <= Limits.keysDecidedInline
+    }
+}
+
+/// For transactions that read nothing: a view costs the engine's lock.
+private final class NothingToRead: EngineView {
+    static let view: any EngineView = NothingToRead()
+
+    func get(
+        _ family: ColumnFamily, _ key: Key, tier: ReadTier
+    ) throws(StorageError) -> Lookup {
+        invariant(false, "a blind transaction reads nothing")
+        return .missing
+    }
+
+    func scan(
+        _ family: ColumnFamily, _ range: KeyRange, reverse: Bool, tier: ReadTier,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        invariant(false, "a blind transaction reads nothing")
+        return .complete
+    }
+}

@@ -1,0 +1,42 @@
+/// The writes of one core, the latches of their keys, and the work that may continue.
+///
+/// The regions of a core share it, so that an idle region needs no table of latches.
+internal import Base
+package import DequeModule
+package import Messages
+
+package struct CoreWork: Sendable {
+    package var writes = Slab<WriteTask>()
+    var latches = Latches()
+    /// Taken in a loop at the end of each step: ten thousand waiters of one key must not become ten
+    /// thousand nested calls.
+    package var runnable: Deque<Runnable> = []
+
+    package init() {}
+
+    mutating func admitAgain(_ waiting: [WriteTask.Handle]) {
+        for write in waiting { runnable.append(.admit(write)) }
+    }
+
+    /// Gives the latches of a write to their next waiters.
+    mutating func release(_ hold: LatchHold, of write: WriteTask.Handle) {
+        var admitted: [WriteTask.Handle] = []
+        hold.release(of: write, to: &latches, admitted: &admitted)
+        for next in admitted {
+            writes[next]?.pass.latches?.noteGranted()
+            runnable.append(.latched(next))
+        }
+    }
+}
+
+/// Work that continues at the end of a step.
+package enum Runnable: Sendable {
+    /// The write holds the latch that it waited for.
+    case latched(WriteTask.Handle)
+    /// The write waited for a range, a lock or another write, and asks again.
+    case admit(WriteTask.Handle)
+    /// The request needs the record of the group's time.
+    case recordTime(PendingRequest.Handle)
+    /// A message of this shard to itself.
+    case message(ShardMessage)
+}

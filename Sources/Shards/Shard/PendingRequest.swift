@@ -1,0 +1,74 @@
+/// Requests in progress at a shard, and the state of their commands.
+internal import Base
+internal import Commands
+package import Messages
+internal import Raft
+internal import Transactions
+
+/// A request with at least one unfinished command.
+package struct PendingRequest: Sendable {
+    package typealias Handle = Slab<PendingRequest>.Handle
+
+    var region: RegionSlot
+    var requester: UnitAddress
+    var number: RegionRequest.Number
+    var deadline: Instant
+    var commands: [CommandState]
+    var missing: Int
+    /// The original request if it has reads, kept in case they must be repeated.
+    var reads: RegionRequest?
+    /// The time by which repeated reads decide expiry; nil on the first attempt.
+    var time: ReadTime?
+    /// The timestamp that region 1 has granted for reads in another region.
+    var granted: Timestamp?
+    /// `Region.restoreMark` when a read without a view went to a reader thread.
+    var restoreMark: UInt64?
+    /// The log index that the outcomes so far reflect.
+    var version: LogIndex = 0
+    var ageMilliseconds: UInt32?
+    /// The replica's role when it was read; nil to report its current role.
+    var role: ServingRole?
+    /// The size of the values that its writes return.
+    private var answerBytes = 0
+
+    init(_ request: RegionRequest, from requester: UnitAddress, in region: RegionSlot) {
+        self.region = region
+        self.requester = requester
+        number = request.number
+        deadline = request.deadline
+        commands = request.commands.map { _ in .begun }
+        missing = request.commands.count
+        reads = request.commands.first?.isWrite == false ? request : nil
+    }
+
+    /// It is `mutating` only so that the request is read in place.
+    mutating func hasUnrecordedExpiry() -> Bool {
+        commands.contains { if case .done(.expiryUnrecorded) = $0 { true } else { false } }
+    }
+
+    mutating func count(_ outcome: inout Outcome) { outcome = outcome.counted(in: &answerBytes) }
+
+    mutating func beginAgain() {
+        commands = Array(repeating: .begun, count: commands.count)
+        missing = commands.count
+    }
+}
+
+/// The progress of a command, with the handle that is needed to cancel it.
+enum CommandState: Sendable {
+    case begun
+    case reading(PendingRead.Handle)
+    case writing(WriteTask.Handle)
+    case done(Outcome)
+}
+
+/// Identifies a command by its request and its index.
+package struct CommandPlace: Hashable, Sendable {
+    let request: PendingRequest.Handle
+    let index: Int
+
+    package init(request: PendingRequest.Handle, index: Int) {
+        self.request = request
+        self.index = index
+    }
+}

@@ -1,0 +1,103 @@
+/// Runs the `Director` while this store leads region 1, and turns its writes into log entries.
+
+internal import Base
+internal import Messages
+internal import Placement
+internal import Raft
+internal import Replication
+internal import Storage
+
+extension Shard {
+    var directorDeadline: Instant {
+        if case .refused? = placement.seat?.write { return .origin }
+        return placement.seat?.director.nextDeadline ?? .distantFuture
+    }
+
+    /// Begins and ends the director with the leadership, and gives it what is due.
+    mutating func followFirstRegion(at now: Now) {
+        var conditions = table.regions[RegionTable.firstSlot].conditionsOfDirector()
+        conditions?.needsMerges = directory.automaticCount >= Limits.regionsBeforeMerging
+        guard let conditions, state.failure == nil else { return placement.seat = nil }
+        if placement.seat?.term != conditions.term {
+            let director = Director(term: conditions.term, options: settings.placement)
+            placement.seat = DirectorSeat(director: director, term: conditions.term)
+        }
+        if placement.seat?.conditions != conditions {
+            placement.seat?.conditions = conditions
+            stepDirector(.surroundingsChanged, at: now)
+        }
+        switch placement.seat?.write {
+        case .inFlight(let id)? where !table.regions[RegionTable.firstSlot].proposals.contains(id):
+            // An entry that the log has taken is lost only with the leadership.
+            placement.seat?.write = nil
+            stepDirector(.written(isApplied: true), at: now)
+        case .refused?:
+            placement.seat?.write = nil
+            stepDirector(.written(isApplied: false), at: now)
+        case .inFlight?, nil: break
+        }
+        if placement.deadline <= now.instant, directorDeadline <= now.instant {
+            stepDirector(.deadlineReached, at: now)
+        }
+    }
+
+    /// Takes a report or a request, or tells its sender where to go.
+    mutating func direct(_ message: PlacementMessage, from sender: StoreID, at now: Now) {
+        followFirstRegion(at: now)
+        guard placement.seat == nil else {
+            return stepDirector(.received(message, from: sender), at: now)
+        }
+        if case .report(let report) = message, let own = placement.contact.state,
+            report.revision < own.revision
+        {
+            send(.state(own), to: sender)
+        }
+        send(.notLeader(first.standing.leader?.store), to: sender)
+    }
+
+    mutating func stepDirector(_ event: Director.Event, at now: Now) {
+        guard let own = ownStore, let system = first.replica?.appliedMembership else { return }
+        let isRemoving = state.store.demands.leaving.contains { first.hasMember(on: $0) }
+        var surroundings = Director.Surroundings(
+            own: own, system: system,
+            isChanging: !first.changes.isIdle || rounds.removal != nil || isRemoving,
+            levels: state.levels, data: state.engine.latest)
+        surroundings.needsMerges = placement.seat?.conditions?.needsMerges == true
+        let time = table.regions[RegionTable.firstSlot].groupTime(now)
+        var effects: [Director.Effect] = []
+        do throws(StorageError) {
+            try placement.seat?.director.step(event, in: surroundings, at: time, into: &effects)
+        } catch {
+            return state.effects.append(.damaged(error))
+        }
+        for effect in effects { execute(effect, at: now) }
+        placement.deadline = min(placement.deadline, directorDeadline)
+    }
+
+    private mutating func execute(_ effect: Director.Effect, at now: Now) {
+        switch effect {
+        case .send(.order(let order), let store) where order.step == .split:
+            // An earlier leader keeps its regions small by itself.
+            if level(of: store) ?? .first >= .health { send(.order(order), to: store) }
+        case .send(let message, let store): send(message, to: store)
+        case .note(let note): state.tellHost(.note(note))
+        case .requestRegionID:
+            let highest = directory.highestGroup
+            withFirst(at: now) { $0.allocate(.ofMerge, of: nil, above: highest, at: $1, on: &$2) }
+        case .write(let batch):
+            var proposal: ProposalID?
+            withFirst(at: now) { proposal = $0.proposeAlone(batch, at: $1, on: &$2) }
+            placement.seat?.write = proposal.map { .inFlight($0) } ?? .refused
+        }
+    }
+}
+
+extension Region {
+    /// nil unless this replica leads. It is `mutating` only so that it is read in place.
+    // Hot path: the end of every turn.
+    fileprivate mutating func conditionsOfDirector() -> DirectorSeat.Conditions? {
+        guard isServing, let status = replica?.status else { return nil }
+        return DirectorSeat.Conditions(
+            term: status.term, membershipNumber: status.membershipNumber, isIdle: changes.isIdle)
+    }
+}

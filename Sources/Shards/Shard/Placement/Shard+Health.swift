@@ -1,0 +1,81 @@
+/// A shard's part in the `ClusterHealth`: the copies of the regions that it leads, and its disk.
+package import Base
+internal import Messages
+package import Placement
+internal import Raft
+package import Replication
+internal import Telemetry
+
+extension Shard {
+    /// Returns nil while the disk of the store hangs. It wakes no region.
+    package func countCopies(_ question: CopyQuestion, at now: Instant) -> CopyCount? {
+        guard !placement.isDiskHung, state.failure == nil else { return nil }
+        var copies = CopyCount()
+        let broken = rules.countsBrokenLinks ? question.brokenLinks : []
+        for slot in table.regions.indices where table.regions[slot].status.isServing {
+            guard let raft = table.regions[slot].replica?.raft else { continue }
+            var good = raft.followers.filter { raft.keepsUp($0, at: now) }.map(\.id)
+            if !rules.countsOnlyCurrentCopies { good = raft.followers.map(\.id) }
+            if !table.regions[slot].preference.hasNoRoom { good.append(raft.id) }
+            copies.add(
+                table.regions[slot].descriptor.range, raft.membership, ledBy: raft.id.store,
+                without: broken
+            ) {
+                good.contains($0) && !question.absent.contains($0.store)
+            }
+        }
+        return copies
+    }
+
+    /// Only the shard of core 0 knows it.
+    package func health(by copies: CopyCount, planned: (spare: Int, lacking: Int)?) -> ClusterHealth
+    {
+        let system = clusterState?.system ?? groupStatus?.membership ?? Membership()
+        return ClusterHealth(copies, system: system.voters, planned: planned)
+    }
+
+    /// The other members of the local regions. Only the shard of core 0 knows them.
+    package var neighbours: [StoreID] {
+        let members =
+            isPlaced ? directory.neighbours : groupStatus?.membership.everyone.map(\.store)
+        return members?.filter { $0 != ownStore } ?? []
+    }
+
+    /// The store to which requests for region 1 go; nil if none is known to lead it.
+    package var firstLeader: StoreID? {
+        groupStatus?.leader?.store ?? (isPlaced ? placement.contact.leader : nil)
+    }
+
+    /// Whether that store leads a local region.
+    package func follows(_ store: StoreID) -> Bool {
+        state.isSplit ? directory.leaderCounts[store] ?? 0 > 0 : firstLeader == store
+    }
+
+    /// The leader of region 1 reports the metrics of the whole cluster.
+    func measureCluster(into scrape: inout Scrape) {
+        guard let copies = placement.seat?.copies else { return }
+        let gauges = isPlaced ? placement.seat?.director.gauges : nil
+        gauges?.measure(into: &scrape)
+        let planned = gauges.map { ($0.toleratedFailures, $0.regionsLackingReplicas) }
+        let health = health(by: copies, planned: planned)
+        scrape.add(.regionsLackingReplicas, UInt64(health.regionsLackingReplicas))
+        scrape.add(.toleratedFailures, health.toleratedFailures, over: 1)
+        scrape.add(.brokenLinks, UInt64(copies.brokenLinks.count))
+        scrape.add(.restartProblems, UInt64(copies.restartProblems.count))
+    }
+
+    /// Makes a store with a hung disk look stopped, so that it gets no clients and is replaced.
+    // Hot path: the end of every turn, as far as the guard.
+    mutating func followDisk() {
+        let isHung = state.syncPace.isHung || rounds.isDiskHung
+        guard isHung != placement.isDiskHung else { return }
+        placement.isDiskHung = isHung
+        state.tellGateways(.hungDisk(isHung))
+        let warning = "a sync of the log does not end, so this store counts as down; see dmesg"
+        state.tellHost(
+            .note(
+                isHung
+                    ? PlacementNote("disk_hung", warning, isWarning: true)
+                    : PlacementNote("disk_answers", "the disk of the log answers again")))
+    }
+}

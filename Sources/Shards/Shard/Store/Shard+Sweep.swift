@@ -1,0 +1,100 @@
+/// Visits the regions of a shard, in portions so that the loop stays responsive: for wake-ups after
+/// a broken connection, membership, drains, leader balance, and the expiry time.
+///
+/// An idle region is visited again only when it has taken a step or the store has changed.
+internal import Base
+internal import Messages
+internal import Raft
+internal import Replication
+internal import Storage
+
+extension Shard {
+    /// - Parameter room: the most regions to visit.
+    mutating func sweepPortion(_ view: StoreView, room: Int, at now: Now) {
+        if !isCoordinator { state.store = view }
+        if view.clusterTime.isKnown { state.clusterTime = view.clusterTime }
+        forgetOutdatedVisits()
+        var (visitedCount, movesLeft) = (0, Limits.leadersMovedPerPortion)
+        while sweep.nextSlot < table.regions.count, visitedCount < room {
+            let slot = sweep.nextSlot
+            sweep.nextSlot += 1
+            if let known = table.visits[slot] {
+                sweep.findings.add(known)
+            } else if table.regions[slot].hasData {
+                visit(slot, movesLeft: &movesLeft, at: now)
+                visitedCount += 1
+            }
+        }
+        var report = PortionReport(
+            core: state.address.core, visitedCount: visitedCount,
+            loadSettledAt: state.store.loads.settledAt)
+        if sweep.nextSlot == table.regions.count {
+            sweep.findings.slowSince = state.syncPace.slowSince
+            sweep.findings.isDiskHung = state.syncPace.isHung
+            report.findings = sweep.findings
+            (sweep.nextSlot, sweep.findings) = (RegionTable.firstSlot, SweepFindings())
+        }
+        state.tellDirectory(.swept(report))
+    }
+
+    private mutating func forgetOutdatedVisits() {
+        let (demands, hasNoRoom) = (state.store.demands, state.disk?.isFull == true)
+        let mayBalance =
+            sweep.nextSlot == RegionTable.firstSlot && state.settings.leaderTenure != nil
+            && demands.members.contains {
+                state.store.leadsClearlyMore(than: $0.store, as: ownStore)
+            }
+        guard
+            mayBalance || demands != sweep.demands || state.lossCount != sweep.lossCount
+                || hasNoRoom != sweep.hasNoRoom
+        else { return }
+        (sweep.demands, sweep.lossCount, sweep.hasNoRoom) = (demands, state.lossCount, hasNoRoom)
+        table.visits = table.visits.map { _ in nil }
+    }
+
+    private mutating func visit(_ slot: RegionSlot, movesLeft: inout Int, at now: Now) {
+        let (demands, counts) = (state.store.demands, table.leaderCounts)
+        state.counters.regionVisits += 1
+        var record: TimeRecord?
+        var isBusy = false
+        withRegion(slot, at: now) { region, now, state in
+            record = region.storedTime(on: &state)
+            region.recordTime(ifBefore: demands.latestExpiry, at: now)
+            region.shedLoad(at: now, on: &state)
+            if demands.isPlaced { isBusy = region.prepareForMoves(at: now, on: &state) }
+            if let version = region.takeProofOfNoLocks(on: &state) {
+                state.tellDirectory(.unlocked(region.group, below: version))
+            }
+            guard slot != RegionTable.firstSlot else { return }
+            region.updatePreference(at: now, on: &state)
+            isBusy = region.follow(demands.members, at: now, on: &state) || isBusy
+            if !isBusy, movesLeft > 0, region.balance(among: counts, at: now, on: &state) {
+                movesLeft -= 1
+            }
+        }
+        if isBusy { sweep.findings.isBusy = true }
+        let isOther = slot != RegionTable.firstSlot
+        let leads = isOther && table.regions[slot].leadsOtherVoters
+        let term = table.regions[slot].replica?.raft.term ?? 0
+        let visit = RegionVisit(expired: record?.expired, term: term, leadsOtherVoters: leads)
+        sweep.findings.add(visit)
+        guard let record else { return }
+        let remaining = demands.leaving.filter {
+            isOther && table.regions[slot].mayHaveMember(on: $0)
+        }
+        sweep.findings.remaining.formUnion(remaining)
+        sweep.findings.latestExpiry = max(
+            sweep.findings.latestExpiry, min(record.expired, record.lastExpiry))
+        let isServing = table.regions[slot].isServing
+        if isServing { sweep.findings.load += table.regions[slot].placement.load.rate }
+        if demands.isPlaced, let heat = table.regions[slot].heat {
+            sweep.findings.heat.append(heat)
+        }
+        // These wait for a time to pass, which is no step of the region.
+        let waits =
+            !table.regions[slot].placement.load.isIdle
+            || isServing && record.expired < demands.latestExpiry
+            || leads && table.regions[slot].preference.priority < 0
+        if isOther, !isBusy, !waits, remaining.isEmpty { table.visits[slot] = visit }
+    }
+}
