@@ -3446,6 +3446,11 @@ components:
         key_base64: { type: string, minLength: 1 }
         ttl_seconds: { type: integer, format: int32, minimum: 1, maximum: 600, description: It is rolled back after this time without a step; 10 by default. }
         ends_with_connection: { type: boolean, description: Roll back when the connection of this request closes. The connection may then be idle for `open_txn_seconds`. }
+        reserve:
+          type: array
+          maxItems: 16
+          description: Other writers of the keys in these ranges wait until it ends. It begins when they hold none of them. Needs the rights to read and to write.
+          items: { $ref: '#/components/schemas/KvRange' }
         ops:
           type: array
           maxItems: 10000
@@ -3880,6 +3885,7 @@ components:
         open_txn_keys: { type: integer, format: int64, description: The keys that it writes. It reads as many keys and ranges. }
         open_txn_bytes: { type: integer, format: int64, description: The keys and values that it writes. }
         open_txn_locks: { type: integer, format: int64, description: The keys that it locks. }
+        open_txn_reserved_ranges: { type: integer, format: int64, description: The ranges that it reserves. }
         open_txn_bytes_per_node: { type: integer, format: int64, description: The memory of all open transactions of a node. A token gets half. }
         lock_wait_seconds: { type: integer, format: int64, description: The largest `wait_seconds` of a step. }
         idempotency_key_bytes: { type: integer, format: int64 }
@@ -3962,6 +3968,7 @@ components:
         open_txn_keys: 100000
         open_txn_bytes: 67108864
         open_txn_locks: 10000
+        open_txn_reserved_ranges: 16
         open_txn_bytes_per_node: 268435456
         lock_wait_seconds: 300
         idempotency_key_bytes: 255

@@ -85,8 +85,10 @@ struct RandomHistory {
         if generator.chance(1, in: 40) {
             return Bytes(repeating: alphabet.randomElement(using: &generator) ?? 0, count: 4096)
         }
-        let count = Int.random(in: 0...4, using: &generator)
-        return (0..<count).map { _ in alphabet.randomElement(using: &generator) ?? 0 }
+        // Keys are compared in words, so some differ only around the end of one.
+let shared = Bytes(repeating: 0x61, count: generator.pick([0, 0, 0, 6, 14]))
+let count = Int.random(in: 0...4, using: &generator)
+return shared + (0..<count).map { _ in alphabet.randomElement(using: &generator) ?? 0 }
     }
 
     /// Few groups with few versions.

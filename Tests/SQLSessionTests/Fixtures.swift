@@ -132,11 +132,15 @@ final class ScriptedTransport: Transport {
 
     init(_ script: [Step]) { self.script = script }
 
-    func begin(_ isolation: Isolation = .readCommitted) throws -> SQLTransaction {
+    func begin(_ isolation: Isolation = .readCommitted, lockTable: (any MirrorTable)? = nil) throws
+        -> SQLTransaction
+    {
         let access = ClusterAccess(
             urls: bytes("http://a.invalid:1,http://b.invalid:2"),
             tokenFile: tokens.isEmpty ? nil : bytes("token"))
-        return SQLTransaction(cluster: try Cluster(access, transport: self), isolation: isolation)
+        return SQLTransaction(
+            cluster: try Cluster(access, transport: self), isolation: isolation,
+            lockTable: lockTable)
     }
 
     func exchange(

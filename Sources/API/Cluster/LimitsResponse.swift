@@ -48,6 +48,7 @@ extension Limits {
         "open_txn_keys": openKeys,
         "open_txn_bytes": openBytes,
         "open_txn_locks": openLocks,
+        "open_txn_reserved_ranges": reservedRanges,
         "open_txn_bytes_per_node": openBytesPerNode,
         "lock_wait_seconds": keyWaitSecondsMax,
         "idempotency_key_bytes": idempotencyKeyBytes,

@@ -4,7 +4,7 @@ An open transaction locks the keys of the previous attempt before the next one t
 That attempt reads and commits as any other, so the locks only keep writers away, and its
 correctness never depends on them. If they are refused or lost, it continues without them.
 
-A node has no locks on ranges, so a new key in a range still causes a conflict.
+A new key in a range causes a conflict despite these locks. The next attempt reserves that range.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from ._reads import Reads
 from ._request import Request
 from ._transaction import Attempt
 from ._transport import encode_body, jitter, pauses, write_request
-from ._values import Json, decode
+from ._values import Json, KeyRange, decode
 
 #: Locks cost two more requests, so the first attempts take none.
 OPTIMISTIC_ATTEMPTS: Final = 3
@@ -39,6 +39,8 @@ OPTIMISTIC_ATTEMPTS: Final = 3
 OPTIMISTIC_SHARE: Final = 0.1
 #: A node allows 10,000 locks. The rest is for the keys that the commit has to wait for.
 LOCKS_MAX: Final = 9_000
+#: The ranges that a node reserves for one transaction.
+RESERVED_MAX: Final = 16
 #: The keys that are locked beyond the end of a partial scan. The head of a queue moves on while
 #: an attempt waits for its locks.
 KEYS_AHEAD: Final = 64
@@ -72,6 +74,9 @@ class Attempts:
         self._changed: dict[bytes, None] = {}
         #: The keys that the client may lock have one of these prefixes.
         self._lockable: tuple[bytes, ...] = (b"",)
+        #: The keys that have changed although the attempt had asked for locks.
+        self._phantoms: list[bytes] = []
+        self._may_reserve = True
         #: The open transaction of the current attempt, until its commit or rollback begins.
         self._locks: Steps | None = None
 
@@ -97,8 +102,9 @@ class Attempts:
                     return result, attempt.version if body is None else await self._commit(body)
                 except (Conflict, SnapshotExpired) as error:
                     self._conflicts += 1
-                    for conflict in error.problem.get("conflicts", ()):
-                        self._changed[decode(conflict, "key")] = None
+                    keys = [decode(each, "key") for each in error.problem.get("conflicts", ())]
+                    self._changed |= dict.fromkeys(keys)
+                    self._phantoms += keys if end_turn else []
                     pause = next(waits)
                     if has_locks:
                         # The queue limits the load, and a long pause would favour newcomers.
@@ -137,17 +143,34 @@ class Attempts:
             _log.info("A transaction continues without locks: %s", cause_of(error))
             await self._unlock()
             # An older node or a proxy would refuse the next request too.
-            if not isinstance(error, (Conflict, LockTimeout, Unavailable)):
+            if isinstance(error, (Conflict, LockTimeout, Unavailable)):
+                return
+            if not self._ranges(previous):
                 self._lockable = ()
+            self._may_reserve = False
 
     async def _lock(self, reads: Reads, previous: Attempt) -> None:
-        if not (keys := await self._keys(reads, previous)):
+        ranges, keys = self._ranges(previous), await self._keys(reads, previous)
+        if not ranges and not keys:
             return
         ttl = min(math.ceil(2 * self._seconds) + SPARE_SECONDS, HOLD_SECONDS_MAX)
         wait = max(1, int(self._remaining * WAIT_SHARE))
         self._locks = Steps(reads, ttl, wait)
         self._locks.enter()
-        await self._locks.lock(keys, until=time.monotonic() + wait)
+        until = time.monotonic() + wait
+        if ranges:
+            await self._locks.reserve(ranges)
+        await self._locks.lock((k for k in keys if not any(k in each for each in ranges)), until)
+
+    def _ranges(self, previous: Attempt) -> list[KeyRange]:
+        """Returns the ranges in which locks on keys have not helped, and that may be reserved."""
+        allowed = [KeyRange.of(prefix) for prefix in self._lockable if self._may_reserve]
+        return [
+            span
+            for span, _, _ in previous.used_ranges()
+            if any(key in span for key in self._phantoms)
+            and any(_covers(each, span) for each in allowed)
+        ][:RESERVED_MAX]
 
     async def _keys(self, reads: Reads, previous: Attempt) -> list[bytes]:
         """Returns the keys that the next attempt is likely to use, and that may be locked."""
@@ -184,6 +207,10 @@ class Attempts:
                 return locks.version
         response = await self._reads.send(write_request("POST", "/v1/commit", body, None))
         return int(response["version"])
+
+
+def _covers(outer: KeyRange, inner: KeyRange) -> bool:
+    return inner.start in outer and (not outer.end or b"" < inner.end <= outer.end)
 
 
 def _writable_prefixes(token: Json) -> tuple[bytes, ...]:

@@ -30,7 +30,18 @@ from ._reads import PAGE_ENTRIES, Reads, keys_of
 from ._request import Request, target_of
 from ._runtime import Stop, iterate, run
 from ._transport import BODY_BYTES_MAX, encode_body
-from ._values import Data, Entry, Json, Seconds, Value, encode, to_bytes, to_flag, to_seconds
+from ._values import (
+    Data,
+    Entry,
+    Json,
+    KeyRange,
+    Seconds,
+    Value,
+    encode,
+    to_bytes,
+    to_flag,
+    to_seconds,
+)
 
 #: So much of the first key selects the region of the outcome. It is in the URL of each step.
 ANCHOR_BYTES: Final = 256
@@ -121,6 +132,12 @@ class Steps:
             # If the commit has overtaken it, an exception would pass for a failed transaction.
             if self._is_open:
                 raise
+
+    async def reserve(self, ranges: Iterable[KeyRange]) -> None:
+        """Begins once all other writers have left the ranges, and keeps them out."""
+        body = encode_body({"ttl_seconds": self._ttl, "reserve": [each.fields for each in ranges]})
+        request = Request("POST", f"/v1/txns?wait_seconds={self._wait}", body, wait=self._wait)
+        self.id = (await self._reads.send(request))["txn_id"]
 
     async def lock(self, keys: Iterable[bytes], until: float) -> None:
         """Locks keys in ascending order, and waits for them until a time of `time.monotonic`."""

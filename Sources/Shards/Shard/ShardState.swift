@@ -210,6 +210,8 @@ struct ShardState {
     }
 
     mutating func send(_ body: Envelope.Body, to unit: UnitAddress) {
+// A gateway gets replies and notices in their order.
+if unit.unit == .gateway, unit.store == nil { replies.send(into: &effects) }
         effects.append(.send(Envelope(from: address, to: unit, body: body)))
     }
 

@@ -62,6 +62,9 @@ struct OpenWorkload {
         }
         if generator.chance(1, in: 3) { plan.insert(OpenRequest(.begin), at: 0) }
         (plan[0].kind, plan[0].idleSeconds) = (.begin, 1)
+        if generator.chance(1, in: 4) {
+            plan[0].reserved = VersionedRequest(then: plan.flatMap(\.operations)).footprint.ranges
+        }
         var commit = OpenRequest(.commit)
         if plan.count > 1, plan[plan.count - 1].operations.allSatisfy(\.isWrite),
             generator.chance(1, in: 3)

@@ -109,6 +109,7 @@ OPERATIONS = {
     "POST /v1/txns": [
         Case("token", "/v1/txns"),
         Case("kv:r", "/v1/txns", {"ops": [GET]}),
+        Case("admin", "/v1/txns", {"reserve": [{"prefix": "z"}], "ends_with_connection": True}),
         Case("kv:w", "/v1/txns", {"ops": [PUT], "ends_with_connection": True}),
         Case("kv:rw", "/v1/txns", {"ops": [{**GET, "lock": True}], "ends_with_connection": True}),
     ],

@@ -82,15 +82,28 @@ def test_it_locks_more_values_than_fit_a_response(db):
     assert db.transact(contended(db, USES["range delete"])) == LOCKED_CALL
 
 
-def test_a_new_key_in_a_range_is_a_conflict_despite_the_locks(db):
+def counting_beside_inserts(db, inserts):
     def count(tx):
         found = len(list(tx.scan("q/")))
-        if found <= LOCKED_CALL:
-            db.put(f"q/{found}", "")
+        if found < inserts:
+            disturb(db, f"q/{found}")
+        assert disturb(db, "outside")
         tx.put("result", str(found))
 
-    db.transact(count)
-    assert int(db.get("result").text) == db.count("q/") == LOCKED_CALL + 1
+    return count
+
+
+def test_it_reserves_a_range_that_keeps_getting_new_keys(db, node):
+    db.transact(counting_beside_inserts(db, inserts=LOCKED_CALL + 3))
+    assert int(db.get("result").text) == db.count("q/") == LOCKED_CALL
+    assert not holders(node)
+
+
+def test_it_continues_where_reservations_are_refused(db, proxy):
+    proxy.is_write = lambda request: "/txns?" in request.path
+    proxy.steps = [problem(400, "invalid_argument")] * 9
+    martlet.Client(proxy.url).transact(counting_beside_inserts(db, inserts=LOCKED_CALL + 3))
+    assert int(db.get("result").text) == LOCKED_CALL + 3 and len(proxy.writes) == 1
 
 
 def test_a_token_locks_the_keys_that_it_may_write(new_cluster, tmp_path):

@@ -180,6 +180,7 @@ def test_large_rows_end_a_page_and_many_groups_are_refused(node, db):
 
 def test_slow_queries_are_limited_and_leave_threads_to_other_reads(start):
     node = start("--enable-failpoints")
+    node.finish_first_searches()
     db, point = martlet.Client(node.url), "/v1/debug/failpoints/read.end"
     body = {"group_by": ["_key"], "at": str(db.put("k", ""))}
     assert post(node.url, **body)["rows"] == [{"_key": "k"}]

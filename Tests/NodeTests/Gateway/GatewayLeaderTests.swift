@@ -82,7 +82,7 @@ struct LoneGateway {
         var effects: Effects = []
         gateway.step(event, at: now, into: &effects)
         for effect in effects {
-            if case .send(let envelope) = effect { sent.append(envelope) }
+            if case .send(let envelope) = effect { sent += envelope.members }
             if case .respond(_, let response, _) = effect { responses.append(response) }
             if case .stream(_, let step, _) = effect { streamed.append(step) }
         }

@@ -75,9 +75,10 @@ import Testing
         var host = NodeHost()
         let timeout = [HeaderName.requestTimeout: "0.5"]
         let atDisk = host.send(.put, "/v1/raw/kv/k", "1", timeout)
-        host.handle(.shard, .turnEnded)
+        host.endTurn()
         let behind = host.send(
             .put, "/v1/raw/kv/k", "2", [.requestTimeout: "0.5", .ifMatch: "*"])
+        host.endTurn()
         #expect(host.core.units.gateway.nextDeadline == host.now.instant + .milliseconds(500))
         host.now.instant = host.now.instant + .milliseconds(500)
         host.handle(.gateway, .deadlineReached)

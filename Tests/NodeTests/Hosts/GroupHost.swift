@@ -159,11 +159,13 @@ final class GroupMember {
             case .read(let token, let read, let view, let wall):
                 reads.append((token, read, view ?? engine.view(), wall))
             case .send(let envelope):
-                if case .reply(let reply) = envelope.body {
-                    outcomes += reply.outcomes
-                    stamps.append(reply.stamp)
-                } else if envelope.to.store != nil {
-                    sent.append(envelope)
+                for member in envelope.members {
+                    if case .reply(let reply) = member.body {
+                        outcomes += reply.outcomes
+                        stamps.append(reply.stamp)
+                    } else if member.to.store != nil {
+                        sent.append(member)
+                    }
                 }
             default: break
             }

@@ -31,6 +31,8 @@ struct NodeHost: ~Copyable {
     var asksByEnvelope = false
     /// Whether a second passes while a reader thread works.
     var ticksBeforeReads = false
+    /// The number of members of each envelope that the units have sent.
+    var runLengths: [Int] = []
     var now = Now(instant: .origin + .seconds(1), wall: WallTime(milliseconds: 1_700_000_000_000))
     private var requests: [ExchangeID: Request] = [:]
     private(set) var responses: [ExchangeID: [Response]] = [:]
@@ -185,7 +187,9 @@ struct NodeHost: ~Copyable {
             _ = store.take(effect)
         case .read(let token, let read, let view, let wall):
             reads.append((token, read, view, wall))
-        case .send(let envelope): events.append((envelope.to.unit, .received(envelope)))
+        case .send(let envelope):
+            runLengths.append(envelope.members.count)
+            events.append((envelope.to.unit, .received(envelope)))
         case .respond(let exchange, let response, _):
             responses[exchange, default: []].append(response)
             if let request = requests[exchange] { Exchanges.note(request, response) }

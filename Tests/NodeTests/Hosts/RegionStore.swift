@@ -218,6 +218,8 @@ final class RegionStore {
             sent.append(PeerMessage(group: group, message: message, entries: records))
         case .send(let envelope) where envelope.to.unit == .shard && envelope.to.store == nil:
             post(.received(envelope), to: envelope.to.core)
+        case .send(let envelope) where envelope.members.count > 1:
+            for member in envelope.members { try execute(.send(member), of: core) }
         case .send(let envelope):
             if envelope.to.unit == .gateway { toGateway.append(envelope) }
             switch envelope.body {

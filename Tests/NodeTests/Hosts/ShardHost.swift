@@ -133,7 +133,9 @@ struct ShardHost {
             case .read(let token, let read, let view, let wall):
                 reads.append((token, read, view, wall))
             case .send(let envelope):
-                if case .reply(let reply) = envelope.body { replies[reply.number] = reply.outcomes }
+                for case .reply(let reply) in envelope.members.map(\.body) {
+                    replies[reply.number] = reply.outcomes
+                }
             case .stopRead(let token): stopped.insert(token)
             case .append, .apply, .compact, .damaged, .outdone, .ledBy, .refusedForSpace:
                 _ = store.take(effect)

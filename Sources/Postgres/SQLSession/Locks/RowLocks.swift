@@ -2,7 +2,7 @@
 ///
 /// Each is taken in the cluster, and then mirrored in PostgreSQL. Locks only make transactions wait
 /// instead of fail; the commit checks its expectations anyway. See docs/dev/row-locks.md.
-internal import Base
+package import Base
 
 package final class RowLocks {
     package enum Mode: Sendable {
@@ -102,7 +102,7 @@ package final class RowLocks {
 
     /// Locks unique keys that a command takes or frees, in one request if all are free.
     /// - Returns: their values and the further reads, or nil if the caller has to read them.
-    func lock(
+    package func lock(
         keys: [Key], then reads: [HTTPCall]
     ) throws(SQLError) -> (rows: [StoredRow?], replies: [Reply])? {
         let start = mark()

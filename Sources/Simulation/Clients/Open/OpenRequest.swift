@@ -20,6 +20,8 @@ struct OpenRequest {
     var waitSeconds: UInt64?
     var hasShortTimeout = false
     var idleSeconds: UInt64 = 10
+    /// The ranges that its `begin` reserves.
+    var reserved: [KeyRange] = []
     /// nil: any node.
     var node: Int?
 
@@ -54,6 +56,17 @@ struct OpenRequest {
         var json = JSONWriter()
         json.beginObject()
         if kind == .begin { json.member("ttl_seconds", idleSeconds) }
+        if !reserved.isEmpty {
+            json.name("reserve")
+            json.beginArray()
+            for range in reserved {
+                json.beginObject()
+                if !range.start.bytes.isEmpty { json.member("start", range.start.bytes) }
+                if let end = range.end { json.member("end", end.bytes) }
+                json.endObject()
+            }
+            json.endArray()
+        }
         json.name("ops")
         json.beginArray()
         for var operation in operations {

@@ -195,6 +195,6 @@ import Transactions
         ].map { room.enter($0) }
         #expect(
             writes.map { room.turns[$0] }
-                == [.refused(.noLeader), .answered(.refused(.noLeader)), .begins])
+                == [.refused(.rangeChanging), .answered(.refused(.rangeChanging)), .begins])
     }
 }

@@ -196,6 +196,7 @@ extension Transaction.Operation {
         }
         var host = NodeHost(store: before.store.restarted)
         let exchange = host.send(method, "/v1/kv/a%20b?timeout_ms=400", method == .put ? "2" : nil)
+        host.endTurn()
         host.pass(.milliseconds(350))
         let response = host.responses[exchange]?.first
         #expect(response?.status == 504 && response?.text.contains("a%20b") == true)

@@ -13,7 +13,7 @@ import Testing
 
     @Test mutating func onlyTheChildsKeysAreRefusedWhileTheSplitIsInTheLog() {
         range.beginSplit(Self.split)
-        #expect(range.refusal(ofWrite: Part.put("a")) == .noLeader)
+        #expect(range.refusal(ofWrite: Part.put("a")) == .rangeChanging)
         #expect(range.refusal(ofWrite: Part.put("z")) == nil)
         #expect(range.outcomes(ofReads: [.raw(.get(Part.key("a")))]) == nil)
         range.endSplit()

@@ -64,7 +64,7 @@ import Testing
             #expect(try cluster.get("a\(turn)") == (isRefused ? .raw(.missing) : .found("1")))
             #expect(store.replies[write.left]?.stamp?.version ?? 0 < splitIndex)
         }
-        #expect(writes.contains { store.outcome($0.left) == .refused(.noLeader) })
+        #expect(writes.contains { store.outcome($0.left) == .refused(.rangeChanging) })
     }
 
     @Test(arguments: [Command.get("a"), .swap("a", "1", "3"), .deleteRange("a", "b")])

@@ -137,7 +137,7 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         // Only a response can supply a cursor. A simulated client takes only whole responses, and
         // the pages of a stream are the scans that it already sends.
         // Watches and open transactions have clients of their own.
-        let ofOpen = ["/v1/txns", "txn", "lock", "ends_with_connection"]
+        let ofOpen = ["/v1/txns", "txn", "lock", "ends_with_connection", "reserve"]
         let ofWatches = [
             "since", "initial", "previous", "wait_seconds", "or_key", "or_key_base64", "or_prefix",
             "or_prefix_base64",

@@ -1,0 +1,116 @@
+// The phases of the coordinator of an open transaction, without a gateway.
+import Base
+import Commands
+import Node
+import Replication
+import Testing
+import Transactions
+
+private let key = Fixture.key("k")
+private let done = Outcome.transaction(
+    TransactionOutcome(version: Timestamp(rawValue: 9), results: []))
+
+/// Each method returns the actions of one event, as words.
+private final class Host {
+    static let id = OpenID(anchor: key, startedAt: WallTime(milliseconds: 1))
+    var work = OpenTransaction(OpenCall(.begin, id), limits: OpenLimits(), at: Fixture.start)
+    var now = Now(instant: Fixture.start, wall: WallTime(milliseconds: 2))
+    private var sent: [OpenErrand: [Command]] = [:]
+    private var calls: UInt64 = 0
+
+    var lastCaller: RequestName { RequestName(UnitAddress(core: 0, unit: .gateway), calls) }
+
+    func step(_ event: OpenTransaction.Event) -> [String] {
+        var turn = OpenTransaction.Turn(now: now, date: now.wall, regions: RegionMap())
+        work.step(event, &turn)
+        for case .send(let commands, let errand, _) in turn.actions { sent[errand] = commands }
+        return turn.actions.compactMap {
+            switch $0 {
+            case .reply(_, let outcome): outcome.report.map { "\($0.status)" } ?? "unknown"
+            case .send(_, let errand, _): "\(errand)"
+            case .commit: "commit"
+            case .read: "read"
+            case .renew: "renew"
+            case .withdraw, .stopRead, .keepHistory: nil
+            }
+        }
+    }
+
+    func call(_ kind: OpenCall.Kind, writes: Bool = false, reserving ranges: [KeyRange] = [])
+        -> [String]
+    {
+        var call = OpenCall(kind, Self.id)
+        if writes { call.work.then = [.delete(key, returnPrevious: false)] }
+        call.reserved = ranges
+        calls += 1
+        return step(
+            .called(
+                .init(
+                    caller: lastCaller, content: call, deadline: now.instant + .seconds(30),
+                    byteCount: 0)))
+    }
+
+    func answer(_ errand: OpenErrand, _ outcome: Outcome = .open(OpenReport(.absent))) -> [String] {
+        sent[errand].map { step(.answered(errand, $0, [outcome])) } ?? ["not asked"]
+    }
+
+    func pass(_ time: Duration) -> [String] {
+        now.instant = now.instant + time
+        return step(.deadlineReached)
+    }
+
+    func beginWithLock() {
+        #expect(call(.begin, writes: true) + answer(.lock, done) == ["lock", "open"])
+    }
+}
+
+@Suite struct OpenTransactionTests {
+    private let host = Host()
+
+    @Test func itsEndIsReportedOnceItsLocksAreFree() {
+        host.beginWithLock()
+        #expect(host.call(.commit) == ["commit"])
+        #expect(host.step(.ran(done)) == ["release"] && !host.work.isDone)
+        #expect(host.answer(.release) == ["committed"] && host.work.isDone)
+        #expect(host.call(.commit) == ["committed"])
+    }
+
+    @Test func nothingEndsItWhileItCommits() {
+        host.beginWithLock()
+        #expect(
+            host.call(.commit) + host.step(.cancelled(host.lastCaller)) == ["commit", "unknown"])
+        #expect(host.call(.step) + host.call(.rollback) == ["committing"])
+        #expect(host.pass(.seconds(20)) + host.step(.lostLocks(in: .all)) == ["renew"])
+        #expect(host.step(.planOutdated) == ["commit"])
+        #expect(host.step(.ran(done)) + host.answer(.release) == ["release", "committed"])
+    }
+
+    @Test func aCommitBehindAFailedWriteRollsBack() {
+        #expect(host.call(.begin) + host.call(.step, writes: true) == ["open", "lock"])
+        let writer = host.lastCaller
+        #expect(host.call(.commit) + host.step(.cancelled(writer)) == ["release", "refused"])
+        #expect(host.answer(.release) == ["rolledBack"])
+    }
+
+    @Test func itExpiresUnlessItIsKeptAlive() {
+        host.beginWithLock()
+        #expect(host.pass(.seconds(9)) + host.call(.keepalive) == ["renew", "open"])
+        #expect(host.pass(.seconds(9)) + host.pass(.seconds(1)) == ["renew", "release"])
+        #expect(host.answer(.release) + host.call(.commit) == ["expired"])
+    }
+
+    @Test func aLostLockThatAnotherHasTakenIsAConflict() {
+        host.beginWithLock()
+        #expect(host.step(.lostLocks(in: .all)) == ["retake"])
+        #expect(host.answer(.retake, .commitStep(.held(key))) == ["release"])
+        #expect(host.answer(.release) + host.call(.commit) == ["conflict"])
+    }
+
+    @Test func itBeginsWhenItsRangesAreClearAndClosed() {
+        let clear = Outcome.open(OpenReport(.open))
+        #expect(host.call(.begin, reserving: [.all]) + host.answer(.reserve) == ["reserve"])
+        #expect(host.pass(.milliseconds(2)) == ["reserve"])
+        #expect(host.answer(.reserve, clear) + host.answer(.reserve, clear) == ["reserve", "open"])
+        #expect(host.call(.rollback) + host.answer(.release) == ["release", "rolledBack"])
+    }
+}
