@@ -147,7 +147,7 @@ let package = Package(
                 "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw",
                 "Replication",
                 "Commands", "Rows", "CSimdjson", "COpenAPI", "CPage", "CZlib",
-            ]),
+            ], settings: strict + inlined),
         // The failpoints of a node with threads.
         library("Injection", ["Base", "Failpoints"]),
         // 3: the node as values, RocksDB, HTTP and TLS.

@@ -21,7 +21,8 @@ package enum Operation: Hashable, Sendable {
 /// The commands of a request in their order, and the format of the response.
 package struct CommandRequest: Hashable, Sendable {
     package var commands: [Command]
-    package var answer: AnswerFormat
+    /// An array of one element, so that the many copies of a request retain only one reference.
+    private var boxedAnswer: [AnswerFormat]
     /// The consistency option of a read; nil if none was specified, and the leader responds.
     package var rule: ReadRule?
     /// `timeout_ms`
@@ -29,7 +30,12 @@ package struct CommandRequest: Hashable, Sendable {
 
     package init(commands: [Command], answer: AnswerFormat) {
         self.commands = commands
-        self.answer = answer
+        boxedAnswer = [answer]
+    }
+
+    package var answer: AnswerFormat {
+        @inline(__always) _read { yield boxedAnswer[0] }
+        @inline(__always) _modify { yield &boxedAnswer[0] }
     }
 
     /// Creates an unconditional read of a value.

@@ -195,4 +195,9 @@ package struct ExchangeID: Hashable, Sendable {
         self.generation = generation
         self.stream = stream
     }
+
+    // Hot path: a hash of one word costs half as much as that of three fields.
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(UInt64(slot) << 32 | UInt64(generation ^ UInt32(bitPattern: stream)))
+    }
 }

@@ -88,7 +88,16 @@ package struct ByteCursor: Sendable {
 
 extension Bytes {
     package init(capacity: Int) {
-        self.init(unsafeUninitializedCapacity: capacity) { _, count in count = 0 }
+        self.init()
+        reserveCapacity(capacity)
+    }
+
+    /// Lets `fill` write a few bytes. `init(unsafeUninitializedCapacity:)` costs twice as much.
+    @inlinable package init(count: Int, fill: (UnsafeMutablePointer<UInt8>) -> Void) {
+        self = withUnsafeTemporaryAllocation(of: UInt8.self, capacity: count) { buffer in
+            if let start = buffer.baseAddress { fill(start) }
+            return Self(UnsafeBufferPointer(start: buffer.baseAddress, count: count))
+        }
     }
 
     package mutating func appendUInt64(_ value: UInt64) {

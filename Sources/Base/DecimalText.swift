@@ -47,11 +47,14 @@ extension Bytes {
         // Hot path: the version of every entry of a page. The longest number has 20 digits.
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
             var (rest, start) = (value, digits.count)
+            // Two digits per division of 64 bits.
             while rest > 0 {
-                start -= 1
-                digits[start] = UInt8(ascii: "0") &+ UInt8(truncatingIfNeeded: rest % 10)
-                rest /= 10
+                let pair = UInt8(truncatingIfNeeded: rest % 100)
+                (start, rest) = (start &- 2, rest / 100)
+                digits[start] = UInt8(ascii: "0") &+ pair / 10
+                digits[start &+ 1] = UInt8(ascii: "0") &+ pair % 10
             }
+            if digits[start] == UInt8(ascii: "0") { start += 1 }
             append(contentsOf: UnsafeBufferPointer(rebasing: digits[start...]))
         }
     }

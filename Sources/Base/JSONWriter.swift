@@ -256,14 +256,14 @@ enum JSONEscapes {
                 let word = source.loadUnaligned(fromByteOffset: taken, as: UInt64.self)
                 target.storeBytes(of: word, toByteOffset: written, as: UInt64.self)
                 let plain = TextScan.escapes(in: word.littleEndian).trailingZeroBitCount >> 3
-                (taken, written) = (taken + plain, written + plain)
+                (taken, written) = (taken &+ plain, written &+ plain)
                 if plain == 8 { continue }
             }
             let byte = source.load(fromByteOffset: taken, as: UInt8.self)
             let letter = letter(of: byte)
             target.storeBytes(
                 of: letter == 0 ? byte : UInt8(ascii: "\\"), toByteOffset: written, as: UInt8.self)
-            (taken, written) = (taken + 1, written + 1)
+            (taken, written) = (taken &+ 1, written &+ 1)
             guard letter != 0 else { continue }
             target.storeBytes(of: letter, toByteOffset: written, as: UInt8.self)
             written += 1

@@ -37,6 +37,8 @@ package enum TextScan {
     /// Well-formed UTF-8 (Unicode, table 3-7): no overlong forms, no surrogates, nothing above
     /// U+10FFFF.
     package static func isUTF8(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        // Most text is ASCII, and the compiler vectorises this loop.
+        guard bytes.reduce(0, |) >= 0x80 else { return true }
         var index = 0
         while index < bytes.count {
             if index + 8 <= bytes.count,

@@ -72,7 +72,7 @@ extension Outcome {
     package var byteCount: Int {
         switch self {
         case .raw(let outcome): outcome.byteCount
-        case .transaction(let outcome): outcome.byteCount
+        case .transaction(let outcome): outcome.results.byteCount
         case .commitStep(let outcome): outcome.byteCount
         case .feed(let outcome): outcome.byteCount
         case .open(let report): report.outcomes.reduce(0) { $0 + $1.byteCount }

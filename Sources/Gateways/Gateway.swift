@@ -330,7 +330,7 @@ package struct Gateway {
         var exchange = CommandExchange(question)
         exchange.reads.distinguishRegions(of: routing.regions)
         let run = exchange.firstRun()
-        let handle = requests.add(exchange)
+        let handle = requests.add(consume exchange)
         if let plan {
             requests[handle]?.run = run
             beginCommit(plan, of: handle, at: now, into: &effects)

@@ -127,7 +127,7 @@ package struct RawScan: Hashable, Sendable {
 /// The commands. `RawTraits` contains the other properties that the node needs.
 package enum RawCommand: Hashable, Sendable {
     case get(Key)
-    case put(RawPut)
+    indirect case put(RawPut)
     case delete(RawDelete)
     // Indirect: otherwise every get and put would have the size of the largest command.
     indirect case compareAndSwap(RawCompareAndSwap)

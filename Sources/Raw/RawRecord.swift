@@ -18,6 +18,11 @@ package enum RawRecord {
     package static func encode(_ value: Bytes, expiresAt: WallTime?) -> Bytes {
         var record = Bytes()
         record.reserveCapacity(value.count + Trailer.expiringCount)
+        append(value, expiresAt: expiresAt, to: &record)
+        return record
+    }
+
+    static func append(_ value: Bytes, expiresAt: WallTime?, to record: inout Bytes) {
         record.append(contentsOf: value)
         if let expiresAt {
             record.appendUInt64(expiresAt.milliseconds)
@@ -25,7 +30,6 @@ package enum RawRecord {
         } else {
             record.append(Trailer.plain)
         }
-        return record
     }
 
     /// The size of the value and its expiry.
@@ -85,9 +89,13 @@ package enum RawSpace {
     package static func key(_ user: Key) -> Key {
         var bytes = Bytes()
         bytes.reserveCapacity(user.bytes.count + 1)
-        bytes.append(prefix)
-        bytes.append(contentsOf: user.bytes)
+        append(user, to: &bytes)
         return Key(bytes)
+    }
+
+    static func append(_ user: Key, to stored: inout Bytes) {
+        stored.append(prefix)
+        stored.append(contentsOf: user.bytes)
     }
 
     package static func range(_ user: KeyRange) -> KeyRange {

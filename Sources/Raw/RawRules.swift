@@ -104,6 +104,8 @@ package enum RawRules {
     private static func store(
         _ key: Key, _ value: Bytes, _ expiresAt: WallTime?, into batch: inout WriteBatch
     ) {
-        batch.put(.raw, RawSpace.key(key), RawRecord.encode(value, expiresAt: expiresAt))
+        batch.put(
+            .raw, key: { RawSpace.append(key, to: &$0) },
+            value: { RawRecord.append(value, expiresAt: expiresAt, to: &$0) })
     }
 }

@@ -50,7 +50,11 @@ package struct GroupCover: Hashable, Sendable {
         _ first: UnsafeRawBufferPointer, through last: UnsafeRawBufferPointer
     ) {
         let (touched, keepsFirst, keepsLast) = arena.withUnsafeBytes { arena in
-            let start = spans.partitionPoint { compareBytes(arena.part($0.last), first) < 0 }
+            func precedes(_ span: Span) -> Bool { compareBytes(arena.part(span.last), first) < 0 }
+            // Ascending keys need no search.
+            let start =
+                spans.last.map(precedes) == true
+                ? spans.count : spans.partitionPoint { precedes($0) }
             var end = start
             while end < spans.count, compareBytes(arena.part(spans[end].first), last) <= 0 {
                 end += 1

@@ -82,6 +82,13 @@ package struct WriteBatch: Hashable, Sendable {
         add(.put, family, key.bytes, value)
     }
 
+    /// The same for a key and a value that are encoded in place. Both functions only append.
+    package mutating func put(
+        _ family: ColumnFamily, key: (inout Bytes) -> Void, value: (inout Bytes) -> Void
+    ) {
+        add(.put, family, key: key, value: value)
+    }
+
     package mutating func delete(_ family: ColumnFamily, _ key: Key) {
         add(.delete, family, key.bytes, [])
     }
@@ -119,10 +126,20 @@ package struct WriteBatch: Hashable, Sendable {
     }
 
     private mutating func add(_ kind: Kind, _ family: ColumnFamily, _ key: Bytes, _ value: Bytes) {
+        add(
+            kind, family, key: { $0.append(contentsOf: key) },
+            value: { $0.append(contentsOf: value) })
+    }
+
+    @inline(__always)
+    private mutating func add(
+        _ kind: Kind, _ family: ColumnFamily, key: (inout Bytes) -> Void,
+        value: (inout Bytes) -> Void
+    ) {
         let start = arena.count
-        arena.append(contentsOf: key)
+        key(&arena)
         let middle = arena.count
-        arena.append(contentsOf: value)
+        value(&arena)
         operations.append(
             Operation(
                 kind: kind, family: family, key: start..<middle, value: middle..<arena.count))

@@ -26,6 +26,11 @@ package struct KeyList: Hashable, Sendable {
     /// Returns the place of a key that the list had already.
     @discardableResult
     package mutating func add(_ key: Key) -> Int? {
+        // The first key of an array costs less than an append.
+        guard !keys.isEmpty else {
+            keys = [key]
+            return nil
+        }
         if let place = place(of: key) { return place }
         if ascends, let last = keys.last, key < last { ascends = false }
         if places == nil, !ascends, keys.count >= Self.keysSearched {

@@ -14,6 +14,9 @@ extension Transaction {
         var needsTimestamp = false
     }
 
+    package static func == (a: Self, b: Self) -> Bool { a.storage == b.storage }
+    package func hash(into hasher: inout Hasher) { hasher.combine(storage) }
+
     package var comparisons: [Comparison] {
         get { storage[0].comparisons }
         _modify { yield &storage[0].comparisons }
@@ -21,12 +24,18 @@ extension Transaction {
 
     package var then: [Operation] {
         get { storage[0].then }
-        _modify { yield &storage[0].then }
+        _modify {
+            summary = nil
+            yield &storage[0].then
+        }
     }
 
     package var otherwise: [Operation] {
         get { storage[0].otherwise }
-        _modify { yield &storage[0].otherwise }
+        _modify {
+            summary = nil
+            yield &storage[0].otherwise
+        }
     }
 
     package var asOf: AsOf {

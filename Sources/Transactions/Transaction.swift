@@ -140,12 +140,23 @@ package struct Transaction: Hashable, Sendable {
     /// All fields are behind one reference, because a request is copied at every step of its way.
     /// An array of one element is such a reference, and is copied before it changes.
     var storage: [Fields]
+    /// nil after a branch has changed.
+    var summary: (kinds: OperationKinds, first: OperationTraits.Label?)?
 
     package init(
         comparisons: [Comparison] = [], then: [Operation], otherwise: [Operation] = [],
         asOf: AsOf = .latest, use: VersionUse.Kind = .named, readSet: ReadSet? = nil,
         identity: TransactionIdentity? = nil
     ) {
+        var kinds = OperationKinds(rawValue: 0)
+        var first: OperationTraits.Label?
+        for operation in then {
+            let traits = operation.traits
+            kinds.formUnion(traits.kinds)
+            first = first ?? traits.label
+        }
+        for operation in otherwise { kinds.formUnion(operation.traits.kinds) }
+        summary = (kinds, first)
         storage = [
             Fields(
                 comparisons: comparisons, then: then, otherwise: otherwise, asOf: asOf, use: use,
@@ -154,16 +165,10 @@ package struct Transaction: Hashable, Sendable {
     }
 
     /// With an identity its outcome is written, if nothing else is.
-    package var isWrite: Bool {
-        identity != nil || hold != nil || then.contains(where: \.isWrite)
-            || otherwise.contains(where: \.isWrite)
-    }
+    package var isWrite: Bool { has(.write) || identity != nil || hold != nil }
 
     /// Whether all it may do frees space, so that it is accepted on a full disk.
-    package var freesSpace: Bool {
-        then.allSatisfy { $0.traits.change != .stores }
-            && otherwise.allSatisfy { $0.traits.change != .stores }
-    }
+    package var freesSpace: Bool { !has(.store) }
 
     /// The size of the values in both branches.
     package var valueBytes: Int {
@@ -172,22 +177,23 @@ package struct Transaction: Hashable, Sendable {
 
     /// Whether it only writes, and whatever was there does not matter.
     package var isBlind: Bool {
-        comparisons.isEmpty && readSet == nil && identity == nil
+        !has(.read) && comparisons.isEmpty && readSet == nil && identity == nil
             && (hold == nil || hold?.purpose == .wait)
-            && then.allSatisfy { !$0.traits.reads }
     }
 
     /// Whether the leader sent it to itself, so that it does not count as a client's.
-    package var isExpiry: Bool { if case .expire? = then.first { true } else { false } }
+    package var isExpiry: Bool { if has(.lone), case .expire? = then.first { true } else { false } }
 
-    package var query: QueryStep? { if case .query(let step)? = then.first { step } else { nil } }
+    package var query: QueryStep? {
+        if has(.lone), case .query(let step)? = then.first { step } else { nil }
+    }
 
     /// Whether it restores an earlier state, for which it reads more than the newest versions.
     package var isUndo: Bool {
         func isUndo(_ operation: Operation) -> Bool {
             if case .undo = operation { true } else { false }
         }
-        return then.contains(where: isUndo) || otherwise.contains(where: isUndo)
+        return has(.lone) && (then + otherwise).contains(where: isUndo)
     }
 
     /// The undo that loads a block of a backup.
@@ -201,7 +207,8 @@ package struct Transaction: Hashable, Sendable {
 
     /// Its key.
     package var pointRead: Key? {
-        guard comparisons.isEmpty, otherwise.isEmpty, then.count == 1, identity == nil, hold == nil,
+        guard !has(.write), comparisons.isEmpty, otherwise.isEmpty, then.count == 1,
+            identity == nil, hold == nil,
             !needsTimestamp, case .latest = asOf, case .get(let key) = then[0]
         else { return nil }
         return key

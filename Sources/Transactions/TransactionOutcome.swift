@@ -215,10 +215,14 @@ package struct TransactionOutcome: Hashable, Sendable {
         self.failure = failure
     }
 
-    package var byteCount: Int { results.reduce(0) { $0 + $1.byteCount } }
+    package var byteCount: Int { results.byteCount }
 
     /// Whether the client may ask for more at the same version.
     package var hasNextPage: Bool {
         results.contains { if case .page(let page) = $0 { page.rest != nil } else { false } }
     }
+}
+
+extension [OperationResult] {
+    package var byteCount: Int { reduce(0) { $0 + $1.byteCount } }
 }

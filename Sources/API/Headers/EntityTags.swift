@@ -9,22 +9,10 @@ package import Transactions
 
 extension Fingerprint {
     /// 32 lower-case hexadecimal digits without quotes, as in JSON.
-    package var tag: Bytes {
-        Bytes(unsafeUninitializedCapacity: 32) { text, count in
-            guard let start = text.baseAddress else { return }
-            writeDigits(to: start)
-            count = 32
-        }
-    }
+    package var tag: Bytes { Bytes(count: 32, fill: writeDigits) }
 
     /// The tag in quotes, as in the ETag field.
-    package var quotedTag: Bytes {
-        Bytes(unsafeUninitializedCapacity: Self.quotedCount) { text, count in
-            guard let start = text.baseAddress else { return }
-            writeQuoted(to: start)
-            count = Self.quotedCount
-        }
-    }
+    package var quotedTag: Bytes { Bytes(count: Self.quotedCount, fill: writeQuoted) }
 
     package static let quotedCount = 34
 
@@ -37,15 +25,22 @@ extension Fingerprint {
 
     // Hot path: once per raw GET.
     private func writeDigits(to text: UnsafeMutablePointer<UInt8>) {
-        for place in 0..<16 {
-            let shift = UInt64(60 - 4 * place)
-            text[place] = Self.digit(high >> shift & 15)
-            text[16 + place] = Self.digit(low >> shift & 15)
-        }
+        let words = (
+            Self.digits(high >> 32), Self.digits(high), Self.digits(low >> 32), Self.digits(low)
+        )
+        UnsafeMutableRawPointer(text).storeBytes(
+            of: words, as: (UInt64, UInt64, UInt64, UInt64).self)
     }
 
-    private static func digit(_ value: UInt64) -> UInt8 {
-        UInt8(truncatingIfNeeded: value) &+ (value < 10 ? 0x30 : 0x57)
+    /// The eight digits of the lower half. It gives each its own byte, and converts all at once.
+    private static func digits(_ value: UInt64) -> UInt64 {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        var spread = value & 0xFFFF_FFFF
+        spread = (spread | spread << 16) & 0x0000_FFFF_0000_FFFF
+        spread = (spread | spread << 8) & 0x00FF_00FF_00FF_00FF
+        spread = (spread | spread << 4) & 0x0F0F_0F0F_0F0F_0F0F
+        let letters: UInt64 = ((spread + ones * 6) >> 4) & ones
+        return (spread + ones * 0x30 + letters * 0x27).bigEndian
     }
 
     /// Returns nil unless the tag has 32 lower-case hexadecimal digits, because tags are compared

@@ -18,16 +18,15 @@ package struct RequestNames: Sendable {
 
     package mutating func next() -> Bytes {
         count += 1
-        return Bytes(unsafeUninitializedCapacity: 2 * Self.digits + 1) { buffer, length in
+        return Bytes(count: 2 * Self.digits + 1) { buffer in
             Self.write(prefix, to: buffer, at: 0)
             buffer[Self.digits] = UInt8(ascii: "-")
             Self.write(count, to: buffer, at: Self.digits + 1)
-            length = 2 * Self.digits + 1
         }
     }
 
     private static func write(
-        _ number: UInt64, to buffer: UnsafeMutableBufferPointer<UInt8>, at start: Int
+        _ number: UInt64, to buffer: UnsafeMutablePointer<UInt8>, at start: Int
     ) {
         for index in 0..<digits {
             let digit = Int(number >> UInt64((digits - 1 - index) * 5) & 31)

@@ -154,7 +154,7 @@ package struct Router: Sendable {
         case .page: return .service(.page(try PageRequest(tail: tail)))
         case .unknown: throw Problem(.routeNotFound, "Nothing is here.")
         }
-        return try complete(made, route, request, fields, conditions, &timeout)
+        return try complete(consume made, route, request, fields, conditions, &timeout)
     }
 
     /// Adds the common parameters to a request for keys. Only a valid request changes the timeout.

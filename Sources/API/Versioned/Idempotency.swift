@@ -117,7 +117,7 @@ extension CommandRequest {
     package mutating func date(
         _ now: WallTime, in cluster: String, among levels: ClusterLevel
     ) -> Problem? {
-        guard case .versioned = answer.lane, let identity = transaction?.identity,
+        guard let identity = transaction?.identity, case .versioned = answer.lane,
             !levels.hasStore(below: .services)
         else { return nil }
         answer.receivedAt = now

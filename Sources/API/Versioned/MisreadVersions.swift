@@ -16,7 +16,7 @@ extension CommandRequest {
     /// A node whose clock was never set issues versions of 1970 itself, so it refuses none.
     // Hot path: every request for keys, as far as the guard.
     package func misreadVersion(at now: WallTime) -> Problem? {
-        guard case .versioned = answer.lane, let transaction,
+        guard let transaction, case .versioned = answer.lane,
             now.milliseconds >= Self.unixTime * 1_000
         else { return nil }
         if case .version(let version) = transaction.asOf {
@@ -30,7 +30,8 @@ extension CommandRequest {
         {
             return Self.problem(version, at: Place.body.pointer(to: FieldName.readVersion.text))
         }
-        if case .undo(let undo)? = transaction.then.first, let until = undo.until,
+        if transaction.isUndo, case .undo(let undo)? = transaction.then.first,
+            let until = undo.until,
             Self.isMisread(until, from: 1)
         {
             return Self.problem(until, at: Place.body.pointer(to: FieldName.until.text))

@@ -206,13 +206,14 @@ extension JSONWriter {
     /// The members of the response to a batch.
     mutating func write(_ outcomes: [Outcome], of request: CommandRequest) {
         var failed = 0
+        var writer = VersionedWriter(answer: request.answer, version: .zero)
         name("results")
         beginArray()
         for (command, outcome) in zip(request.commands, outcomes) {
             beginObject()
             switch outcome.result(of: command.transaction) {
             case .success(let outcome) where outcome.mismatch == nil:
-                var writer = VersionedWriter(answer: request.answer, version: outcome.version)
+                writer.version = outcome.version
                 if let operation = command.transaction?.then.first {
                     writer.writeResult(outcome.results[0], of: operation, to: &self)
                 }
@@ -278,6 +279,7 @@ extension Command {
 extension Outcome {
     fileprivate func result(of transaction: Transaction?) -> Result<TransactionOutcome, Problem> {
         switch self {
+        case .transaction(let outcome) where outcome.failure == nil: .success(outcome)
         case .transaction(let outcome):
             Problem(outcome.failure, of: transaction).map { .failure($0) } ?? .success(outcome)
         case .refused(.versionUnknown(let now)) where transaction?.asOf.isTime == true:

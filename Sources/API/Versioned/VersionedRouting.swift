@@ -170,10 +170,13 @@ extension Router {
         try Self.readBody(request, allowed: FieldNames(.operations)) {
             (body, fields) throws(Problem) in
             var commands: [Command] = []
+            let conditions = FieldNames(.ifAbsent, .ifVersion)
             try Self.forEachOperation(of: body, .operations, fields, inTransaction: false) {
                 (operation, fields) throws(Problem) in
                 let comparisons =
-                    if let key = operation.key, operation.isWrite {
+                    if !fields.names.isDisjoint(with: conditions), let key = operation.key,
+                        operation.isWrite
+                    {
                         try fields.versionConditions(on: key)
                     } else {
                         [] as [Transaction.Comparison]

@@ -9,7 +9,7 @@ struct VersionedWriter {
 
     let answer: AnswerFormat
     /// The version of the transaction.
-    let version: Timestamp
+    var version: Timestamp
     /// The expiries of the values that the operations so far have written. The results of later
     /// reads lack them, because a time to live counts from the commit.
     private var ownExpiries: [Key: WallTime] = [:]

@@ -27,7 +27,7 @@ extension Gateway {
             exchange.worker = nil
             sendOrDefer(run, of: requests.add(exchange), at: now, into: &effects)
         } else {
-            finish(exchange, at: now, into: &effects)
+            finish(consume exchange, at: now, into: &effects)
         }
     }
 

@@ -79,7 +79,7 @@ extension Gateway {
             method: context.method, route: context.route, status: response.status,
             code: response.problem, failure: failure, requestID: context.requestID,
             nanoseconds: duration, responseBytes: response.body.count)
-        effects.append(.respond(context.exchange, response, record))
+        effects.append(.respond(context.exchange, consume response, record))
     }
 
     // MARK: Requests that the host answers

@@ -2,22 +2,23 @@
 ///
 /// Removal frees a place for the next item and raises the place's generation, so that a late
 /// completion that names a removed item finds nothing instead of another item. No allocation once
-/// it has grown. Its parts are internal and not private, so that the compiler may
-/// specialise it for other targets. Otherwise it would cost ten times as much.
+/// it has grown. It is inlinable, because unspecialised it would cost ten times as much.
+@usableFromInline
 package struct Slab<Item: Sendable>: Sendable {
+    @usableFromInline
     package struct Handle: Hashable, Sendable {
-        package var index: UInt32
-        package var generation: UInt32
+        @usableFromInline package var index: UInt32
+        @usableFromInline package var generation: UInt32
 
-        init(index: UInt32, generation: UInt32) {
+        @inlinable init(index: UInt32, generation: UInt32) {
             self.index = index
             self.generation = generation
         }
 
         /// The handle as one number, and back.
-        package var number: UInt64 { UInt64(generation) << 32 | UInt64(index) }
+        @inlinable package var number: UInt64 { UInt64(generation) << 32 | UInt64(index) }
 
-        package init(number: UInt64) {
+        @inlinable package init(number: UInt64) {
             index = UInt32(truncatingIfNeeded: number)
             generation = UInt32(truncatingIfNeeded: number >> 32)
         }
@@ -26,11 +27,11 @@ package struct Slab<Item: Sendable>: Sendable {
     /// The first place is always empty, and stands for every stale handle.
     ///
     /// `@unchecked Sendable`: like the buffer of an array, it changes only while it has one owner.
-    final class Places: @unchecked Sendable {
-        let items: UnsafeMutablePointer<Item?>
-        let capacity: Int
+    @usableFromInline final class Places: @unchecked Sendable {
+        @usableFromInline let items: UnsafeMutablePointer<Item?>
+        @usableFromInline let capacity: Int
 
-        init(capacity: Int, copying other: Places? = nil) {
+        @inlinable init(capacity: Int, copying other: Places? = nil) {
             self.capacity = capacity
             items = .allocate(capacity: capacity)
             items.initialize(repeating: nil, count: capacity)
@@ -38,20 +39,19 @@ package struct Slab<Item: Sendable>: Sendable {
             withExtendedLifetime(other) { items.update(from: other.items, count: other.capacity) }
         }
 
-        deinit { items.deinitialize(count: capacity).deallocate() }
+        @inlinable deinit { items.deinitialize(count: capacity).deallocate() }
     }
 
-    var places = Places(capacity: 1)
-    var generations: [UInt32] = []
-    var free: [UInt32] = []
-    package private(set) var count = 0
+    @usableFromInline var places = Places(capacity: 1)
+    @usableFromInline var generations: [UInt32] = []
+    @usableFromInline var free: [UInt32] = []
+    @inlinable package var count: Int { generations.count - free.count }
 
-    package init() {}
+    @inlinable package init() {}
 
-    package var isEmpty: Bool { count == 0 }
+    @inlinable package var isEmpty: Bool { count == 0 }
 
-    package mutating func insert(_ item: consuming Item) -> Handle {
-        count += 1
+    @inlinable package mutating func insert(_ item: consuming Item) -> Handle {
         let index = free.popLast() ?? UInt32(generations.count)
         if index == generations.count { generations.append(0) }
         if generations.count == places.capacity {
@@ -63,46 +63,45 @@ package struct Slab<Item: Sendable>: Sendable {
     }
 
     /// A free place has a generation that no handle has received yet.
-    @inline(__always)
+    @inlinable @inline(__always)
     package func contains(_ handle: Handle) -> Bool {
         Int(handle.index) < generations.count && generations[Int(handle.index)] == handle.generation
     }
 
     /// The item; nil if the handle is stale. Change it only by optional chaining.
     // Hot path: `_read` and `_modify` would allocate a frame on each call, and `get` would copy.
-    package subscript(_ handle: Handle) -> Item? {
+    @inlinable package subscript(_ handle: Handle) -> Item? {
         @inline(__always) unsafeAddress { address(of: handle) }
         @inline(__always) unsafeMutableAddress { ownAddress(of: handle) }
     }
 
     /// For the accessors of a subscript, during which the slab cannot change.
-    @inline(__always)
+    @inlinable @inline(__always)
     package func address(of handle: Handle) -> UnsafePointer<Item?> {
         UnsafePointer(places.items + (contains(handle) ? Int(handle.index) + 1 : 0))
     }
 
-    @inline(__always)
+    @inlinable @inline(__always)
     package mutating func ownAddress(of handle: Handle) -> UnsafeMutablePointer<Item?> {
         if !isKnownUniquelyReferenced(&places) { unshare() }
         return UnsafeMutablePointer(mutating: address(of: handle))
     }
 
-    @inline(never)
+    @inlinable @inline(never)
     mutating func unshare() { places = Places(capacity: places.capacity, copying: places) }
 
-    @discardableResult
+    @inlinable @discardableResult
     package mutating func remove(_ handle: Handle) -> Item? {
         guard let item = self[handle].take() else { return nil }
         generations[Int(handle.index)] &+= 1
         free.append(handle.index)
-        count -= 1
         return item
     }
 
     /// Every handle in use, in the order of their places.
-    package var handles: [Handle] { handles { _ in true } }
+    @inlinable package var handles: [Handle] { handles { _ in true } }
 
-    @inline(__always)
+    @inlinable @inline(__always)
     package func handles(where isWanted: (Item) -> Bool) -> [Handle] {
         guard count > 0 else { return [] }
         return generations.indices.compactMap { index in

@@ -21,39 +21,40 @@ extension Region {
     ) {
         guard has(.refusedIsWritten) else { return }
         let task = WriteTask(command, at: place, in: slot, until: .distantFuture)
-        admit(shard.writes.insert(task), command, at: now, on: &shard)
+        admit(shard.work.writes.insert(task), command, at: now, on: &shard)
     }
 
     @inline(__always)
     mutating func injectBug(
         afterDeciding write: WriteTask.Handle, _ outcome: Outcome, on shard: inout ShardState
     ) {
-        if has(.answeredBeforeDurable), let place = shard.writes[write]?.place {
+        if has(.answeredBeforeDurable), let place = shard.work.writes[write]?.place {
             complete(place, outcome, on: &shard)
         }
-        if has(.latchReleasedEarly), let hold = shard.writes[write]?.pass.latches.take() {
+        if has(.latchReleasedEarly), let hold = shard.work.writes[write]?.pass.latches.take() {
             shard.work.release(hold, of: write)
         }
     }
 
     @inline(__always)
     func injectBug(beforeAnsweringUnchanged write: WriteTask.Handle, on shard: inout ShardState) {
-        guard has(.failedConditionKeepsLatch), case .raw? = shard.writes[write]?.command else {
+        guard has(.failedConditionKeepsLatch), case .raw? = shard.work.writes[write]?.command else {
             return
         }
-        shard.writes[write]?.pass.latches = nil
+        shard.work.writes[write]?.pass.latches = nil
     }
 
     @inline(__always)
     func injectBug(beforeWithdrawing write: WriteTask.Handle, on shard: inout ShardState) {
-        if has(.withdrawnKeepsLatch), case .raw? = shard.writes[write]?.command,
-            shard.writes[write]?.pass.latches?.isQueued == false
+        if has(.withdrawnKeepsLatch), case .raw? = shard.work.writes[write]?.command,
+            shard.work.writes[write]?.pass.latches?.isQueued == false
         {
-            shard.writes[write]?.pass.latches = nil
+            shard.work.writes[write]?.pass.latches = nil
         }
-        if has(.withdrawnDeleteKeepsRange), case .raw(.deleteRange)? = shard.writes[write]?.command
+        if has(.withdrawnDeleteKeepsRange),
+            case .raw(.deleteRange)? = shard.work.writes[write]?.command
         {
-            shard.writes.remove(write)
+            shard.work.writes.remove(write)
         }
     }
 
@@ -61,7 +62,7 @@ extension Region {
     mutating func injectBugAfterSettling(on shard: inout ShardState) {
         guard has(.firstCompletionForAll) else { return }
         for write in proposals.idsInFlight.flatMap({ proposals[$0]?.writes ?? [] }) {
-            guard let task = shard.writes[write], let outcome = task.outcome else { continue }
+            guard let task = shard.work.writes[write], let outcome = task.outcome else { continue }
             complete(task.place, outcome, on: &shard)
         }
     }

@@ -92,7 +92,10 @@ struct Region {
     /// The size of the writes that are decided and not applied.
     @inline(__always)
     var decidedBytes: Int {
-        proposals.bytesInFlight + proposals.nextByteCount + (leadership?.oracle.decidedBytes ?? 0)
+        mutating get {
+            proposals.bytesInFlight + proposals.nextByteCount
+                + (leadership?.oracle.decidedBytes ?? 0)
+        }
     }
 
     @inline(__always)

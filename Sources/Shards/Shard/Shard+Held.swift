@@ -10,7 +10,7 @@ extension Shard {
     /// Describes one resource that is still held; nil if there is none.
     package var heldResource: String? {
         if !state.requests.isEmpty { return "\(state.requests.count) requests" }
-        if !state.writes.isEmpty { return "\(state.writes.count) writes" }
+        if !state.work.writes.isEmpty { return "\(state.work.writes.count) writes" }
         // The leader starts searches for old and expired versions by itself; no client waits.
         let clientReads = state.reads.handles.count { handle in
             switch state.reads[handle] {

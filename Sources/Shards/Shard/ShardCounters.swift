@@ -161,8 +161,7 @@ extension Command {
 extension Transaction {
     /// A transaction with one operation counts as that, like a request for a raw key.
     fileprivate var operation: ShardCounters.Operation {
-        guard then.count == 1, readSet == nil else { return .transaction }
-        return switch then[0].traits.label {
+        switch label {
         case .get: .get
         case .put: .put
         case .delete: .delete

@@ -80,11 +80,6 @@ struct ShardState {
         self.settings = settings
     }
 
-    var writes: Slab<WriteTask> {
-        @inline(__always) _read { yield work.writes }
-        @inline(__always) _modify { yield &work.writes }
-    }
-
     /// Since when the log's syncs are slow. All cores share the log.
     var slowSince: Instant? { syncPace.slowSince ?? store.demands.slowSince }
 
@@ -128,7 +123,7 @@ struct ShardState {
     }
 
     func region(of write: WriteTask.Handle) -> RegionSlot {
-        writes[write]?.region ?? RegionTable.firstSlot
+        work.writes[write]?.region ?? RegionTable.firstSlot
     }
 
     func region(ofRead token: ReadToken) -> RegionSlot {
@@ -210,8 +205,8 @@ struct ShardState {
     }
 
     mutating func send(_ body: Envelope.Body, to unit: UnitAddress) {
-// A gateway gets replies and notices in their order.
-if unit.unit == .gateway, unit.store == nil { replies.send(into: &effects) }
+        // A gateway gets replies and notices in their order.
+        if unit.unit == .gateway, unit.store == nil { replies.send(into: &effects) }
         effects.append(.send(Envelope(from: address, to: unit, body: body)))
     }
 

@@ -148,6 +148,7 @@ extension Command {
         if case .raw = self { return true }
         if case .commitStep(.prewrite) = self { return true }
         guard case .transaction(let transaction) = self else { return false }
+        if !transaction.hasLoneOperation, !transaction.then.isEmpty { return true }
         switch transaction.then.first ?? transaction.otherwise.first {
         case .expire?, .inspect?, .configure?: return false
         case nil: return !transaction.comparisons.isEmpty

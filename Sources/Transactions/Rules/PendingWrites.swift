@@ -132,11 +132,13 @@ package struct PendingWrites: Hashable, Sendable {
     ) {
         if let encoded { batch.append(encoded.batch.withKeys(at: version)) }
         for (key, write) in zip(order, values) {
-            let stored = VersionedSpace.key(key, at: version)
+            var stored: Key { VersionedSpace.key(key, at: version) }
             switch write {
             case .put(let value, let expiry):
                 let expiresAt = expiry.time(from: version.wall)
-                batch.put(.raw, stored, VersionRecord.encode(value, expiresAt: expiresAt))
+                batch.put(
+                    .raw, key: { VersionedSpace.append(key, at: version, to: &$0) },
+                    value: { VersionRecord.append(value, expiresAt: expiresAt, to: &$0) })
                 guard let expiresAt else { continue }
                 let entry = ExpiryIndex.key(stored.bytes, expiresAt: expiresAt, in: records)
                 batch.put(.raw, entry, ExpiryIndex.record)

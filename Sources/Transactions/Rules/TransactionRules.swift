@@ -45,8 +45,8 @@ package struct TransactionDecision: Hashable, Sendable {
             }
         }
         var outcome = TransactionOutcome(version: version, mismatch: mismatch, results: results)
-        outcome.conflicts = conflicts
-        outcome.failure = failure
+        if !conflicts.isEmpty { outcome.conflicts = conflicts }
+        if let failure { outcome.failure = failure }
         return outcome
     }
 }

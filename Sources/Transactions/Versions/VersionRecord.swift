@@ -41,11 +41,15 @@ package enum VersionRecord {
 
     package static func encode(_ value: Bytes, expiresAt: WallTime?) -> Bytes {
         var record = Bytes(capacity: value.count + expiryCount + trailerCount)
+        append(value, expiresAt: expiresAt, to: &record)
+        return record
+    }
+
+    static func append(_ value: Bytes, expiresAt: WallTime?, to record: inout Bytes) {
         record.append(contentsOf: value)
         if let expiresAt { record.appendUInt64(expiresAt.milliseconds) }
         record.append(expiresAt == nil ? Kind.plain : Kind.expiring)
         record.append(0)
-        return record
     }
 
     /// Whether it is a deletion or an expiry record.

@@ -57,6 +57,12 @@ package enum VersionedSpace {
         key(prefix(of: user), at: version)
     }
 
+    static func append(_ user: Key, at version: Timestamp, to stored: inout Bytes) {
+        stored.append(prefix)
+        append(user.bytes, to: &stored)
+        stored.appendUInt64(~version.rawValue)
+    }
+
     static func key(_ prefix: consuming Bytes, at version: Timestamp) -> Key {
         var stored = prefix
         stored.appendUInt64(~version.rawValue)

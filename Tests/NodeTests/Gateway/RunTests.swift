@@ -25,7 +25,8 @@ import Testing
     @Test func aMemberThatWaitsFailsOrIsCancelledLeavesTheOthersAlone() {
         var host = NodeHost()
         let lock = #"{"ops":[{"op":"get","key":"held","lock":true}]}"#
-        #expect(host.run(.post, "/v1/txns", lock, [.contentType: "application/json"])?.status == 201)
+        let begun = host.run(.post, "/v1/txns", lock, [.contentType: "application/json"])
+        #expect(begun?.status == 201)
         let sent = [
             host.send(.put, "/v1/kv/held", "v"), host.send(.put, "/v1/kv/a", "v", [.ifMatch: "*"]),
             host.send(.put, "/v1/kv/b", "v"), host.send(.put, "/v1/kv/c", "v"),

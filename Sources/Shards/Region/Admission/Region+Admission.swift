@@ -25,10 +25,10 @@ extension Region {
                 complete(place, outcome, on: &shard)
                 continue
             }
-            let write = shard.writes.insert(
+            let write = shard.work.writes.insert(
                 WriteTask(command, at: place, in: slot, until: request.deadline))
             shard.requests[handle]?.commands[index] = .writing(write)
-            if request.lacksTickets { shard.writes[write]?.waitsWithoutTicket = true }
+            if request.lacksTickets { shard.work.writes[write]?.waitsWithoutTicket = true }
             if !letsWait(write, command, at: now) { admit(write, command, at: now, on: &shard) }
         }
     }
@@ -57,7 +57,7 @@ extension Region {
     mutating func resume(
         _ write: WriteTask.Handle, isLatched: Bool, at now: Now, on shard: inout ShardState
     ) {
-        guard let command = shard.writes[write]?.command else { return }
+        guard let command = shard.work.writes[write]?.command else { return }
         guard isLatched else { return admit(write, command, at: now, on: &shard) }
         let turn = admission.resume(write, command, on: &shard.work)
         proceed(write, command, turn, at: now, on: &shard)
@@ -122,7 +122,7 @@ extension Region {
     mutating func abandon(
         _ write: WriteTask.Handle, _ refusal: Refusal, at now: Now, on shard: inout ShardState
     ) {
-        guard let command = shard.writes[write]?.command else { return }
+        guard let command = shard.work.writes[write]?.command else { return }
         answer(write, shard.refuse(command, refusal), at: now, on: &shard)
     }
 
@@ -130,7 +130,7 @@ extension Region {
     mutating func answer(
         _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now, on shard: inout ShardState
     ) {
-        guard let place = shard.writes[write]?.place else { return }
+        guard let place = shard.work.writes[write]?.place else { return }
         if admission.keyLocks.isEmpty {
             complete(place, outcome, on: &shard)
         } else {
@@ -142,7 +142,7 @@ extension Region {
 
     /// The client has gone. A write whose rule waits for a read ends when that returns.
     mutating func giveUp(_ write: WriteTask.Handle, on shard: inout ShardState) -> Outcome {
-        guard let task = shard.writes[write] else { return .refused(.deadlineExceeded) }
+        guard let task = shard.work.writes[write] else { return .refused(.deadlineExceeded) }
         switch task.state {
         case .atDisk: return .refused(rules.refusalOfWriteAtDisk)
         case .reading where task.isEndingLock && rules.completesBegunSteps:

@@ -37,7 +37,9 @@ extension Region {
     }
 
     var writesIndex: Bool {
-        isOracle ? leadership?.time.writesIndex == true : unapplied.isIndexGranted
+        mutating get {
+            isOracle ? leadership?.time.writesIndex == true : unapplied.isIndexGranted
+        }
     }
 
     /// Adds the records of the index to the next entry, which is complete.

@@ -61,8 +61,10 @@ extension Region {
 
     /// Whether the next leader would keep every version that this one holds.
     var areHoldsRecorded: Bool {
-        guard let entry = leadership?.cleanup.entryOfHolds else { return true }
-        return entry <= proposals.settledThrough
+        mutating get {
+            guard let entry = leadership?.cleanup.entryOfHolds else { return true }
+            return entry <= proposals.settledThrough
+        }
     }
 
     /// Keeps a version that a client reads from being removed.

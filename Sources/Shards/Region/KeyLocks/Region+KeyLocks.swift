@@ -14,7 +14,8 @@ extension Region {
     mutating func turnAtKeyLocks(
         _ write: WriteTask.Handle, _ command: Command, at now: Now, on shard: inout ShardState
     ) -> Admission.Turn? {
-        guard let work = command.work, let task = shard.writes[write], !admission.hasLetIn(task)
+        guard let work = command.work, let task = shard.work.writes[write],
+            !admission.hasLetIn(task)
         else { return nil }
         guard !work.isExpiry, work.restoringUndo == nil else { return nil }
         let isTaker = work.hold?.purpose == .take
@@ -42,7 +43,7 @@ extension Region {
             guard work.identity != nil, work.hold == nil, command.kind == .transaction else {
                 return .answered(.commitStep(.held(key)))
             }
-            shard.writes[write]?.heldKey = key
+            shard.work.writes[write]?.heldKey = key
             return nil
         case .timedOut(let key):
             return .answered(isTaker ? .commitStep(.held(key)) : .refused(.keyLocked(key)))
@@ -69,7 +70,7 @@ extension Region {
             return .refused(.dismissed)
         }
         // The next waiter need not wait for the release by the coordinator.
-        if case .transaction = outcome, let hold = shard.writes[write]?.command.hold,
+        if case .transaction = outcome, let hold = shard.work.writes[write]?.command.hold,
             hold.purpose == .commit || hold.purpose == .pass
         {
             admission.keyLocks.release(hold.holder, on: &shard.work)

@@ -86,7 +86,7 @@ extension Region {
     /// A write that waits for a reader thread must not continue after a thaw, without its claims.
     /// Those in the queues of `KeyLocks` hold nothing, and are dismissed with the freeze.
     private func isWritingNothing(on shard: ShardState) -> Bool {
-        let writes = shard.writes
+        let writes = shard.work.writes
         return !hasNext && proposals.countInFlight == 0 && status.isSettled
             && !writes.handles.contains {
                 writes[$0]?.region == slot && !admission.keyLocks.isQueued($0)
@@ -104,7 +104,7 @@ extension Region {
     /// Gives a read whose keys end inside this region marks that match no other, so that it begins
     /// again by a newer map. History otherwise: (1) a count reads the first region, (2) that merges
     /// with the second, and one entry deletes keys of both, (3) the count reads the second.
-    func withInnerMarks(_ outcome: Outcome, of command: Command) -> Outcome {
+    mutating func withInnerMarks(_ outcome: Outcome, of command: Command) -> Outcome {
         guard case .rangeDeletion(let step) = command,
             case .rangeDeletion(.marks(var marks)) = outcome, isNumbered
         else { return outcome }

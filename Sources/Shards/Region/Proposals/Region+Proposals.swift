@@ -35,8 +35,8 @@ extension Region {
     mutating func joinNext(
         _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now, on shard: inout ShardState
     ) {
-        shard.writes[write]?.outcome = outcome
-        shard.writes[write]?.state = .atDisk
+        shard.work.writes[write]?.outcome = outcome
+        shard.work.writes[write]?.state = .atDisk
         proposals.join(write, at: now.instant)
     }
 
@@ -125,19 +125,25 @@ extension Region {
         on shard: inout ShardState
     ) {
         for write in writes {
-            guard let task = shard.writes[write], let decided = task.outcome else { continue }
+            guard let command = shard.work.writes[write]?.command,
+                let place = shard.work.writes[write]?.place,
+                let decided = shard.work.writes[write]?.outcome
+            else { continue }
             let outcome = refusal.map { .refused($0) } ?? decided
-            shard.counters.count(task.command, outcome)
-            if case .restore(let step) = task.command { settle(step, isApplied: refusal == nil) }
+            shard.counters.count(command, outcome)
+            if case .restore(let step) = command { settle(step, isApplied: refusal == nil) }
             if refusal == nil {
-                switch task.command {
-                case .commitStep(let step): noteApplied(step, task, at: now, on: &shard)
+                switch command {
+                case .commitStep(let step):
+                    if let task = shard.work.writes[write] {
+                        noteApplied(step, task, at: now, on: &shard)
+                    }
                 case .rangeDeletion: deletionStepApplied(at: now, on: &shard)
                 case .raw, .transaction, .feed, .restore, .open: break
                 }
             }
             // Entries are applied in log order, so the version only rises.
-            if version > 0 { shard.requests[task.place.request]?.version = version }
+            if version > 0 { shard.requests[place.request]?.version = version }
             answer(write, outcome, at: now, on: &shard)
         }
     }

@@ -255,8 +255,8 @@ extension Region {
         case .decide(let write), .countRange(let write):
             time.mayBeClosed = false
             if case .countRange = pending { time.rule = .clock }
-            shard.writes[write]?.read = handle
-            shard.writes[write]?.term = term
+            shard.work.writes[write]?.read = handle
+            shard.work.writes[write]?.term = term
         }
         shard.effects.append(.read(handle.number, read, view, rules.timeOfDiskRead(time)))
     }

@@ -17,7 +17,7 @@ extension Region {
 
     /// Refuses a write of closed keys, and a block of any other attempt than the closing one.
     // Hot path: every write, as far as the second guard.
-    func refusalOfRestore(ofWrite command: Command) -> Refusal? {
+    mutating func refusalOfRestore(ofWrite command: Command) -> Refusal? {
         if let load = command.load { return refusal(ofLoad: load) }
         guard restores.isActive, rules.restoresCloseKeys else { return nil }
         if restores.closes(command) { return .restoring }
@@ -133,7 +133,7 @@ extension Region {
     mutating func decide(
         _ step: RestoreStep, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
-        guard let task = shard.writes[write] else { return }
+        guard let task = shard.work.writes[write] else { return }
         if let refusal = refusalToDecide(on: shard) ?? range.refusal(ofWrite: task.command) {
             return abandon(write, refusal, at: now, on: &shard)
         }
@@ -235,7 +235,7 @@ extension Region {
     mutating func loadCompared(
         _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now, on shard: inout ShardState
     ) {
-        guard let task = shard.writes[write],
+        guard let task = shard.work.writes[write],
             case .restore(.load(let keys, _, let dryRun)) = task.command
         else { return }
         if let refusal = refusalAfterWait(of: task, goesOnAlone: false, shard) {

@@ -85,7 +85,7 @@ extension Region {
         case .prewrite(let write, let decision):
             settleWithTimestamp(write, .stepped(decision), at: now, on: &shard)
         case .decide(let write):
-            shard.writes[write]?.attempt.noteTime()
+            shard.work.writes[write]?.attempt.noteTime()
             decideTransaction(write, at: now, on: &shard)
         case .read(let handle): read(handle, with: grant, at: now, on: &shard)
         case .expiries: searchExpiries(at: now, on: &shard)
@@ -99,7 +99,7 @@ extension Region {
         on shard: inout ShardState
     ) {
         guard mayDecide else { return abandon(write, .noLeader, at: now, on: &shard) }
-        shard.writes[write]?.attempt.noteTimestamp()
+        shard.work.writes[write]?.attempt.noteTimestamp()
         settle(write, ruling, at: now, on: &shard)
     }
 

@@ -45,9 +45,13 @@ extension Region {
     // MARK: The record
 
     /// The time up to which this leader's applied record covers expiries and timestamps.
-    var recordedStart: WallTime { leadership?.time.record.start ?? WallTime(milliseconds: 0) }
+    var recordedStart: WallTime {
+        mutating get { leadership?.time.record.start ?? WallTime(milliseconds: 0) }
+    }
 
-    func decisionTime(at now: Now) -> WallTime { time.ofDecision(recorded: recordedStart, at: now) }
+    mutating func decisionTime(at now: Now) -> WallTime {
+        time.ofDecision(recorded: recordedStart, at: now)
+    }
 
     mutating func namedVersion(
         of transaction: Transaction, at now: Now
@@ -60,7 +64,7 @@ extension Region {
     }
 
     /// A timestamp is returned once the data contains a bound that is not lower, and all holds.
-    func isRecorded(_ version: Timestamp) -> Bool {
+    mutating func isRecorded(_ version: Timestamp) -> Bool {
         guard areHoldsRecorded else { return false }
         return !isOracle || leadership?.time.covers(version.wall) != false || !rules.recordsBound
     }

@@ -80,7 +80,7 @@ extension Region {
         proposals.add { $0.append(decision.batch) }
         noteFinish(decision)
         injectBug(afterStepOf: id)
-        shard.writes[write]?.attempt.noteStored(decision)
+        shard.work.writes[write]?.attempt.noteStored(decision)
         joinNext(write, outcome, at: now, on: &shard)
     }
 

@@ -14,24 +14,27 @@ extension Region {
     mutating func decideTransaction(
         _ write: WriteTask.Handle, by wall: WallTime? = nil, at now: Now, on shard: inout ShardState
     ) {
-        guard let task = shard.writes[write] else { return }
+        // Hot path: a copy of the whole task would retain all its references.
+        guard var command = shard.work.writes[write]?.command,
+            let pass = shard.work.writes[write]?.pass,
+            let attempt = shard.work.writes[write]?.attempt
+        else { return }
         if let refusal = refusalToDecide(on: shard) {
             return abandon(write, refusal, at: now, on: &shard)
         }
-        guard admission.hasSeenAllLocks(task.pass) else {
+        guard admission.hasSeenAllLocks(pass) else {
             return abandon(write, .noLeader, at: now, on: &shard)
         }
-        shard.writes[write]?.state = .reading
-        let isUnissued = task.command.readSet.map { $0.version > time.last } ?? false
-        if task.attempt.hasOldTime(isOracle: isOracle), isUnissued || task.command.isUndo {
+        shard.work.writes[write]?.state = .reading
+        let isUnissued = command.readSet.map { $0.version > time.last } ?? false
+        if attempt.hasOldTime(isOracle: isOracle), isUnissued || command.isUndo {
             return awaitTimestamp(for: .decide(write), at: now, on: &shard)
         }
         if isUnissued {
             let refusal = Refusal.versionUnknown(at: time.last.rawValue)
             return refuseWhenConfirmed(write, refusal, at: now, on: &shard)
         }
-        var command = task.command
-        if let hold = command.holdOfWork {
+        if let hold = command.holdOfWork, let task = shard.work.writes[write] {
             guard let checked = checkingLostLocks(hold, of: write, task, at: now, on: &shard) else {
                 return
             }
@@ -40,13 +43,15 @@ extension Region {
         switch command {
         case .commitStep(let step): decide(step, write, at: now, on: &shard)
         case .transaction(var transaction):
-            if task.heldKey != nil { transaction = transaction.searchForRecord }
+            if shard.work.writes[write]?.heldKey != nil {
+                transaction = transaction.searchForRecord
+            }
             if transaction.readSet != nil {
                 transaction.readSet = rules.checkedReads(of: transaction, above: safePoint)
             }
             let wall =
                 wall ?? (transaction.isExpiry ? time.ofCommit(at: now) : decisionTime(at: now))
-            shard.writes[write]?.attempt.noteDecision(by: wall)
+            shard.work.writes[write]?.attempt.noteDecision(by: wall)
             evaluate(transaction, write, by: wall, at: now, on: &shard)
         case .raw, .rangeDeletion, .restore, .feed, .open:
             invariant(false, "only a versioned write has a timestamp")
@@ -132,7 +137,7 @@ extension Region {
         _ write: WriteTask.Handle, _ ruling: TransactionRuling, at now: Now,
         on shard: inout ShardState
     ) {
-        guard let task = shard.writes[write] else { return }
+        guard let task = shard.work.writes[write] else { return }
         let goesOnAlone = task.isEndingLock && rules.completesBegunSteps
         if let refusal = refusalAfterWait(of: task, goesOnAlone: goesOnAlone, shard) {
             return abandon(write, refusal, at: now, on: &shard)
@@ -143,9 +148,10 @@ extension Region {
         if case .conflicting = ruling { shard.counters.conflicts += 1 }
         switch task.attempt.step(after: ruling, isNamed: task.command.isNamed, isOracle: isOracle) {
         case .askForTime: awaitTimestamp(for: .decide(write), at: now, on: &shard)
-        case .commit(let decision):
+        case .commit(let decision) where task.command.isUndo:
             let decision = range.withRestOfUndo(decision, of: task.command)
             commit(decision, of: write, task, at: now, on: &shard)
+        case .commit(let decision): commit(decision, of: write, task, at: now, on: &shard)
         case .store(let decision): store(decision, of: write, task, at: now, on: &shard)
         case .answer(let outcome):
             if outcome.isReplayed { shard.counters.replays += 1 }
@@ -169,7 +175,7 @@ extension Region {
         }
         let writes = !decision.writes.isEmpty || task.command.isNamed
         let end = rules.expiriesAreConflicts ? decision.validUntil : nil
-        switch shard.writes[write]?.attempt.stamp(
+        switch shard.work.writes[write]?.attempt.stamp(
             writes: writes, validUntil: end, from: &time, at: now)
         {
         case .version(let version)? where writes:

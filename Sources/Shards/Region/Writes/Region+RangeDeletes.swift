@@ -18,8 +18,8 @@ extension Region {
                 abandon(write, .noLeader, at: now, on: &shard)
                 continue
             }
-            shard.writes[write]?.state = .reading
-            let read = comparison(for: shard.writes[write]?.command) ?? .countForDelete(range)
+            shard.work.writes[write]?.state = .reading
+            let read = comparison(for: shard.work.writes[write]?.command) ?? .countForDelete(range)
             readElsewhere(read, .countRange(write), at: now, on: &shard)
         }
     }
@@ -27,7 +27,7 @@ extension Region {
     mutating func deleteCounted(
         _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now, on shard: inout ShardState
     ) {
-        guard let task = shard.writes[write], let keys = task.command.rawRange else { return }
+        guard let task = shard.work.writes[write], let keys = task.command.rawRange else { return }
         if case .restore = task.command { return loadCompared(write, outcome, at: now, on: &shard) }
         guard shard.requests.contains(task.place.request) else {
             return admission.leave(write, on: &shard.work)

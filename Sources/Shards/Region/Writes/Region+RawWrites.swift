@@ -21,7 +21,7 @@ extension Region {
         guard command.needsCurrentValue, let key = command.writtenKey else {
             return decide(write, current: nil, at: now, on: &shard)
         }
-        shard.writes[write]?.state = .reading
+        shard.work.writes[write]?.state = .reading
         let read = EngineRead.get(key)
         var time = rules.timeOfCondition(firstTime(at: now))
         // The write has passed the closed ranges.
@@ -57,7 +57,7 @@ extension Region {
         _ write: WriteTask.Handle, current: RawValue?, recordsTime: Bool = false, at now: Now,
         on shard: inout ShardState
     ) {
-        guard let task = shard.writes[write] else { return }
+        guard let task = shard.work.writes[write] else { return }
         guard case .raw(let command) = task.command else {
             return invariant(false, "the read of a versioned write ends with a ruling or a refusal")
         }

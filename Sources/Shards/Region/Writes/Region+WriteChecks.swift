@@ -54,8 +54,7 @@ extension Region {
 
     // MARK: Memory and disk space
 
-    @inline(__always)
-    func hasTooMuchUnsynced(on shard: borrowing ShardState) -> Bool {
+    mutating func hasTooMuchUnsynced(on shard: borrowing ShardState) -> Bool {
         rules.boundsUnsyncedBytes
             && shard.usageOfOthers.backlogBytes + decidedBytes >= settings.unsyncedBytesLimit
     }
@@ -73,7 +72,9 @@ extension Region {
     ) -> Refusal? {
         guard rules.dropsRefusedWrites else { return nil }
         let freesSpace = freesSpace || command.freesSpace
-        if !freesSpace, let shortageOfOthers { return .diskFull(shortageOfOthers) }
+        if !freesSpace, replica?.raft.hasFullFollower == true, let shortageOfOthers {
+            return .diskFull(shortageOfOthers)
+        }
         guard let shortage = shard.disk?.admit(byteCount, storesNothing: freesSpace) else {
             return nil
         }
@@ -88,7 +89,7 @@ extension Region {
     mutating func answerUnchanged(
         _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now, on shard: inout ShardState
     ) {
-        shard.writes[write]?.outcome = outcome
+        shard.work.writes[write]?.outcome = outcome
         if now.instant < standing.leaseEnd || !rules.confirmsFailedConditions {
             return finishUnchanged(write, at: now, on: &shard)
         }
@@ -98,9 +99,9 @@ extension Region {
         guard reads.hasRoomForIndex else {
             return abandon(write, .overloaded(resource: .readerQueue), at: now, on: &shard)
         }
-        shard.writes[write]?.state = .reading
-        shard.writes[write]?.read = nil
-        shard.writes[write]?.term = term
+        shard.work.writes[write]?.state = .reading
+        shard.work.writes[write]?.read = nil
+        shard.work.writes[write]?.term = term
         reads.awaitIndex(.unchangedWrite(write))
     }
 
@@ -119,7 +120,7 @@ extension Region {
 
     /// The read index of such a write was confirmed.
     mutating func confirmed(_ write: WriteTask.Handle, at now: Now, on shard: inout ShardState) {
-        guard let term = shard.writes[write]?.term else { return }
+        guard let term = shard.work.writes[write]?.term else { return }
         // A follower got the index from another leader, which may have accepted later writes.
         guard leads(in: term) else { return abandon(write, .noLeader, at: now, on: &shard) }
         finishUnchanged(write, at: now, on: &shard)
@@ -128,7 +129,7 @@ extension Region {
     private mutating func finishUnchanged(
         _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
-        guard let task = shard.writes[write], let outcome = task.outcome else { return }
+        guard let task = shard.work.writes[write], let outcome = task.outcome else { return }
         shard.counters.count(task.command, outcome)
         injectBug(beforeAnsweringUnchanged: write, on: &shard)
         answer(write, outcome, at: now, on: &shard)

@@ -97,7 +97,7 @@ extension Shard {
     private func isAtRest(_ slot: RegionSlot) -> Bool {
         table.regions[slot].replica?.isAtRest == true
             && !state.requests.handles.contains { state.region(of: $0) == slot }
-            && !state.writes.handles.contains { state.region(of: $0) == slot }
+            && !state.work.writes.handles.contains { state.region(of: $0) == slot }
             && !state.reads.handles.contains { state.region(ofRead: $0.number) == slot }
     }
 }
