@@ -86,9 +86,10 @@ struct RandomHistory {
             return Bytes(repeating: alphabet.randomElement(using: &generator) ?? 0, count: 4096)
         }
         // Keys are compared in words, so some differ only around the end of one.
-let shared = Bytes(repeating: 0x61, count: generator.pick([0, 0, 0, 6, 14]))
-let count = Int.random(in: 0...4, using: &generator)
-return shared + (0..<count).map { _ in alphabet.randomElement(using: &generator) ?? 0 }
+        let shared = Bytes(
+            repeating: 0x61, count: [0, 0, 0, 6, 14].randomElement(using: &generator) ?? 0)
+        let count = Int.random(in: 0...4, using: &generator)
+        return shared + (0..<count).map { _ in alphabet.randomElement(using: &generator) ?? 0 }
     }
 
     /// Few groups with few versions.

@@ -55,6 +55,7 @@ CAUGHT = [
     (words.dropped_error, HOST, "do {\n    try f()\n} catch {\n}\n"),
     (words.dropped_error, HOST, "} catch let error as E {\n    // ignored\n}"),
     (words.forced_try, HOST, "let x = try! f()"),
+    (words.range_tombstone, HOST, "rocksdb_writebatch_delete_range_cf(batch)"),
     (words.unchecked_sharing, HOST, "final class A: @unchecked Sendable {}"),
     (words.unchecked_sharing, HOST, "nonisolated(unsafe) var a = 0"),
     (words.wide_access, PURE, "public struct A {}"),

@@ -75,6 +75,11 @@ def wide_access(file: File) -> list[int]:
     return lines_with(pattern, file.code) if file.is_swift else []
 
 
+def range_tombstone(file: File) -> list[int]:
+    """With insertion hints, a range tombstone corrupts a memtable (facebook/rocksdb#5118)."""
+    return lines_with(r"\brocksdb_\w*delete_range|->DeleteRange\(", file.code)
+
+
 def printing(file: File) -> list[int]:
     """Only the command line prints."""
     if file.is_script or file.target in (None, "martlet", "martlet-sim", "ClientCommands"):
@@ -106,5 +111,5 @@ def vague_name(file: File) -> list[int]:
 RULES: list[Rule] = [
     impure_call, impure_import, floating_point, unstable_hash, unfinished_work, dropped_error,
     forced_try, unchecked_sharing, wide_access, printing, machine_path, foundation_process,
-    command_line, vague_name,
+    command_line, vague_name, range_tombstone,
 ]

@@ -128,5 +128,6 @@ void crocks_speed_up_memtables(rocksdb_options_t *options) {
     object->memtable_factory = std::make_shared<BytewiseSkipLists>();
     // Each kind of record has its own first byte, and its search begins at its last insertion. A
     // commit writes ascending versions between its intents, and would otherwise search for each.
+    // Range tombstones would share these hints (facebook/rocksdb#5118), so none is ever written.
     object->memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(1));
 }

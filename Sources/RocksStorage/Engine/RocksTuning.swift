@@ -183,8 +183,19 @@ struct RocksTuning: ~Copyable {
         if family == .raw {
             crocks_filter_groups(made)
             crocks_speed_up_memtables(made)
+            setDictionary(of: made)
         }
         return made
+    }
+
+    /// Each small block would repeat the names of JSON members, and take up to a third more disk.
+    /// So a table keeps 8 KiB from its first 2 MiB as a dictionary. That is not trained, because
+    /// RocksDB would load the tables of a trained one for each block that it reads.
+    private static func setDictionary(of made: OpaquePointer) {
+        let (defaultWindow, defaultLevel): (Int32, Int32) = (-14, 32767)
+        rocksdb_options_set_compression_options(made, defaultWindow, defaultLevel, 0, 8 << 10)
+        // The samples count towards the cache meanwhile.
+        rocksdb_options_set_compression_options_max_dict_buffer_bytes(made, 2 << 20)
     }
 
     private static func setTableOptions(of made: OpaquePointer, cache: OpaquePointer) {
@@ -203,7 +214,7 @@ struct RocksTuning: ~Copyable {
         rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(table, 1)
         rocksdb_block_based_options_set_pin_top_level_index_and_filter(table, 1)
         // A read beyond the cache spends most of its time on unpacking its block. Blocks of 16 KiB
-        // would take 7 % less disk, and half as much work again for such a read.
+        // would take half as much work again for such a read.
         rocksdb_block_based_options_set_block_size(table, 4 << 10)
         // Small blocks have many entries in the index. Those between two restarts are stored as
         // differences, so that the index stays small enough for the cache.

@@ -12,7 +12,8 @@ import threading
 from .settings import Failure
 
 BLOCK = 100
-BLOCKS = range(10_000, 20_000, BLOCK)
+# Browsers and `fetch` refuse to connect to port 10080.
+BLOCKS = range(10_100, 20_000, BLOCK)
 
 
 def claim_ports():
