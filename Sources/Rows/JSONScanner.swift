@@ -19,6 +19,7 @@ package struct JSONScanner {
     private let base: UnsafeRawPointer
     private let count: Int
     private var checksNested = true
+    private var allowsSpace = true
 
     /// nil for an empty text.
     init?(_ text: UnsafeRawBufferPointer) {
@@ -60,7 +61,7 @@ package struct JSONScanner {
     @inline(__always)
     private func skipSpace(at start: Int) -> Int {
         var offset = start
-        while Self.isSpace(self[offset]) { offset &+= 1 }
+        while Self.isSpace(self[offset]), allowsSpace { offset &+= 1 }
         return offset
     }
 
@@ -130,6 +131,24 @@ package struct JSONScanner {
             return nil
         }
         return start &+ word.utf8CodeUnitCount
+    }
+
+    // MARK: Values of any kind
+
+    /// Whether a text is one value with at most `levels` levels of objects and arrays.
+    static func isValue(
+        _ text: UnsafeRawBufferPointer, levels: Int = Limits.rowDepth, allowsSpace: Bool
+    ) -> Bool {
+        guard var scanner = JSONScanner(text), levels >= 0 else { return false }
+        scanner.allowsSpace = allowsSpace
+        let value = scanner.value(at: scanner.skipSpace(at: 0), depth: Limits.rowDepth - levels)
+        return value.map { scanner.skipSpace(at: $0.end) } == text.count
+    }
+
+    /// The name or the value at an offset. A malformed one takes the rest of the text.
+    static func token(at start: Int, of text: UnsafeRawBufferPointer) -> Token {
+        JSONScanner(text)?.value(at: start, depth: 0)
+            ?? Token(start: start, end: text.count, hasEscapes: false)
     }
 
     // MARK: One level at a time

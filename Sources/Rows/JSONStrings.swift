@@ -21,7 +21,13 @@ enum JSONStrings {
     /// The text between the quotes of a string, without escapes; nil if it has half of a surrogate
     /// pair, which JSON can spell but which is no text.
     static func unescaped(_ content: UnsafeRawBufferPointer) -> Bytes? {
-        var text = Bytes()
+        let (text, isText) = decoded(content)
+        return isText ? text : nil
+    }
+
+    /// The same for any string. Half of a pair gets the three bytes of its number, as in WTF-8.
+    static func decoded(_ content: UnsafeRawBufferPointer) -> (bytes: Bytes, isText: Bool) {
+        var (text, isText) = (Bytes(), true)
         text.reserveCapacity(content.count)
         var offset = 0
         while let escape = content[offset...].firstIndex(of: backslash) {
@@ -39,11 +45,26 @@ enum JSONStrings {
                 value = 0x10000 + ((value - 0xD800) << 10) + (trail - 0xDC00)
                 offset += 6
             }
-            guard let scalar = Unicode.Scalar(value) else { return nil }
+            guard let scalar = Unicode.Scalar(value) else {
+                let (middle, low) = (UInt8(value >> 6 & 0x3F), UInt8(value & 0x3F))
+                text += [0xED, 0x80 | middle, 0x80 | low]
+                isText = false
+                continue
+            }
             UTF8.encode(scalar) { text.append($0) }
         }
         text.append(contentsOf: UnsafeRawBufferPointer(rebasing: content[offset...]))
-        return text
+        return (text, isText)
+    }
+
+    /// Lends the decoded content of a string, and copies it only if it has escapes.
+    @inline(__always)
+    static func withContent<Result>(
+        of string: JSONScanner.Token, in json: UnsafeRawBufferPointer,
+        _ body: (UnsafeRawBufferPointer) -> Result
+    ) -> Result {
+        let content = UnsafeRawBufferPointer(rebasing: json[string.start + 1..<string.end - 1])
+        return string.hasEscapes ? decoded(content).bytes.withUnsafeBytes(body) : body(content)
     }
 
     /// The number of `\uXXXX`; nil if something else is at the offset.
