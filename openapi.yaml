@@ -850,6 +850,8 @@ paths:
         - { $ref: '#/components/parameters/QueryColumns' }
         - { $ref: '#/components/parameters/QuerySelect' }
         - { $ref: '#/components/parameters/QueryWhere' }
+        - { $ref: '#/components/parameters/QueryWhereAny' }
+        - { $ref: '#/components/parameters/QueryOrderBy' }
         - { $ref: '#/components/parameters/QueryGroupBy' }
         - { $ref: '#/components/parameters/QueryAggregates' }
         - { $ref: '#/components/parameters/QueryInvalid' }
@@ -870,7 +872,7 @@ paths:
     post:
       operationId: runQuery
       tags: [KV]
-      summary: Filter, group and sum JSON values next to the data, at one version
+      summary: Filter, sort, group and sum JSON values next to the data, at one version
       description: |
         Each key of the range is a row, and the members of its JSON object are the columns. A value
         of another type is 422 `type_mismatch`, which names the key.
@@ -879,6 +881,9 @@ paths:
         `next_cursor`: send the same body with it as `cursor`. With `group_by` or `aggregates` the
         response has all groups in ascending order, and no cursor. More than 10000 groups are 422
         `too_many_groups`, and a sum of more than 38 digits is 409 `number_overflow`.
+
+        With `order_by` the response has the first `limit` rows or groups of the whole range, and no
+        cursor. Sorted rows of more than 8 MiB are 413 `answer_too_large`.
 
         With `Accept: application/vnd.apache.arrow.stream` the body is an Arrow IPC stream, and the
         cursor is in Martlet-Next-Cursor.
@@ -2277,6 +2282,16 @@ components:
       in: query
       description: A condition such as `amount.lt.25`, `channel.is_null` or `channel.in.air,rail`. It may be repeated.
       schema: { type: array, items: { type: string } }
+    QueryWhereAny:
+      name: where_any
+      in: query
+      description: A condition as in `where`. It may be repeated, and at least one must be true.
+      schema: { type: array, items: { type: string } }
+    QueryOrderBy:
+      name: order_by
+      in: query
+      description: The sorting columns with commas, such as `likes.desc,name.asc`. Rows need a `limit`.
+      schema: { type: string }
     QueryGroupBy:
       name: group_by
       in: query
@@ -2295,7 +2310,7 @@ components:
     QueryLimit:
       name: limit
       in: query
-      description: The maximum number of rows; not together with groups.
+      description: The maximum number of rows. With `order_by` it is at most 10000, and also applies to groups.
       schema: { type: integer, format: int64, minimum: 1, maximum: 140737488355328 }
     RangeCount:
       name: count
@@ -3005,18 +3020,29 @@ components:
           format: int64
           minimum: 1
           maximum: 140737488355328
-          description: The maximum number of rows on this page; not together with groups.
+          description: The maximum number of rows on this page. With `order_by` it is at most 10000, and also applies to groups.
         columns: { type: array, maxItems: 2048, items: { $ref: '#/components/schemas/QueryColumn' } }
         select:
           type: array
           maxItems: 2048
-          description: The columns of the result, also `_key` and `_version`; all of `columns` by default.
+          description: The columns of the result, also `_key`, `_version` and the whole object `_value`; all of `columns` by default.
           items: { type: string }
         where:
           type: array
           maxItems: 64
           description: The conditions, which must all be true.
           items: { $ref: '#/components/schemas/QueryCondition' }
+        where_any:
+          type: array
+          minItems: 1
+          maxItems: 64
+          description: Further conditions, of which at least one must be true.
+          items: { $ref: '#/components/schemas/QueryCondition' }
+        order_by:
+          type: array
+          maxItems: 16
+          description: The sorting columns. NULL comes last, and ties ascend by key. Rows need a `limit`.
+          items: { $ref: '#/components/schemas/QueryOrder' }
         group_by: { type: array, maxItems: 16, items: { type: string } }
         aggregates: { type: array, maxItems: 64, items: { $ref: '#/components/schemas/QueryAggregate' } }
         invalid:
@@ -3051,11 +3077,20 @@ components:
         op:
           type: string
           description: |
-            `eq`, `ne`, `lt`, `le`, `gt`, `ge`, `in`, `prefix`, `is_null` or `not_null`. Only the
-            last two go with `decimal` and `json`.
+            `eq`, `ne`, `lt`, `le`, `gt`, `ge`, `in`, `prefix`, `contains`, `is_null` or `not_null`.
+            Only the last two go with `decimal`, and the last three with `json`. `contains` finds a
+            part of a `text`, or a string or a number in a `json` array.
         value: { type: string, description: 'The constant. It is a string for all types, so that no client rounds it.' }
         values: { type: array, items: { type: string }, description: The constants of `in`. }
       example: { column: amount, op: lt, value: '25' }
+    QueryOrder:
+      type: object
+      additionalProperties: false
+      required: [column]
+      properties:
+        column: { type: string, description: 'With groups, a column of the result, such as `sum_amount`.' }
+        descending: { type: boolean }
+      example: { column: amount, descending: true }
     QueryAggregate:
       type: object
       additionalProperties: false

@@ -2,7 +2,8 @@
 ///
 /// Region 1 names the version first. The state at a version never changes, so the steps may run in
 /// any order, and a step whose region has split is cut again. A page of rows is the first step that
-/// finds a key. Groups and sizes need the whole range, so several regions work at a time.
+/// finds a key. Groups, sorted rows and sizes need the whole range, so several regions work at
+/// a time.
 internal import Base
 internal import Commands
 internal import Replication
@@ -30,8 +31,10 @@ struct QueryRun: Sendable {
         switch whole.work {
         case .divide(let count): joiner = JoinedRanges(count: count)
         case .listColumns(let limit): joiner = JoinedColumns(keyLimit: limit)
-        case .evaluate(let query, let format, _) where query.isGrouped:
-            joiner = JoinedGroups(query, as: format)
+        case .evaluate(let query, let format, let limit) where query.isGrouped:
+            joiner = MergedSteps(whole.work, into: Groups(query, limit: limit), as: format)
+        case .evaluate(let query, let format, let limit) where query.isSorted:
+            joiner = MergedSteps(whole.work, into: SortedRows(query, limit: limit), as: format)
         case .evaluate: joiner = FirstPage(whole)
         }
     }

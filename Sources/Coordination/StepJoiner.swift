@@ -41,19 +41,20 @@ struct FirstPage: StepJoiner {
     }
 }
 
-struct JoinedGroups: StepJoiner {
-    private let query: Query
+/// The groups or the best rows of the whole range.
+struct MergedSteps<Merger: StepMerger>: StepJoiner {
+    private let evaluation: QueryStep.Work
     private let format: RowFormat
-    private var groups: Groups
+    private var merger: Merger
     private var total = QueryResult()
     /// The rests of pieces that need several steps, which are divided to be read in parallel.
     private var undivided: Set<KeyRange> = []
     private var divided: [KeyRange] = []
 
-    init(_ query: Query, as format: RowFormat) {
-        self.query = query
+    init(_ evaluation: QueryStep.Work, into merger: Merger, as format: RowFormat) {
+        self.evaluation = evaluation
         self.format = format
-        groups = Groups(query)
+        self.merger = merger
     }
 
     var isComplete: Bool { total.failure != nil }
@@ -61,7 +62,7 @@ struct JoinedGroups: StepJoiner {
     var result: QueryResult {
         var result = total
         do throws(QueryFailure) {
-            if !isComplete { result.page = try groups.rows(as: format) }
+            if !isComplete { result.page = try merger.rows(as: format) }
         } catch {
             result.failure = error
         }
@@ -69,8 +70,7 @@ struct JoinedGroups: StepJoiner {
     }
 
     func work(for piece: KeyRange) -> QueryStep.Work {
-        undivided.contains(piece)
-            ? .divide(count: stepsAtOnce) : .evaluate(query, format, limit: nil)
+        undivided.contains(piece) ? .divide(count: stepsAtOnce) : evaluation
     }
 
     mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
@@ -83,7 +83,7 @@ struct JoinedGroups: StepJoiner {
         total.scannedCount += step.scannedCount
         total.failure = step.failure
         do throws(QueryFailure) {
-            try groups.merge(step.groups)
+            try merger.merge(step)
         } catch {
             total.failure = error
         }

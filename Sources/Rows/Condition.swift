@@ -10,9 +10,16 @@ struct Condition: Hashable, Sendable {
         case greater = "gt"
         case atLeast = "ge"
         case among = "in"
-        case prefix
+        case prefix, contains
         case isNull = "is_null"
         case notNull = "not_null"
+    }
+
+    /// How `contains` looks for its constant.
+    private indirect enum Search: Hashable, Sendable {
+        case text(TextSearch)
+        /// A string of an array, and also a number if the constant is one.
+        case element(Bytes, JSONNumber?)
     }
 
     let column: Int
@@ -20,14 +27,16 @@ struct Condition: Hashable, Sendable {
     /// The constants in ascending order, for a column whose cells are numbers or bytes.
     private var numbers: [ExactNumber] = []
     private var texts: [Bytes] = []
+    private var search: Search?
 
     /// - Parameters:
-    ///   - index: the place of the condition in its query.
+    ///   - index: the place of the condition in its part of the query.
     ///   - place: the place of the column in its query.
     init(
-        _ text: QueryText.Condition, _ index: Int, on column: Query.Column, at place: Int
+        _ text: QueryText.Condition, _ part: QueryMistake.Part, _ index: Int,
+        on column: Query.Column, at place: Int
     ) throws(QueryMistake) {
-        func mistake(_ detail: String) -> QueryMistake { QueryMistake(.conditions, index, detail) }
+        func mistake(_ detail: String) -> QueryMistake { QueryMistake(part, index, detail) }
         guard let operation = Operation(rawValue: text.operation) else {
             let names = Operation.allCases.map(\.rawValue).joined(separator: ", ")
             throw mistake(
@@ -44,8 +53,14 @@ struct Condition: Hashable, Sendable {
         guard operation == .among || text.constants.count == 1 else {
             throw mistake("\(operation.rawValue) needs one constant. For NULL use is_null.")
         }
-        try column.requireOrder(.conditions, index)
         let described = "\(column.name.shown) is \(column.type.name)"
+        if operation == .contains {
+            search = Self.search(for: text.constants[0], in: column.type)
+            guard search == nil else { return }
+            throw mistake(
+                "contains needs text or json, and \(described). Declare an array as json.")
+        }
+        try column.requireOrder(part, index)
         guard operation != .prefix || column.type == .text || column.type == .bytes else {
             throw mistake("prefix needs text or bytes, and \(described). Use ge and lt.")
         }
@@ -88,6 +103,15 @@ struct Condition: Hashable, Sendable {
         return number != nil || text != nil
     }
 
+    private static func search(for constant: Bytes, in type: ColumnType) -> Search? {
+        guard type == .json else { return type == .text ? .text(TextSearch(for: constant)) : nil }
+        let number = constant.withUnsafeBytes {
+            JSONScanner($0)?.number(at: 0) == $0.count ? JSONNumber($0) : nil
+        }
+        return .element(constant, number)
+    }
+
+    var isSearch: Bool { search != nil }
     var isComparison: Bool { operation != .isNull && operation != .notNull }
 
     /// A comparison with NULL is not true.
@@ -107,6 +131,7 @@ struct Condition: Hashable, Sendable {
             guard case .bytes(let bytes) = cell else { return false }
             let head = UnsafeRawBufferPointer(rebasing: bytes.prefix(texts[0].count))
             return order(of: .bytes(head), to: 0) == 0
+        case .contains: return isFound(in: cell)
         case .among:
             var (low, high) = (0, numbers.count + texts.count)
             while low < high {
@@ -116,6 +141,31 @@ struct Condition: Hashable, Sendable {
                 if order < 0 { high = middle } else { low = middle + 1 }
             }
             return false
+        }
+    }
+
+    @inline(never)
+    private func isFound(in cell: Cell) -> Bool {
+        guard case .bytes(let bytes) = cell, let search else { return false }
+        switch search {
+        case .text(let search): return search.isFound(in: bytes)
+        case .element(let constant, let number):
+            var isFound = false
+            _ = JSONScanner(bytes)?.forEachElement { element in
+                guard !isFound else { return }
+                let order: Int? = constant.withUnsafeBytes { constant in
+                    switch JSONKind(bytes[element.start]) {
+                    case .string:
+                        JSONStrings.withContent(of: element, in: bytes) {
+                            compareBytes($0, constant)
+                        }
+                    case .number: number?.order(constant, to: bytes.part(element.range))
+                    default: nil
+                    }
+                }
+                isFound = order == 0
+            }
+            return isFound
         }
     }
 

@@ -80,16 +80,19 @@ package struct Group: Hashable, Sendable {
     private static let bytesPerPart = 64
 }
 
-package struct Groups: Sendable {
+package struct Groups: StepMerger {
     private let aggregates: [Query.Aggregate]
     private let query: Query
+    private let limit: Int
     package private(set) var all: [Group] = []
     private var places: [GroupKey: Int] = [:]
     private var byteCount = 0
     /// The key of the current row. Its memory is reused.
     private var key = GroupKey()
 
-    package init(_ query: Query) {
+    /// - Parameter limit: the number of rows of a sorted result. All groups are kept until then.
+    package init(_ query: Query, limit: Int? = nil) {
+        self.limit = limit ?? .max
         self.query = query
         aggregates = query.aggregates
     }
@@ -110,10 +113,9 @@ package struct Groups: Sendable {
         }
     }
 
-    /// Adds the groups of a step.
-    package mutating func merge(_ groups: [Group]) throws(QueryFailure) {
+    package mutating func merge(_ step: QueryResult) throws(QueryFailure) {
         let types = query.outputs.suffix(aggregates.count).map(\.type)
-        for group in groups {
+        for group in step.groups {
             key.bytes = group.key
             let place = try placeOfKey()
             for (index, other) in zip(aggregates.indices, group.accumulators) {
@@ -152,35 +154,55 @@ package struct Groups: Sendable {
         guard byteCount <= Limits.groupBytesPerQuery else { throw .tooManyGroups }
     }
 
-    /// Writes a row for each group, in the order of their values and with NULL last. Without
-    /// grouping columns there is always one row.
+    /// Writes a row for each group. Without `order_by`, and among its ties, they are in the order
+    /// of their values, with NULL last. Without grouping columns there is always one row.
     package func rows(as format: RowFormat) throws(QueryFailure) -> RowPage {
         var groups = all.sorted { Key($0.key) < Key($1.key) }
         if groups.isEmpty, query.groupColumns.isEmpty {
             groups = [Group(key: [], accumulators: aggregates.map { _ in Accumulator() })]
         }
+        if query.isSorted { groups = try best(of: groups) }
         var writer = RowWriter(query.outputs, as: format)
-        let first = query.groupColumns.count
         for group in groups {
-            var key = group.key[...]
-            for index in 0..<first {
-                GroupKey.take(query.outputs[index].type, from: &key) {
-                    writer.append($0, at: index)
-                }
-            }
-            for (index, (aggregate, state)) in zip(first..., zip(aggregates, group.accumulators)) {
-                guard aggregate.operation != .sum || state.isValidSum else {
-                    throw .overflow(output: index)
-                }
-                if aggregate.operation == .count {
-                    writer.append(.number(Int128(state.count)), at: index)
-                } else {
-                    state.withValue(of: query.outputs[index].type) { writer.append($0, at: index) }
-                }
-            }
+            try forEachCell(of: group) { writer.append($0, at: $1) }
             writer.endRow()
         }
         return writer.page
+    }
+
+    private func best(of groups: [Group]) throws(QueryFailure) -> [Group] {
+        var ranked: [(order: Key, group: Group)] = []
+        for group in groups {
+            var parts = [GroupKey](repeating: GroupKey(), count: query.order.count)
+            try forEachCell(of: group) { cell, output in
+                guard let index = query.order.firstIndex(where: { $0.column == output }) else {
+                    return
+                }
+                parts[index].append(cell, isDescending: query.order[index].isDescending)
+            }
+            ranked.append((Key(parts.flatMap(\.bytes)), group))
+        }
+        return ranked.sorted { $0.order < $1.order }.prefix(limit).map(\.group)
+    }
+
+    private func forEachCell(
+        of group: Group, _ visit: (Cell, _ output: Int) -> Void
+    ) throws(QueryFailure) {
+        let first = query.groupColumns.count
+        var key = group.key[...]
+        for index in 0..<first {
+            GroupKey.take(query.outputs[index].type, from: &key) { visit($0, index) }
+        }
+        for (index, (aggregate, state)) in zip(first..., zip(aggregates, group.accumulators)) {
+            guard aggregate.operation != .sum || state.isValidSum else {
+                throw .overflow(output: index)
+            }
+            if aggregate.operation == .count {
+                visit(.number(Int128(state.count)), index)
+            } else {
+                state.withValue(of: query.outputs[index].type) { visit($0, index) }
+            }
+        }
     }
 }
 
@@ -192,56 +214,5 @@ extension Accumulator {
 
 extension ColumnType {
     /// Whether the cells of an ordered type are bytes, and not numbers.
-    fileprivate var hasBytes: Bool { self == .text || self == .bytes }
-}
-
-/// The values of a group as bytes that sort like them. Stores exchange this form, so it is frozen.
-///
-///     NULL      02
-///     number    01, then 16 bytes big-endian with the sign inverted
-///     float     its rank as a number
-///     bytes     01, then the bytes with FF after each 00, then 00 00
-private struct GroupKey: Hashable, Sendable {
-    var bytes = Bytes()
-
-    private static let value: UInt8 = 1
-    private static let null: UInt8 = 2
-    private static let numberCount = 16
-
-    // An array would hash each byte separately.
-    func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
-
-    mutating func append(_ cell: Cell) {
-        switch cell {
-        case .null: bytes.append(Self.null)
-        case .float(let value): append(.number(value.rank))
-        case .number(let number):
-            bytes.append(Self.value)
-            withUnsafeBytes(of: (number ^ .min).bigEndian) { bytes.append(contentsOf: $0) }
-        case .bytes(let text):
-            bytes.append(Self.value)
-            if text.contains(0) {
-                for byte in text { bytes += byte == 0 ? [0, 0xFF] : [byte] }
-            } else {
-                bytes.append(contentsOf: text)
-            }
-            bytes.append(0)
-            bytes.append(0)
-        }
-    }
-
-    /// Removes the first value of a key.
-    static func take(_ type: ColumnType, from key: inout ArraySlice<UInt8>, _ body: (Cell) -> Void)
-    {
-        guard key.popFirst() == value else { return body(.null) }
-        guard type.hasBytes else {
-            let number: Int128 = key.prefix(numberCount).reduce(0) { $0 << 8 | Int128($1) }
-            key = key.dropFirst(numberCount)
-            let signed = number ^ .min
-            return body(type == .float64 ? .float(Double(rank: signed)) : .number(signed))
-        }
-        var text = Bytes()
-        while let byte = key.popFirst(), byte != 0 || key.popFirst() == 0xFF { text.append(byte) }
-        text.withUnsafeBytes { body(.bytes($0)) }
-    }
+    var hasBytes: Bool { self == .text || self == .bytes }
 }

@@ -17,7 +17,12 @@ extension Limits {
     /// on its event loop.
     package static let groupsPerQuery = 10_000
     package static let groupBytesPerQuery = 8 << 20
-    /// Maximum number of listings and queries with `group_by` on one core. They hold up to 256 MiB.
+    /// Maximum `limit` of a sorted query, and the number of its sorting columns. The rows are
+    /// merged like groups, and have the same memory.
+    package static let sortedRowsPerQuery = 10_000
+    package static let sortColumnsPerQuery = 16
+    /// Maximum number of listings and of queries with `group_by` or `order_by` on one core. They
+    /// hold up to 256 MiB.
     package static let groupingQueriesPerCore = 32
     /// Maximum nesting of a stored value. The scanner needs a stack frame for each level.
     package static let rowDepth = 512

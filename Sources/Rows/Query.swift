@@ -4,7 +4,7 @@ package import Base
 package struct Query: Hashable, Sendable {
     struct Column: Hashable, Sendable {
         enum Source: Hashable, Sendable {
-            case member, key, version
+            case member, key, version, value
         }
 
         let name: Bytes
@@ -23,6 +23,12 @@ package struct Query: Hashable, Sendable {
         let column: Int?
     }
 
+    struct Order: Hashable, Sendable {
+        /// A place in `columns`, or in `outputs` if the query has groups.
+        let column: Int
+        let isDescending: Bool
+    }
+
     /// A column of the result.
     package struct Output: Hashable, Sendable {
         package let name: Bytes
@@ -32,11 +38,13 @@ package struct Query: Hashable, Sendable {
     }
 
     package let text: QueryText
-    /// The declared columns, then `_key` and `_version` unless they are declared. The other
-    /// properties name columns by their places here.
+    /// The declared columns, then `_key`, `_version` and `_value` unless they are declared. The
+    /// other properties name columns by their places here.
     private(set) var columns: [Column] = []
     private(set) var selection: [Int] = []
     private(set) var conditions: [Condition] = []
+    private(set) var alternatives: [Condition] = []
+    private(set) var order: [Order] = []
     private(set) var groupColumns: [Int] = []
     private(set) var aggregates: [Aggregate] = []
     package private(set) var outputs: [Output] = []
@@ -44,6 +52,7 @@ package struct Query: Hashable, Sendable {
 
     static let keyName = Bytes("_key".utf8)
     static let versionName = Bytes("_version".utf8)
+    private static let valueName = Bytes("_value".utf8)
     /// The names that a misspelt one is compared with. This may happen on an event loop.
     private static let suggestionsMax = 128
 
@@ -51,10 +60,8 @@ package struct Query: Hashable, Sendable {
         self.text = text
         try checkSizes()
         try declareColumns()
-        for (index, condition) in text.conditions.enumerated() {
-            let place = try place(of: condition.column, .conditions, index)
-            conditions.append(try Condition(condition, index, on: columns[place], at: place))
-        }
+        conditions = try checked(text.conditions, .conditions)
+        alternatives = try checked(text.alternatives, .alternatives)
         if isGrouped { try group() } else { try select() }
         var names = Set<Bytes>()
         for output in outputs where !names.insert(output.name).inserted {
@@ -63,14 +70,18 @@ package struct Query: Hashable, Sendable {
             throw QueryMistake(
                 part, nil, "The result would have two columns \(output.name.shown). Name it once.")
         }
+        try sort()
     }
+
+    package var isSorted: Bool { !order.isEmpty }
 
     /// Whether the result has a row for each group, and not for each key.
     package var isGrouped: Bool { !text.aggregates.isEmpty || !text.groupColumns.isEmpty }
 
     /// The columns whose values the query needs.
     var usedColumns: [Int] {
-        let named = selection + conditions.map(\.column) + groupColumns
+        var named = selection + (conditions + alternatives).map(\.column) + groupColumns
+        if !isGrouped { named += order.map(\.column) }
         return Set(named + aggregates.compactMap(\.column)).sorted()
     }
 
@@ -82,7 +93,21 @@ package struct Query: Hashable, Sendable {
             || columns.contains { $0.path != nil || $0.type == .localTimestamp }
     }
 
-    var comparesLocalTimeWithZ: Bool {
+    var usesWholeValue: Bool {
+        guard let place = columns.indices.last, columns[place].source == .value else {
+            return false
+        }
+        return selection.contains(place) || aggregates.contains { $0.column == place }
+            || conditions.contains { $0.column == place }
+            || alternatives.contains { $0.column == place }
+    }
+
+    var isBeyondSecondRelease: Bool {
+        isSorted || !alternatives.isEmpty || conditions.contains(where: \.isSearch)
+            || usesWholeValue || comparesLocalTimeWithZ
+    }
+
+    private var comparesLocalTimeWithZ: Bool {
         zip(conditions, text.conditions).contains { condition, written in
             columns[condition.column].type == .localTimestamp
                 && written.constants.contains { TimeCell.endsInZ($0) }
@@ -100,17 +125,20 @@ package struct Query: Hashable, Sendable {
     }
 
     private func checkSizes() throws(QueryMistake) {
-        let constants = text.conditions.lazy.flatMap(\.constants)
+        let all = text.conditions + text.alternatives
+        let part: QueryMistake.Part = text.alternatives.isEmpty ? .conditions : .alternatives
+        let constants = all.lazy.flatMap(\.constants)
         let sizes: [(part: QueryMistake.Part, count: Int, limit: Int, unit: String)] = [
             (.columns, text.columns.count, Limits.columnsPerQuery, "columns"),
             (.select, text.selection?.count ?? 0, Limits.columnsPerQuery, "columns"),
-            (.conditions, text.conditions.count, Limits.conditionsPerQuery, "conditions"),
-            (.conditions, constants.count, Limits.constantsPerQuery, "constants"),
+            (part, all.count, Limits.conditionsPerQuery, "conditions"),
+            (part, constants.count, Limits.constantsPerQuery, "constants"),
             (
-                .conditions, constants.reduce(0) { $0 + $1.count }, Limits.constantBytesPerQuery,
+                part, constants.reduce(0) { $0 + $1.count }, Limits.constantBytesPerQuery,
                 "bytes of constants"
             ),
             (.groupColumns, text.groupColumns.count, Limits.groupColumnsPerQuery, "columns"),
+            (.order, text.order.count, Limits.sortColumnsPerQuery, "columns"),
             (.aggregates, text.aggregates.count, Limits.aggregatesPerQuery, "aggregates"),
         ]
         for size in sizes where size.count > size.limit {
@@ -163,6 +191,7 @@ package struct Query: Hashable, Sendable {
         }
         add(Column(name: Self.keyName, type: .text, source: .key))
         add(Column(name: Self.versionName, type: .int64, source: .version))
+        add(Column(name: Self.valueName, type: .json, source: .value))
     }
 
     private mutating func add(_ column: Column) {
@@ -185,6 +214,35 @@ package struct Query: Hashable, Sendable {
             "There is no column \(name.shown). "
                 + (nearest.map { "Did you mean \($0)?" } ?? "Declare it in columns, with its type.")
         )
+    }
+
+    private func checked(
+        _ written: [QueryText.Condition], _ part: QueryMistake.Part
+    ) throws(QueryMistake) -> [Condition] {
+        try written.enumerated().map { (index, condition) throws(QueryMistake) in
+            let place = try place(of: condition.column, part, index)
+            return try Condition(condition, part, index, on: columns[place], at: place)
+        }
+    }
+
+    private mutating func sort() throws(QueryMistake) {
+        for (index, written) in text.order.enumerated() {
+            let column: Int
+            if !isGrouped {
+                column = try place(of: written.column, .order, index)
+                try columns[column].requireOrder(.order, index)
+            } else if let output = outputs.firstIndex(where: { $0.name == written.column }) {
+                column = output
+            } else {
+                let names = outputs.map(\.name.shown).joined(separator: ", ")
+                throw QueryMistake(
+                    .order, index,
+                    "The groups have no column \(written.column.shown). Use one of \(names).")
+            }
+            // A repeated column breaks no tie.
+            guard !order.contains(where: { $0.column == column }) else { continue }
+            order.append(Order(column: column, isDescending: written.isDescending))
+        }
     }
 
     private mutating func select() throws(QueryMistake) {

@@ -3,6 +3,7 @@ internal import Base
 
 package struct QueryEvaluation {
     private let conditions: [Condition]
+    private let alternatives: [Condition]
     private let selection: [Int]
     private let isGrouped: Bool
     private let rowLimit: Int
@@ -10,6 +11,7 @@ package struct QueryEvaluation {
     private var row: RowReader
     private var writer: RowWriter
     private var groups: Groups
+    private var best: BestRows?
     private var inputBytes = 0
     private var progress = QueryResult()
 
@@ -18,6 +20,7 @@ package struct QueryEvaluation {
         _ query: Query, as format: RowFormat, limit: Int?, outputLimit: Int
     ) {
         conditions = query.conditions
+        alternatives = query.alternatives
         selection = query.selection
         isGrouped = query.isGrouped
         rowLimit = limit ?? .max
@@ -25,6 +28,9 @@ package struct QueryEvaluation {
         row = RowReader(query)
         writer = RowWriter(query.outputs, as: format)
         groups = Groups(query)
+        if query.isSorted, !isGrouped {
+            best = BestRows(query, as: format, limit: min(rowLimit, Limits.sortedRowsPerQuery))
+        }
     }
 
     /// - Returns: false if the step has ended before this key, or has failed at it.
@@ -46,8 +52,11 @@ package struct QueryEvaluation {
                 let cell = try row.cell(conditions[index].column)
                 guard conditions[index].holds(for: cell) else { return true }
             }
+            if !alternatives.isEmpty, try !hasTrueAlternative() { return true }
             if isGrouped {
                 try groups.add(row)
+            } else if best != nil {
+                try best?.add(row)
             } else {
                 for index in selection.indices {
                     writer.append(try row.cell(selection[index]), at: index)
@@ -61,12 +70,25 @@ package struct QueryEvaluation {
         }
     }
 
+    private func hasTrueAlternative() throws(QueryFailure) -> Bool {
+        for index in alternatives.indices {
+            let cell = try row.cell(alternatives[index].column)
+            if alternatives[index].holds(for: cell) { return true }
+        }
+        return false
+    }
+
     package var result: QueryResult {
         guard progress.failure == nil else { return progress }
         var result = progress
         result.page = writer.page
         result.groups = groups.all
         result.missingColumns = row.missingColumns
+        do throws(QueryFailure) {
+            result.sortedRows = try best?.rows(readBy: row) ?? []
+        } catch {
+            result.failure = error
+        }
         return result
     }
 }

@@ -6,7 +6,7 @@ package import Base
 
 package struct QueryStep: Hashable, Sendable {
     package enum Work: Hashable, Sendable {
-        /// At most `limit` rows, or the groups.
+        /// At most `limit` rows, or the groups. A step with groups ignores the limit.
         case evaluate(Query, RowFormat, limit: Int?)
         /// About `count` ranges of equal size.
         case divide(count: Int)
@@ -22,10 +22,10 @@ package struct QueryStep: Hashable, Sendable {
         self.work = work
     }
 
-    /// Whether a gateway collects groups or columns for it, within `Limits.groupBytesPerQuery`.
+    /// Whether a gateway collects groups, sorted rows or columns (`Limits.groupBytesPerQuery`).
     package var hasGroups: Bool {
         switch work {
-        case .evaluate(let query, _, _): !query.groupColumns.isEmpty
+        case .evaluate(let query, _, _): !query.groupColumns.isEmpty || query.isSorted
         case .divide: false
         case .listColumns: true
         }
@@ -40,9 +40,12 @@ package struct QueryStep: Hashable, Sendable {
         }
     }
 
-    /// Whether a constant of `timestamp_ntz` ends in `Z`. Release 0.3.0 cannot decode such a step.
-    package var comparesLocalTimeWithZ: Bool {
-        if case .evaluate(let query, _, _) = work { query.comparesLocalTimeWithZ } else { false }
+    /// Whether release 0.3.0 lacks a part of it.
+    ///
+    /// History: (1) A leader of that release skips the unknown `where_any` or `order_by`. (2) The
+    /// client gets rows that it has excluded, or none.
+    package var isBeyondSecondRelease: Bool {
+        if case .evaluate(let query, _, _) = work { query.isBeyondSecondRelease } else { false }
     }
 
     /// Whether no key has to be read. HEAD asks for no rows, and so only learns the version.
@@ -56,6 +59,7 @@ package enum QueryFailure: Error, Hashable, Sendable {
     /// A value has another type. `column` is nil if the whole value is no JSON object.
     case mismatch(Key, column: Int?, shown: Bytes)
     case tooManyGroups
+    case sortedRowsTooLarge
     /// A sum has more than 38 digits.
     case overflow(output: Int)
 
@@ -78,6 +82,8 @@ package enum QueryFailure: Error, Hashable, Sendable {
         case .tooManyGroups:
             return "The result has more than \(Limits.groupsPerQuery) groups, or more than "
                 + "\(Limits.groupBytesPerQuery) bytes"
+        case .sortedRowsTooLarge:
+            return "The best rows have more than \(Limits.groupBytesPerQuery) bytes"
         case .overflow(let output):
             return "The sum \(query.outputs[output].name.shown) has more than "
                 + "\(ColumnType.precisionMax) digits"
@@ -99,10 +105,12 @@ package struct SizedRange: Hashable, Sendable {
 package struct QueryResult: Hashable, Sendable {
     /// The number of keys whose values were looked at.
     package var scannedCount = 0
-    /// The rows. A gateway also writes the merged groups here.
+    /// The rows. A gateway also writes the merged groups and sorted rows here.
     package var page = RowPage()
     /// The groups of one step.
     package var groups: [Group] = []
+    /// The best rows of one step of a sorted query, in their order.
+    package var sortedRows: [SortedRow] = []
     package var ranges: [SizedRange] = []
     /// The places of the used columns that no scanned value has, in ascending order.
     package var missingColumns: [Int] = []
@@ -119,6 +127,14 @@ package struct QueryResult: Hashable, Sendable {
     package var byteCount: Int {
         let listed = columns.reduce(0) { $0 + $1.name.count + MemoryLayout<FoundColumn>.size }
         let grouped = groups.reduce(0) { $0 + $1.byteCount }
-        return page.bytes.count + grouped + listed + ranges.reduce(0) { $0 + $1.keys.byteCount }
+        let sorted = sortedRows.reduce(0) { $0 + $1.byteCount }
+        let divided = ranges.reduce(0) { $0 + $1.keys.byteCount }
+        return page.bytes.count + grouped + sorted + listed + divided
     }
+}
+
+/// Merges the steps of a query whose rows are known only after its whole range has been read.
+package protocol StepMerger: Sendable {
+    mutating func merge(_ step: QueryResult) throws(QueryFailure)
+    func rows(as format: RowFormat) throws(QueryFailure) -> RowPage
 }

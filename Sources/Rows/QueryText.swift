@@ -43,10 +43,23 @@ package struct QueryText: Hashable, Sendable {
         }
     }
 
+    package struct Order: Hashable, Sendable {
+        package var column: Bytes
+        package var isDescending: Bool
+
+        package init(column: Bytes, isDescending: Bool) {
+            self.column = column
+            self.isDescending = isDescending
+        }
+    }
+
     package var columns: [Column] = []
     /// nil selects all of `columns`.
     package var selection: [Bytes]?
     package var conditions: [Condition] = []
+    /// One of these conditions must hold too, unless there are none.
+    package var alternatives: [Condition] = []
+    package var order: [Order] = []
     package var groupColumns: [Bytes] = []
     package var aggregates: [Aggregate] = []
     /// Whether a value of another type is NULL, instead of an error.
@@ -61,6 +74,8 @@ package struct QueryMistake: Error, Hashable, Sendable {
     package enum Part: String, Hashable, Sendable {
         case columns, select, aggregates
         case conditions = "where"
+        case alternatives = "where_any"
+        case order = "order_by"
         case groupColumns = "group_by"
     }
 
@@ -117,9 +132,19 @@ extension QueryText {
 
     /// Reads `amount.lt.25`, `city.is_null` or `city.in.Rome,Paris`, after the columns.
     package mutating func add(condition text: Bytes) throws(QueryMistake) {
+        conditions.append(try condition(text, .conditions, conditions.count))
+    }
+
+    package mutating func add(alternative text: Bytes) throws(QueryMistake) {
+        alternatives.append(try condition(text, .alternatives, alternatives.count))
+    }
+
+    private func condition(
+        _ text: Bytes, _ part: QueryMistake.Part, _ index: Int
+    ) throws(QueryMistake) -> Condition {
         guard let end = endOfColumn(in: text) else {
             throw QueryMistake(
-                .conditions, conditions.count,
+                part, index,
                 "\(text.shown) is no condition. Write COLUMN.OP.CONSTANT, as in amount.lt.25.")
         }
         let parts = text[(end + 1)...].split(
@@ -129,10 +154,9 @@ extension QueryText {
             operation == "in"
                 ? rest.split(separator: Self.comma, omittingEmptySubsequences: false) : [rest]
         }
-        conditions.append(
-            Condition(
-                column: Bytes(text[..<end]), operation: operation,
-                constants: constants.map { Bytes($0) }))
+        return Condition(
+            column: Bytes(text[..<end]), operation: operation,
+            constants: constants.map { Bytes($0) })
     }
 
     /// Both a column and a constant may have dots, and `bytes.in` may be a column. The other
@@ -144,10 +168,31 @@ extension QueryText {
         }
         let dots = text.indices.filter { text[$0] == Self.dot }.prefix(Limits.partsPerPath)
         // A query beyond the limit is refused, and must not cost a search for each condition.
-        guard conditions.count < Limits.conditionsPerQuery else { return dots.first }
+        guard conditions.count + alternatives.count < Limits.conditionsPerQuery else {
+            return dots.first
+        }
         let declared = dots.filter { end in columns.contains { $0.name[...] == text[..<end] } }
         if let end = declared.first(where: precedesOperation) { return end }
         return dots.first(where: precedesOperation) ?? declared.last ?? dots.first
+    }
+
+    /// Reads `likes.desc,name.asc` or `name`, after the columns. `item.desc` is a column itself if
+    /// it is declared and `item` is not.
+    package mutating func add(order list: Bytes) {
+        for item in Self.names(in: list) {
+            let dot = item.lastIndex(of: Self.dot) ?? item.count
+            let (stem, isDescending) = (
+                Bytes(item[..<dot]), item[dot...].elementsEqual(".desc".utf8)
+            )
+            let isColumn =
+                order.count < Limits.sortColumnsPerQuery && columns.contains { $0.name == item }
+                && !columns.contains { $0.name == stem }
+            if !isColumn, isDescending || item[dot...].elementsEqual(".asc".utf8) {
+                order.append(Order(column: stem, isDescending: isDescending))
+            } else {
+                order.append(Order(column: item, isDescending: false))
+            }
+        }
     }
 
     /// Reads `count,sum.amount`.

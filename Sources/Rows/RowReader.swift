@@ -22,9 +22,11 @@ struct RowReader {
     private let scratch = Scratch()
 
     private var row = 0
-    private var key = UnsafeRawBufferPointer(start: nil, count: 0)
-    private var value = UnsafeRawBufferPointer(start: nil, count: 0)
-    private var version: UInt64 = 0
+    /// The last row whose value was an object.
+    private var objectRow = 0
+    private(set) var key = UnsafeRawBufferPointer(start: nil, count: 0)
+    private(set) var value = UnsafeRawBufferPointer(start: nil, count: 0)
+    private(set) var version: UInt64 = 0
 
     init(_ query: Query) {
         slots = query.columns.map { Slot(type: $0.type, source: $0.source) }
@@ -34,7 +36,7 @@ struct RowReader {
         paths = PathReader(
             used.compactMap { place in query.columns[place].path.map { ($0, place) } })
         usedMembers = used
-        needsMembers = !used.isEmpty
+        needsMembers = !used.isEmpty || query.usesWholeValue
         isInvalidNull = query.text.isInvalidNull
     }
 
@@ -57,6 +59,7 @@ struct RowReader {
             note(token, named: content, hasEscapes: name.hasEscapes)
         }
         guard isObject != true else {
+            objectRow = row
             if paths != nil { followPaths() }
             return
         }
@@ -97,6 +100,10 @@ struct RowReader {
         switch slot.source {
         case .version: return .number(Int128(version))
         case .key: if slot.type == .bytes || TextScan.isUTF8(key) { return .bytes(key) }
+        case .value:
+            guard objectRow == row else { return .null }
+            text = value
+            if let cell = wholeValue() { return cell }
         case .member:
             guard slot.row == row, value[slot.token.start] != UInt8(ascii: "n") else {
                 return .null
@@ -111,6 +118,13 @@ struct RowReader {
                 Key(Bytes(key)), column: column, shown: Bytes(text.prefix(Bytes.shownCountMax)))
         }
         return .null
+    }
+
+    @inline(never)
+    private func wholeValue() -> Cell? {
+        let isPlain =
+            !value.contains(UInt8(ascii: "\\")) && JSONScanner.isValue(value, allowsSpace: false)
+        return convert(value, hasEscapes: !isPlain, to: .json)
     }
 
     /// Returns nil for a value of another type.

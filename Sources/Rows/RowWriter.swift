@@ -75,6 +75,13 @@ struct RowWriter {
         }
     }
 
+    /// Takes a whole row that another writer of JSON has written.
+    mutating func append(object: Bytes) {
+        rowCount += 1
+        json += object
+        json.append(UInt8(ascii: format == .lines ? "\n" : ","))
+    }
+
     mutating func endRow() {
         rowCount += 1
         guard format != .arrow else { return }

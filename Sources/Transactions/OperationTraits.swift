@@ -149,6 +149,6 @@ extension Transaction.Operation {
 extension QueryStep {
     @inline(never)
     fileprivate var level: ProgramLevel {
-        comparesLocalTimeWithZ ? .zones : isBeyondFirstRelease ? .health : .services
+        isBeyondSecondRelease ? .zones : isBeyondFirstRelease ? .health : .services
     }
 }

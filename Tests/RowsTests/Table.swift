@@ -43,7 +43,7 @@ func rows(_ query: Query, _ steps: [String]...) throws(QueryFailure) -> [String]
     for values in steps {
         let result = step(query, over: values.map { Bytes($0.utf8) })
         if let failure = result.failure { throw failure }
-        try groups.merge(result.groups)
+        try groups.merge(result)
         lines += result.page.bytes
     }
     if query.isGrouped { lines = try groups.rows(as: .lines).bytes }

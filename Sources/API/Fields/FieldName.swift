@@ -18,7 +18,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case cursor
     case reverse
     case keysOnly
-    case columns, select, conditions, groupBy, aggregates, invalid
+    case columns, select, conditions, groupBy, aggregates, invalid, whereAny, orderBy, descending
     case name, type, column, values, count
     case timeToLive
     case ifEntityTag
@@ -95,6 +95,9 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .columns: "columns"
         case .select: "select"
         case .conditions: "where"
+        case .whereAny: "where_any"
+        case .orderBy: "order_by"
+        case .descending: "descending"
         case .groupBy: "group_by"
         case .aggregates: "aggregates"
         case .invalid: "invalid"

@@ -160,6 +160,11 @@ extension Problem {
                 "\(fact). Group by fewer values, query the parts of GET /v1/ranges one by one, or "
                     + "select rows and group them in the client.",
                 limit: Limits.groupsPerQuery)
+        case .sortedRowsTooLarge:
+            self.init(
+                .answerTooLarge,
+                "\(fact). Lower the limit, or select _key and read the large values afterwards.",
+                limit: Limits.groupBytesPerQuery)
         case .overflow:
             self.init(
                 .numberOverflow,

@@ -20,7 +20,7 @@ extension Router {
         let allowed = Fields.queryNames.union(FieldNames(.cursor))
         return try Self.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
             let query = try fields.checked(try fields.queryText(of: body))
-            let cursor = try fields.queryCursor(isGrouped: query.isGrouped)
+            let cursor = try fields.queryCursor(hasPages: !query.isGrouped && !query.isSorted)
             let format: RowFormat =
                 Self.prefers(.arrow, request.headers)
                 ? .arrow : try parameters.flag(.pretty) == true ? .lines : .elements
@@ -58,10 +58,21 @@ extension Router {
     }
 
     private static func limit(of query: Query, _ fields: Fields) throws(Problem) -> Int? {
+        if query.isSorted {
+            let limit = try fields.integer(.limit, in: 1...UInt64(Limits.sortedRowsPerQuery))
+            guard limit != nil || query.isGrouped else {
+                throw fields.mistake(
+                    .invalidArgument, .limit,
+                    "Required with order_by: the number of rows, at most "
+                        + "\(Limits.sortedRowsPerQuery).")
+            }
+            return limit.map { Int($0) }
+        }
         guard let limit = try fields.integer(.limit, in: 1...rowLimitMax) else { return nil }
         guard !query.isGrouped else {
             throw fields.mistake(
-                .invalidArgument, .limit, "The result has all groups. Leave it out.")
+                .invalidArgument, .limit,
+                "The result has all groups. Leave it out, or add order_by.")
         }
         return Int(limit)
     }
@@ -69,7 +80,9 @@ extension Router {
 
 extension Fields {
     static let queryNames = boundNames.union(
-        FieldNames(.at, .limit, .columns, .select, .conditions, .groupBy, .aggregates, .invalid))
+        FieldNames(
+            .at, .limit, .columns, .select, .conditions, .groupBy, .aggregates, .invalid, .whereAny,
+            .orderBy))
 
     fileprivate func checked(_ text: QueryText) throws(Problem) -> Query {
         var text = text
@@ -102,9 +115,11 @@ extension Fields {
         do throws(QueryMistake) {
             try text.add(columns: columns)
             for condition in parameters(.conditions) { try text.add(condition: condition) }
+            for condition in parameters(.whereAny) { try text.add(alternative: condition) }
         } catch {
             throw problem(error)
         }
+        text.add(order: try bytes(.orderBy) ?? [])
         return text
     }
 
@@ -121,6 +136,20 @@ extension Fields {
         let conditionNames = FieldNames(.column, .operation, .value, .values)
         text.conditions = try objects(.conditions, of: body, conditionNames) {
             (each) throws(Problem) in try each.condition()
+        }
+        text.alternatives = try objects(.whereAny, of: body, conditionNames) {
+            (each) throws(Problem) in try each.condition()
+        }
+        guard !text.alternatives.isEmpty || !names.contains(.whereAny) else {
+            throw mistake(
+                .invalidArgument, .whereAny,
+                "An empty list would match no row. Give a condition, or leave it out.")
+        }
+        text.order = try objects(.orderBy, of: body, FieldNames(.column, .descending)) {
+            (each) throws(Problem) in
+            .init(
+                column: try each.required(.column), isDescending: try each.flag(.descending) == true
+            )
         }
         text.aggregates = try objects(.aggregates, of: body, FieldNames(.operation, .column, .name))
         {
@@ -172,12 +201,12 @@ extension Fields {
 
     /// The keys and the version of the first page, or of the next one. The cursor is that of a
     /// plain scan, so a scan can continue a query and the reverse.
-    fileprivate func queryCursor(isGrouped: Bool) throws(Problem) -> ScanCursor {
+    fileprivate func queryCursor(hasPages: Bool) throws(Problem) -> ScanCursor {
         var cursor = try scanCursor(ofVersions: true)
-        if names.contains(.cursor), isGrouped || cursor.isReverse || cursor.delimiter != nil {
+        if names.contains(.cursor), !hasPages || cursor.isReverse || cursor.delimiter != nil {
             throw mistake(
                 .cursorMismatch, .cursor,
-                "Only a query of rows has pages. Send its next_cursor with the same query.")
+                "Only a query of unsorted rows has pages. Send next_cursor with the same query.")
         }
         guard cursor.transaction == nil else {
             throw mistake(

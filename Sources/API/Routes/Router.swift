@@ -79,7 +79,7 @@ package struct Router: Sendable {
         return Preconditions()
     }
 
-    private static let repeatable = Fields.furtherKeys.union(FieldNames(.conditions))
+    private static let repeatable = Fields.furtherKeys.union(FieldNames(.conditions, .whereAny))
 
     private static func fields(
         _ query: ArraySlice<UInt8>?, allowed: FieldNames, on route: Route

@@ -29,6 +29,12 @@ package enum QueryRecord {
             Term(each.operation, each.column, each.name.map { [$0] } ?? []).append(8, to: &bytes)
         }
         bytes.appendField(9, bool: text.isInvalidNull)
+        for each in text.alternatives {
+            Term(each.operation, each.column, each.constants).append(11, to: &bytes)
+        }
+        for each in text.order {
+            Term(each.isDescending ? "desc" : "", each.column).append(12, to: &bytes)
+        }
     }
 
     package static func work(_ reader: WireReader) throws(DecodeError) -> QueryStep.Work {
@@ -47,10 +53,7 @@ package enum QueryRecord {
                 text.columns.append(
                     .init(name: term.column ?? [], type: term.word, path: term.texts.first))
             case 5: text.selection = try Term(reader.message(field)).texts
-            case 6:
-                let term = try Term(reader.message(field))
-                text.conditions.append(
-                    .init(column: term.column ?? [], operation: term.word, constants: term.texts))
+            case 6: text.conditions.append(try Term(reader.message(field)).condition)
             case 7: text.groupColumns.append(try reader.copied(field))
             case 8:
                 let term = try Term(reader.message(field))
@@ -58,6 +61,11 @@ package enum QueryRecord {
                     .init(operation: term.word, column: term.column, name: term.texts.first))
             case 9: text.isInvalidNull = try reader.bool(field)
             case 10: keyLimit = try reader.count(field)
+            case 11: text.alternatives.append(try Term(reader.message(field)).condition)
+            case 12:
+                let term = try Term(reader.message(field))
+                text.order.append(
+                    .init(column: term.column ?? [], isDescending: term.word == "desc"))
             default: try reader.skip(field)
             }
         }
@@ -73,7 +81,7 @@ package enum QueryRecord {
         }
     }
 
-    /// A column, a selection, a condition or an aggregate.
+    /// A column, a selection, a condition, an aggregate or a sorting column.
     private struct Term {
         var word = ""
         var column: Bytes?
@@ -93,6 +101,10 @@ package enum QueryRecord {
                 default: try reader.skip(field)
                 }
             }
+        }
+
+        var condition: QueryText.Condition {
+            .init(column: column ?? [], operation: word, constants: texts)
         }
 
         func append(_ number: UInt32, to bytes: inout Bytes) {
@@ -128,6 +140,7 @@ extension QueryRecord {
                 bytes.appendField(8, optionalVarint: column.map { UInt64($0) })
                 bytes.appendField(9, bytes: shown)
             case .tooManyGroups: bytes.appendField(10, bool: true)
+            case .sortedRowsTooLarge: break
             case .overflow: invariant(false, "only the gateway knows the final sums")
             }
             for place in result.missingColumns {
@@ -136,6 +149,13 @@ extension QueryRecord {
             for column in result.columns { bytes.appendMessage(12) { append(column, to: &$0) } }
             bytes.appendField(13, bool: result.omitsColumns)
             bytes.appendField(14, varint: UInt64(result.skippedCount))
+            for row in result.sortedRows {
+                bytes.appendMessage(15) { bytes in
+                    bytes.appendField(1, bytes: row.order)
+                    bytes.appendField(2, bytes: row.content)
+                }
+            }
+            bytes.appendField(16, bool: result.failure == .sortedRowsTooLarge)
         }
     }
 
@@ -181,6 +201,8 @@ extension QueryRecord {
             case 12: result.columns.append(try foundColumn(reader.message(field)))
             case 13: result.omitsColumns = try reader.bool(field)
             case 14: result.skippedCount = try reader.count(field)
+            case 15: result.sortedRows.append(try sortedRow(reader.message(field)))
+            case 16: result.failure = try reader.bool(field) ? .sortedRowsTooLarge : nil
             default: try reader.skip(field)
             }
         }
@@ -203,6 +225,19 @@ extension QueryRecord {
             }
         }
         return column
+    }
+
+    private static func sortedRow(_ reader: WireReader) throws(DecodeError) -> SortedRow {
+        var reader = reader
+        var row = SortedRow()
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: row.order = try reader.copied(field)
+            case 2: row.content = try reader.copied(field)
+            default: try reader.skip(field)
+            }
+        }
+        return row
     }
 
     private static func group(_ reader: WireReader) throws(DecodeError) -> Group {

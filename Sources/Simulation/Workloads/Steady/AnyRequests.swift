@@ -131,9 +131,15 @@ private struct RequestDraw {
         let rows: SimFields = ["select": .array(["_key", "_version"])] + maybe(["limit": 2])
         let aggregates: [SimFields] = [["op": "count"], ["op": "sum", "column": "n"]]
         let groups: SimFields = ["group_by": .array(["_key"]), "aggregates": .objects(aggregates)]
+        let order: SimFields = ["column": "_key"] + maybe(["descending": true])
+        let sorting: SimFields = ["order_by": .objects([order]), "limit": 3]
+        let best: SimFields = sorting + generator.pick([groups, ["select": .array(["_value"])]])
         let column: SimFields = ["name": "n", "type": "int64"] + maybe(["path": "n"])
         var body: SimFields = keys + ["columns": .objects([column])]
-        body = body + generator.pick([rows, groups]) + maybe(["where": .objects([condition])])
+        body =
+            body + generator.pick([rows, groups, best]) + maybe(["where": .objects([condition])])
+        let search: SimFields = ["column": "_key", "op": "contains", "value": "2"]
+        body = body + maybe(["where_any": .objects([condition, search])])
         return SteadyRequest(.post, "/v1/query", body: body + maybe(["invalid": "null"]))
             .with(\.isRead, true)
     }

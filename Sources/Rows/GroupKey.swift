@@ -1,0 +1,63 @@
+/// The grouping or sorting columns of a row, as bytes that sort like them. Stores exchange this
+/// form, so it is frozen.
+///
+///     NULL      02
+///     number    01, then 16 bytes big-endian with the sign inverted
+///     float     its rank as a number
+///     bytes     01, then the bytes with FF after each 00, then 00 00
+///
+/// A descending column has the bytes after the first one inverted, so NULL stays last.
+internal import Base
+
+struct GroupKey: Hashable, Sendable {
+    var bytes = Bytes()
+
+    private static let value: UInt8 = 1
+    private static let null: UInt8 = 2
+    private static let numberCount = 16
+
+    // An array would hash each byte separately.
+    func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
+
+    mutating func append(_ cell: Cell) {
+        switch cell {
+        case .null: bytes.append(Self.null)
+        case .float(let value): append(.number(value.rank))
+        case .number(let number):
+            bytes.append(Self.value)
+            withUnsafeBytes(of: (number ^ .min).bigEndian) { bytes.append(contentsOf: $0) }
+        case .bytes(let text):
+            bytes.append(Self.value)
+            if text.contains(0) {
+                for byte in text { bytes += byte == 0 ? [0, 0xFF] : [byte] }
+            } else {
+                bytes.append(contentsOf: text)
+            }
+            bytes.append(0)
+            bytes.append(0)
+        }
+    }
+
+    mutating func append(_ cell: Cell, isDescending: Bool) {
+        guard isDescending else { return append(cell) }
+        if case .number(let number) = cell { return append(.number(~number)) }
+        let start = bytes.count + 1
+        append(cell)
+        for index in start..<bytes.count { bytes[index] = ~bytes[index] }
+    }
+
+    /// Removes the first value of a key.
+    static func take(_ type: ColumnType, from key: inout ArraySlice<UInt8>, _ body: (Cell) -> Void)
+    {
+        guard key.popFirst() == value else { return body(.null) }
+        guard type.hasBytes else {
+            let number: Int128 = key.prefix(numberCount).reduce(0) { $0 << 8 | Int128($1) }
+            key = key.dropFirst(numberCount)
+            let signed = number ^ .min
+            return body(type == .float64 ? .float(Double(rank: signed)) : .number(signed))
+        }
+        var text = Bytes()
+        while let byte = key.popFirst(), byte != 0 || key.popFirst() == 0xFF { text.append(byte) }
+        text.withUnsafeBytes { body(.bytes($0)) }
+    }
+}
