@@ -62,6 +62,9 @@ private func respond(
     switch answer.lane {
     case .value(let preconditions):
         return valueResponse(outcomes[0], preconditions, requestID: requestID)
+    case .typedValue(let typed):
+        return typed.applied(
+            to: valueResponse(outcomes[0], typed.preconditions, requestID: requestID))
     case .json(let item):
         return itemResponse(outcomes[0], item, answer, stamp, requestID: requestID)
     case .ndjson(let item):

@@ -27,6 +27,9 @@ package struct CommandRequest: Hashable, Sendable {
     package var rule: ReadRule?
     /// `timeout_ms`
     package var timeout: Duration?
+    /// Whether a command has an insert, and whether one has a patch or compares a member.
+    package internal(set) var hasInserts = false
+    var scansJSON = false
 
     package init(commands: [Command], answer: AnswerFormat) {
         self.commands = commands
@@ -48,6 +51,7 @@ package struct AnswerFormat: Hashable, Sendable {
     package enum Lane: Hashable, Sendable {
         /// The value is the body of the response.
         case value(Preconditions)
+        indirect case typedValue(TypedValue)
         case json(RawItem)
         /// One page as NDJSON.
         case ndjson(RawItem)
@@ -58,8 +62,7 @@ package struct AnswerFormat: Hashable, Sendable {
 
     package var lane: Lane
     package var isPretty = false
-    /// `encoding=base64`: text values are encoded too.
-    package var forcesBase64 = false
+    package var encoding = ValueEncoding.text
     /// The written value is a form, which includes the lines around its file. The response contains
     /// a hint.
     package var hasStoredForm = false
@@ -75,6 +78,9 @@ package struct AnswerFormat: Hashable, Sendable {
     @Rare package var transaction: OpenID?
 
     package init(_ lane: Lane) { self.lane = lane }
+
+    /// Whether keys that are text are encoded too.
+    var forcesBase64: Bool { encoding == .base64 }
 }
 
 /// The information that is needed, besides the outcome, to write the result of a command as JSON.

@@ -49,8 +49,10 @@ package enum HeaderName: String, CaseIterable, Hashable, Sendable {
     case idempotencyKey = "idempotency-key"
     case ifMatch = "if-match"
     case ifNoneMatch = "if-none-match"
+    case ifRange = "if-range"
     case lastEventID = "last-event-id"
     case origin
+    case range
     case requestID = "martlet-request-id"
     case requestTimeout = "request-timeout"
     case secFetchSite = "sec-fetch-site"
@@ -155,7 +157,13 @@ extension Request {
     package var isLargeTransaction: Bool {
         guard body?.count ?? 0 > Limits.transactionBytesParsedInline else { return false }
         let route = Route(target: target)
-        return route != .value && route != .rawValue && !method.isSafe
+        return (route != .value || method == .patch) && route != .rawValue && !method.isSafe
+    }
+
+    /// Whether the body has this media type, which is given in lower case.
+    func hasType(_ type: Bytes) -> Bool {
+        let given = headers[.contentType]?.prefix { $0 != UInt8(ascii: ";") }
+        return given?.trimmingSpace.elementsEqual(type) { $0 == $1 || $0 | 0x20 == $1 } ?? false
     }
 
     /// Whether the body is a multipart form (RFC 7578), which `curl -F` and web pages use for

@@ -6,6 +6,11 @@ package enum ContentType: String, CaseIterable, Hashable, Sendable {
     case problem = "application/problem+json"
     case bytes = "application/octet-stream"
     case text = "text/plain; charset=utf-8"
+    case csv = "text/csv; charset=utf-8"
+    case png = "image/png"
+    case jpeg = "image/jpeg"
+    case gif = "image/gif"
+    case webp = "image/webp"
     case yaml = "application/yaml"
     case ndjson = "application/x-ndjson"
     case events = "text/event-stream"
@@ -22,7 +27,7 @@ package enum ContentType: String, CaseIterable, Hashable, Sendable {
         switch self {
         case .json, .problem, .yaml, .ndjson, .prometheus, .openMetrics, .html, .css, .javaScript:
             true
-        case .bytes, .text, .events, .arrow: false
+        case .bytes, .text, .events, .arrow, .csv, .png, .jpeg, .gif, .webp: false
         }
     }
 }
@@ -42,6 +47,7 @@ package enum ResponseHeaderName: String, CaseIterable, Hashable, Sendable {
     case cacheControl = "cache-control"
     case challenge = "www-authenticate"
     case contentEncoding = "content-encoding"
+    case contentRange = "content-range"
     case contentSecurityPolicy = "content-security-policy"
     case contentTypeOptions = "x-content-type-options"
     case entityTag = "etag"
@@ -60,7 +66,7 @@ package enum ResponseHeaderName: String, CaseIterable, Hashable, Sendable {
     /// Whether a property of `Response` determines the field, so that `headers` never contains it.
     var isProperty: Bool {
         switch self {
-        case .acceptRanges, .cacheControl, .contentTypeOptions, .requestID, .servedBy:
+        case .cacheControl, .contentTypeOptions, .requestID, .servedBy:
             true
         default: false
         }
@@ -107,7 +113,7 @@ package struct Response: Hashable, Sendable {
     package var servedBy: ServedBy?
     /// If false, `cache-control: no-store` is sent.
     package var isStorable = true
-    /// If true, `accept-ranges: none` is sent: values cannot be read in parts (RFC 9110 §14.3).
+    /// If true, `accept-ranges: none` is sent: ranges need the parameter `type` (RFC 9110 §14.3).
     package var isWholeOnly = false
     /// The other fields, which only few responses have.
     package private(set) var headers: [Field]

@@ -101,6 +101,12 @@ package struct JSONWriter: Sendable {
         appendLiteral(value ? "true" : "false")
     }
 
+    /// Writes one JSON value unchanged. The caller has checked it.
+    package mutating func embed(_ json: UnsafeRawBufferPointer) {
+        startValue()
+        bytes.append(contentsOf: json)
+    }
+
     /// Writes bytes in standard base64 with padding.
     package mutating func base64(_ value: UnsafeRawBufferPointer) {
         startValue()

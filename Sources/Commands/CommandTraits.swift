@@ -121,7 +121,7 @@ extension RawCommand {
 extension Transaction {
     /// A program of a lower level would skip the fields that it does not know, and commit without
     /// the check that they ask for.
-    fileprivate var level: ProgramLevel {
+    var level: ProgramLevel {
         var level: ProgramLevel =
             hold != nil ? .health : identity?.subject != nil ? .services : .regions
         for operation in then { level = max(level, operation.traits.level) }
@@ -129,6 +129,7 @@ extension Transaction {
         for comparison in comparisons {
             switch comparison.expectation {
             case .otherValue, .number: level = max(level, .services)
+            case .member: level = max(level, .zones)
             case .present, .absent, .value, .anyVersion, .noVersion: break
             }
         }

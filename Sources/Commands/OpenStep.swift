@@ -53,7 +53,7 @@ package enum OpenStep: Hashable, Sendable {
 
     var level: ProgramLevel {
         switch self {
-        case .call(let call): call.kind == .search ? .zones : .health
+        case .call(let call): call.kind == .search ? .zones : max(.health, call.work.level)
         case .renew(_, let renewals): renewals.count > 1 ? .zones : .health
         case .reserve, .unreserve: .zones
         case .release, .findBlocker: .health
@@ -136,8 +136,14 @@ package struct OpenReport: Hashable, Sendable {
         status == .committed && call.body ?? body != body ? OpenReport(.committing) : self
     }
 
-    /// How a commit has ended.
+    /// How a commit has ended, or why a patch has failed.
     package init(_ outcome: TransactionOutcome) {
+        switch outcome.failure {
+        case .notPatched, .keyMissing:
+            (status, outcomes) = (.refused, [.transaction(outcome)])
+            return
+        case nil, .notIncremented, .keyTaken, .cancelled, .nameReused, .forgotten: break
+        }
         let isOutdated = outcome.mismatch != nil || !outcome.conflicts.isEmpty
         status = outcome.isCommitted ? .committed : isOutdated ? .conflict : .expired
         (version, conflicts) = (outcome.isCommitted ? outcome.version : nil, outcome.conflicts)

@@ -21,7 +21,7 @@
 internal import Base
 package import Commands
 internal import Raw
-internal import Transactions
+package import Transactions
 
 package struct BatchCoordinator: Sendable {
     /// Maximum weight of the reads that are sent together. It limits the memory to that number of
@@ -31,7 +31,7 @@ package struct BatchCoordinator: Sendable {
     /// Number of bytes that are copied in the time of a point read.
     private static let bytesPerWeight = 8 << 10
 
-    private let commands: [Command]
+    private var commands: [Command]
     private var answerBytes = 0
     private var sent: Range<Int>
     /// The known outcomes if only a part of the current run was sent again; nil for each command of
@@ -188,6 +188,55 @@ package struct BatchCoordinator: Sendable {
         settled = []
         while outcomes.count < commands.count { outcomes.append(.refused(refusal)) }
         sent = commands.count..<commands.count
+    }
+}
+
+// MARK: The keys of inserts
+
+extension BatchCoordinator {
+    /// The request for the keys that inserts still lack; nil if the current run may be sent.
+    package var keyRequest: TimestampRequest? {
+        var count = 0
+        for case .transaction(let one) in commands[sent.lowerBound...] {
+            count += one.missingKeyCount
+        }
+        guard count > 0 else { return nil }
+        return TimestampRequest(count: min(count, Limits.timestampsPerGrant), holds: [], writes: [])
+    }
+
+    /// The commands of the current run that have no outcome.
+    package var currentRun: [Command] {
+        settled.isEmpty
+            ? Array(commands[sent]) : zip(commands[sent], settled).filter { $1 == nil }.map(\.0)
+    }
+
+    package mutating func drawKeys(from first: Timestamp, count: Int) {
+        var timestamps = first.rawValue..<first.rawValue + UInt64(count)
+        change(sent.lowerBound..<commands.count) { $0.drawKeys(from: &timestamps) }
+    }
+
+    /// Keeps the outcomes of a run in which inserts have found their keys taken. These inserts, and
+    /// those of later runs, then need new keys. Returns false, and keeps nothing, for any other run.
+    package mutating func dropsTakenKeys(after run: [Outcome]) -> Bool {
+        guard run.contains(where: \.isKeyTaken) else { return false }
+        settled = merge(run).map { $0.isKeyTaken ? nil : $0 }
+        let taken = zip(sent, settled).filter { $1 == nil }.map(\.0)
+        change(taken + (sent.upperBound..<commands.count)) { $0.dropDrawnKeys() }
+        return true
+    }
+
+    private mutating func change(_ places: some Sequence<Int>, _ body: (inout Transaction) -> Void) {
+        for place in places {
+            guard case .transaction(var transaction) = commands[place] else { continue }
+            body(&transaction)
+            commands[place] = .transaction(transaction)
+        }
+    }
+}
+
+extension Outcome {
+    fileprivate var isKeyTaken: Bool {
+        if case .transaction(let outcome) = self { outcome.failure == .keyTaken } else { false }
     }
 }
 

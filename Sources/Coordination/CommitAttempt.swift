@@ -1,5 +1,6 @@
 /// The progress of a `TwoPhaseCommit` under one start timestamp.
 internal import Base
+internal import Rows
 internal import Transactions
 
 struct CommitAttempt: Sendable {
@@ -9,8 +10,9 @@ struct CommitAttempt: Sendable {
     var nextPart = 0
     /// The parts that may have a lock and were sent no verdict.
     var locked: [Int] = []
-    var prepared: [PreparedPart?] = []
-    var answerBytes = 0
+    var prepared: [PreparedPart?]
+    private var answerBytes = 0
+    private var patchedBytes = 0
     var stepsInFlight = 0
     /// The outcome of a transaction that cannot commit.
     var failure: TransactionOutcome?
@@ -21,14 +23,54 @@ struct CommitAttempt: Sendable {
     /// The commit timestamp while parts are revised, and the parts that were not sent yet.
     var revision: (version: Timestamp, parts: [Int])?
 
+    init(partCount: Int = 0) { prepared = Array(repeating: nil, count: partCount) }
+
     mutating func note(_ found: PreparedPart, ofPart part: Int) {
         prepared[part] = found
         if found.minCommit == nil { isAsync = false }
+        patchedBytes += found.outcome.patchedBytes
+        if hasPatchedTooMuch, found.outcome.failure == nil {
+            prepared[part]?.outcome.failure = .notPatched(PatchFailure(.commitTooLarge), key: nil)
+        }
         answerBytes += found.outcome.byteCount
         if answerBytes > Limits.batchAnswerBytes {
             prepared[part]?.excess = .answer
             prepared[part]?.outcome.results = []
         }
+    }
+
+    private var hasPatchedTooMuch: Bool { patchedBytes > Limits.patchedBytes }
+
+    /// The first prewrite of the next part, which is then in flight.
+    mutating func nextPrewrite(of plan: CommitPlan, _ branch: CommitPlan.Branch) -> Prewrite {
+        var next = prewrite(nextPart, of: plan, branch)
+        (next.isAsync, next.writes) = (isAsync, writes)
+        if isAsync, nextPart == 0 { next.secondaries = Array(plan.anchors.dropFirst()) }
+        // This branch cannot commit. Only the comparisons are needed, which may choose the other.
+        if hasPatchedTooMuch { next.work.then = [] }
+        locked.append(nextPart)
+        nextPart += 1
+        return next
+    }
+
+    /// The same for the next part to revise; nil if none is left.
+    mutating func nextRevision(of plan: CommitPlan, _ branch: CommitPlan.Branch) -> Prewrite? {
+        guard let part = revision?.parts.popLast() else { return nil }
+        answerBytes -= prepared[part]?.outcome.byteCount ?? 0
+        patchedBytes -= prepared[part]?.outcome.patchedBytes ?? 0
+        var next = prewrite(part, of: plan, branch)
+        next.revisedAt = revision?.version
+        return next
+    }
+
+    private mutating func prewrite(_ part: Int, of plan: CommitPlan, _ branch: CommitPlan.Branch)
+        -> Prewrite
+    {
+        stepsInFlight += 1
+        return Prewrite(
+            id: LockID(start: start, part: part, anchor: plan.anchors[part]),
+            primary: LockID(start: start, part: 0, anchor: plan.anchors[0]),
+            work: plan.work(ofPart: part, branch), canWait: false)
     }
 
     /// Whether an operation has failed by a time before the request. Unlike a result, a failure

@@ -89,7 +89,7 @@ struct CrossRegionVersionRead: Sendable {
     /// - Parameter outcome: nil if the region has split, so that the items have to be cut again.
     mutating func receive(_ outcome: Outcome?, of items: [Item]) {
         inFlight -= 1
-        if case .transaction(let found)? = outcome {
+        if case .transaction(let found)? = outcome, found.failure == nil {
             take(found, of: items)
         } else if let outcome {
             failure = failure ?? outcome

@@ -7,6 +7,7 @@
 package import Base
 package import Commands
 package import Replication
+internal import Rows
 package import Transactions
 
 package struct StepRun: Sendable {
@@ -46,6 +47,8 @@ package struct StepRun: Sendable {
     private var outcomes: [Outcome] = []
     private var answerBytes = 0
     private var rangeRead: RangeRead?
+    private var patchWork = PatchWork(limit: Limits.openPatchWorkBytes)
+    private var hasFailedPatch = false
     private var replaced: [(key: Key, write: OpenBuffer.Write?)] = []
 
     package init(
@@ -55,6 +58,12 @@ package struct StepRun: Sendable {
         (self.call, self.limits, self.waitEnd) = (call, limits, waitEnd)
         var (required, written): (Set<Key>, KeyList) = ([], KeyList())
         for (place, operation) in call.work.then.enumerated() {
+            if case .patch(let write) = operation, buffer.writes[write.key] == nil,
+                !written.contains(write.key)
+            {
+                if buffer.lock(of: write.key) == nil { required.insert(write.key) }
+                keysToRead.insert(write.key)
+            }
             if operation.isWrite, let key = operation.key { written.add(key) }
             guard case .get(let key) = operation,
                 call.lockingReads.contains(place) || buffer.lock(of: key) != nil
@@ -100,6 +109,9 @@ package struct StepRun: Sendable {
     /// Returns the locks that it has taken, or may have.
     package func takeBack(in buffer: inout OpenBuffer) -> [LockedKey] {
         for (key, write) in replaced.reversed() { buffer.replace(key, by: write) }
+        // The failure of a patch is a read. History without its lock: (1) a patch finds no value,
+        // (2) another client creates the key, (3) the first one puts a new value over it.
+        guard !hasFailedPatch else { return [] }
         buffer.forgetLocks(Set(newLocks.keys))
         return newLocks.keys.ascending.map { LockedKey($0) }
     }
@@ -210,6 +222,7 @@ package struct StepRun: Sendable {
         case (.delete(let key, _), _):
             replaced.append((key, buffer.replace(key, by: .init(nil))))
             add(.deleted(previous: nil))
+        case (.patch(let write), _): patch(write, in: &buffer)
         case (.get(let key), _):
             guard let known = result(of: key, buffer) else {
                 let more = call.work.then[(place + 1)...].prefix(Self.keysAtOnce).prefix {
@@ -241,10 +254,26 @@ package struct StepRun: Sendable {
             return keys.map { .count(KeyRange(only: $0)) }
         case (.scan, _), (.count, _): return [operation]
         case (.deleteRange, _), (.increment, _), (.touch, _), (.undo, _), (.configure, _),
-            (.expire, _), (.inspect, _), (.query, _):
+            (.expire, _), (.inspect, _), (.query, _), (.insert, _), (.putExpiring, _):
             failure = OpenReport(.storageFailed("a step has an operation of another kind"))
         }
         return nil
+    }
+
+    private mutating func patch(_ write: PatchWrite, in buffer: inout OpenBuffer) {
+        var current: (Bytes, PendingWrites.Expiry)?
+        if let own = buffer.writes[write.key] {
+            current = own.value.map { ($0, own.expiry) }
+        } else if case .found(let stored)? = values[write.key] {
+            current = (stored.value, stored.expiresAt.map { .at($0) } ?? .never)
+        }
+        do {
+            let (value, expiry) = try write.applied(to: current, work: &patchWork) { _ in true }
+            replaced.append((write.key, buffer.replace(write.key, by: .init(value, expiry: expiry))))
+            add(.written(previous: nil))
+        } catch {
+            (failure, hasFailedPatch) = (OpenReport(TransactionOutcome(failure: error)), true)
+        }
     }
 
     private func result(of key: Key, _ buffer: borrowing OpenBuffer) -> OperationResult? {

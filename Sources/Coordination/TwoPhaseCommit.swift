@@ -146,7 +146,7 @@ package struct TwoPhaseCommit: Sendable {
     // MARK: The first phase
 
     private mutating func resetAttempt() {
-        attempt = CommitAttempt(prepared: anchors.map { _ in nil })
+        attempt = CommitAttempt(partCount: anchors.count)
         // No single part knows that the second branch is the right one.
         attempt.isAsync = plan?.allowsAsyncCommit == true && branch == .then
         if attempt.isAsync { attempt.writes = plan?.writtenRanges(branch) }
@@ -175,16 +175,8 @@ package struct TwoPhaseCommit: Sendable {
         let isAtOnce = attempt.isAsync && !isInKeyOrder
         let window = isAtOnce ? anchors.count : isAlone ? 1 : Limits.partsInFlight
         while let plan, attempt.stepsInFlight < window, attempt.nextPart < anchors.count {
-            let part = attempt.nextPart
-            attempt.nextPart += 1
-            attempt.stepsInFlight += 1
-            attempt.locked.append(part)
-            var prewrite = Prewrite(
-                id: lock(part), primary: lock(0), work: plan.work(ofPart: part, branch),
-                canWait: isAtOnce ? part == anchors.count - 1 : isAlone)
-            prewrite.isAsync = attempt.isAsync
-            prewrite.writes = attempt.writes
-            if attempt.isAsync, part == 0 { prewrite.secondaries = Array(anchors.dropFirst()) }
+            var prewrite = attempt.nextPrewrite(of: plan, branch)
+            prewrite.canWait = isAtOnce ? attempt.nextPart == anchors.count : isAlone
             effects.append(.send(.prewrite(prewrite)))
         }
     }
@@ -263,6 +255,10 @@ package struct TwoPhaseCommit: Sendable {
             return giveUp(excess == .range ? .rangeTooLarge : .answerTooLarge, &effects)
         }
         if let failure = parts.lazy.compactMap(\.outcome.failure).first {
+            guard failure != .keyTaken else {
+                answer(.transaction(TransactionOutcome(failure: failure)), &effects)
+                return finishParts(.rolledBack, &effects)
+            }
             attempt.failure = TransactionDecision(failure: failure).outcome(at: .zero)
         }
         guard let version = attempt.revision?.version else { return takeCommitTimestamp(&effects) }
@@ -291,14 +287,8 @@ package struct TwoPhaseCommit: Sendable {
 
     private mutating func sendRevisions(_ effects: inout [Effect]) {
         while let plan, attempt.stepsInFlight < Limits.partsInFlight,
-            let part = attempt.revision?.parts.popLast()
+            let prewrite = attempt.nextRevision(of: plan, branch)
         {
-            attempt.stepsInFlight += 1
-            attempt.answerBytes -= attempt.prepared[part]?.outcome.byteCount ?? 0
-            var prewrite = Prewrite(
-                id: lock(part), primary: lock(0), work: plan.work(ofPart: part, branch),
-                canWait: false)
-            prewrite.revisedAt = attempt.revision?.version
             effects.append(.send(.prewrite(prewrite)))
         }
     }

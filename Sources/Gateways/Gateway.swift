@@ -271,7 +271,7 @@ package struct Gateway {
                 request.inspectEveryRegion()
             }
             if let problem = health.problemOfOutsider ?? foreign
-                ?? request.misreadVersion(at: now.wall)
+                ?? request.misreadVersion(at: now.wall) ?? request.outdatedStore(in: routing.levels)
             {
                 refuse(context, problem, at: now, into: &effects)
                 return nil
@@ -329,8 +329,9 @@ package struct Gateway {
     ) {
         var exchange = CommandExchange(question)
         exchange.reads.distinguishRegions(of: routing.regions)
-        let run = exchange.firstRun()
+        let (run, hasInserts) = (exchange.firstRun(), exchange.request.hasInserts)
         let handle = requests.add(consume exchange)
+        if hasInserts { return drawKeys(for: handle, at: now, into: &effects) }
         if let plan {
             requests[handle]?.run = run
             beginCommit(plan, of: handle, at: now, into: &effects)

@@ -8,6 +8,8 @@ internal import Rows
 package struct OperationTraits: Sendable {
     package enum Target: Sendable {
         case key(Key)
+        /// The gateway chooses the key, so any key with the prefix may be written.
+        case newKey(Key, prefix: Key)
         case range(KeyRange)
         /// The operation ends at the end of its region, and its result names the rest.
         case firstRegion(of: KeyRange)
@@ -83,6 +85,18 @@ extension Transaction.Operation {
         case .increment(let key, _, _):
             .init(.increment, .key(key), .stores, .oneRequest, since: .regions)
         case .touch(let key, _): .init(.touch, .key(key), .stores, .oneRequest, since: .regions)
+        case .patch(let write):
+            .init(
+                .put, .key(write.key), .stores, .everywhere, bytes: write.patch.text.count,
+                since: .zones)
+        case .insert(let insert):
+            .init(
+                .put, .newKey(insert.key, prefix: insert.prefix), .stores, .oneRequest,
+                bytes: insert.value.count, since: .zones)
+        case .putExpiring(let key, let value, _):
+            .init(
+                .put, .key(key), .stores, .oneRequest, reads: false, bytes: value.count,
+                since: .zones)
         case .unlock(let key): .init(.transaction, .key(key), .nothing, .openStep, since: .health)
         case .undo(let undo):
             .init(
@@ -105,12 +119,17 @@ extension Transaction.Operation {
     package var isWrite: Bool { traits.change != .nothing }
 
     /// The key that the operation names, if it names one.
-    package var key: Key? { if case .key(let key) = traits.target { key } else { nil } }
+    package var key: Key? {
+        switch traits.target {
+        case .key(let key), .newKey(let key, _): key
+        case .range, .firstRegion, .settings, .records: nil
+        }
+    }
 
     /// The keys that the operation's region must have; nil for records of the cluster.
     package var extent: KeyRange? {
         switch traits.target {
-        case .key(let key): KeyRange(only: key)
+        case .key(let key), .newKey(let key, _): KeyRange(only: key)
         case .range(let range): range
         case .firstRegion(of: let range): KeyRange(only: range.start)
         case .records(_, in: let range): range
@@ -136,7 +155,7 @@ extension Transaction.Operation {
         case .inspect(var inspection):
             if inspection.key == nil { inspection.range = piece }
             return .inspect(inspection)
-        case .get, .put, .delete, .increment, .touch, .unlock, .expire, .configure: return self
+        case .get, .put, .delete, .increment, .touch, .patch, .insert, .putExpiring, .unlock, .expire, .configure: return self
         }
     }
 

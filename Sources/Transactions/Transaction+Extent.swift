@@ -18,7 +18,11 @@ extension Transaction {
         func visit(_ operation: Operation) {
             if let key = operation.key { visitKey(key) } else { visit(operation.extent) }
         }
-        if let anchor = identity?.anchor { visitKey(anchor) }
+        if let anchor = identity?.anchor {
+            visitKey(anchor)
+            // The alias is at the least key, and has to be the same for each repetition.
+            forEachInsert { visitKey($0.prefix) }
+        }
         for comparison in comparisons { visitKey(comparison.key) }
         for operation in then { visit(operation) }
         for operation in otherwise { visit(operation) }

@@ -20,6 +20,8 @@ package struct Transaction: Hashable, Sendable {
             /// A decimal number that has this order to the bound. A missing key counts as 0, as for
             /// an increment. A value that is no number has no order, so the comparison fails.
             case number(Order, Int64)
+            /// A JSON value with a member that passes the test.
+            indirect case member(MemberTest)
         }
 
         /// Frozen: the raw values are kinds of comparisons between stores (`peers.proto`).
@@ -82,6 +84,10 @@ package struct Transaction: Hashable, Sendable {
         case increment(Key, delta: Int64, timeToLive: UInt64?)
         /// Gives a value that is there another time to live; nil means for ever.
         case touch(Key, timeToLive: UInt64?)
+        indirect case patch(PatchWrite)
+        indirect case insert(Insert)
+        /// Commits what an open transaction has patched, with the expiry of the value before.
+        case putExpiring(Key, Bytes, at: WallTime)
         indirect case undo(Undo)
         /// Changes the settings that are not nil, and reports all.
         indirect case configure(ClusterSettings)
@@ -240,7 +246,7 @@ package struct Transaction: Hashable, Sendable {
         for comparison in comparisons { footprint.keys.append(comparison.key) }
         for operation in otherwise.isEmpty ? then : then + otherwise {
             switch operation.traits.target {
-            case .key(let key): footprint.keys.append(key)
+            case .key(let key), .newKey(let key, _): footprint.keys.append(key)
             case .range(let range), .firstRegion(of: let range): footprint.ranges.append(range)
             // Changes wait for each other, so that none is lost.
             case .settings: footprint.keys.append(ClusterSettings.key)

@@ -105,6 +105,8 @@ package enum OperationResult: Hashable, Sendable {
     case incremented(Int64, PendingWrites.Expiry)
     /// The new expiry, which counts from the outcome's version. A key without a value is `missing`.
     case touched(PendingWrites.Expiry)
+    indirect case patched(PatchResult)
+    case inserted(Key)
     indirect case undone(UndoResult)
     case settings(SettingsReport)
     case expired
@@ -116,6 +118,8 @@ package enum OperationResult: Hashable, Sendable {
         switch self {
         case .found(let value): value.value.count
         case .page(let page): page.byteCount
+        case .patched(let result): (result.value?.count ?? 0) + (result.previous?.value.count ?? 0)
+        case .inserted(let key): key.bytes.count
         case .queried(let result): result.byteCount
         case .written(let previous), .deleted(let previous): previous?.value.count ?? 0
         case .undone(let result): result.changes.reduce(0) { $0 + $1.key.bytes.count }
@@ -130,6 +134,7 @@ package enum OperationResult: Hashable, Sendable {
     var mayHaveOwnValue: Bool {
         switch self {
         case .written(nil), .deleted(nil): false
+        case .patched(let result): result.previous != nil
         default: true
         }
     }
@@ -144,11 +149,14 @@ package enum OperationResult: Hashable, Sendable {
         case .found(let value): self = .found(settled(value))
         case .written(let previous): self = .written(previous: previous.map(settled))
         case .deleted(let previous): self = .deleted(previous: previous.map(settled))
+        case .patched(var result):
+            result.previous = result.previous.map(settled)
+            self = .patched(result)
         case .page(var page):
             page.settleOwn(at: version)
             self = .page(page)
         case .missing, .counted, .rangeDeleted, .incremented, .touched, .undone, .settings,
-            .expired, .inspected, .queried, .unlocked:
+            .expired, .inspected, .queried, .unlocked, .inserted:
             break
         }
     }
@@ -169,10 +177,17 @@ package struct TransactionOutcome: Hashable, Sendable {
     }
 
     /// Why nothing was carried out, beside comparisons that do not hold and conflicts.
-    package enum Failure: Hashable, Sendable {
+    package enum Failure: Error, Hashable, Sendable {
         /// The number that an increment found, and whose sum exceeds 64 bits; nil if the value is
         /// no number. Programs below level 7 do not report the key.
         case notIncremented(Int64?, key: Key? = nil)
+        /// A patch has failed, or comparisons of members need too much work. There is no key if only
+        /// the sum of several parts is too large.
+        indirect case notPatched(PatchFailure, key: Key?)
+        /// A patch has found no value.
+        case keyMissing(Key)
+        /// The key of an insert exists. This is never recorded, because the gateway draws another.
+        case keyTaken
         /// A question about the outcome came before the request.
         case cancelled
         /// The `Idempotency-Key` belongs to another request.

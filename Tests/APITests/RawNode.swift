@@ -155,8 +155,8 @@ struct RawNode {
         switch ruling {
         case .decided(let decision): return try commit(decision, transaction, readVersion)
         case .recorded(let outcome): return .transaction(outcome)
-        case .notIncremented(let number, let key):
-            let decision = TransactionDecision(failure: .notIncremented(number, key: key))
+        case .failed(let failure):
+            let decision = TransactionDecision(failure: failure)
             return try commit(decision, transaction, readVersion)
         case .conflicting(let conflicts):
             return try commit(TransactionDecision(conflicts: conflicts), transaction, readVersion)

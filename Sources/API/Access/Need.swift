@@ -139,6 +139,8 @@ extension Transaction.Operation {
         return switch traits.target {
         case .key(let key), .records(of: let key?, _): .key(actions, .versioned, key)
         case .range(let range), .firstRegion(of: let range): .range(actions, .versioned, range)
+        // Its client never learns whether a key was taken.
+        case .newKey(_, let prefix): .range(.write, .versioned, KeyRange(prefix: prefix))
         case .settings: .role(traits.change == .nothing ? .monitor : .operator)
         case .records(of: nil, _): .role(.operator)
         }

@@ -4,7 +4,7 @@ private import Base
 
 package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case key, keyBase64
-    case value, valueBase64
+    case value, valueBase64, valueJSON
     case prefix, prefixBase64
     case start, startBase64
     case end, endBase64
@@ -23,7 +23,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case timeToLive
     case ifEntityTag
     case ifAbsent
-    case returnPrevious
+    case returnPrevious, returnEntry, create
     case encoding
     case pretty
     case verbose, serving
@@ -74,6 +74,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .keyBase64: "key_base64"
         case .value: "value"
         case .valueBase64: "value_base64"
+        case .valueJSON: "value_json"
         case .prefix: "prefix"
         case .prefixBase64: "prefix_base64"
         case .start: "start"
@@ -110,6 +111,8 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .ifEntityTag: "if_etag"
         case .ifAbsent: "if_absent"
         case .returnPrevious: "return_previous"
+        case .returnEntry: "return_entry"
+        case .create: "create"
         case .encoding: "encoding"
         case .pretty: "pretty"
         case .verbose: "verbose"

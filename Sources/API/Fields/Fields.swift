@@ -375,6 +375,17 @@ struct Fields {
         }
     }
 
+    /// Returns the compact text of `value_json`, or nil if the field is absent.
+    func embeddedValue() throws(Problem) -> Bytes? {
+        guard case .member(let json)? = value(.valueJSON) else { return nil }
+        guard names.isDisjoint(with: FieldNames(.value, .valueBase64)) else {
+            throw mistake(
+                .invalidArgument, .valueJSON, "Give \(given(.value).text) or value_json, not both.")
+        }
+        guard json.hasQuotedValues, let text = json.text else { throw .embeddedValue }
+        return Bytes(text)
+    }
+
     /// Returns the variant of the name that the request contains, for messages.
     func given(_ name: FieldName) -> FieldName {
         if let twin = name.twin, names.contains(twin) { twin } else { name }

@@ -43,7 +43,8 @@ package enum ContentCoding: Hashable, Sendable {
     /// returned exactly as they were sent.
     static func takesGzip(_ method: Method, _ target: Bytes) -> Bool {
         switch method {
-        case .post, .patch: true
+        case .patch: true
+        case .post: Route(target: target) != .value
         case .put:
             [.rawEntry, .failpoint].contains(Route(target: target))
         case .get, .head, .delete, .options, .other: false
@@ -129,9 +130,10 @@ extension Response {
     ///
     /// A response with an entity tag is never compressed. The tag is strong and belongs to the
     /// value, and a compressed form would need another tag (RFC 9110 §8.8.3.3), which could not be
-    /// used for conditional writes.
+    /// used for conditional writes. Nor is a value with a `type`, whose ranges count stored bytes.
     package var mayBeCoded: Bool {
         guard let contentType, contentType.isCodable else { return false }
         return Limits.gzipBytes.contains(body.count) && entityTag == nil
+            && !headers.contains { $0.name == .acceptRanges }
     }
 }

@@ -12,11 +12,11 @@ package enum CrossOrigin {
     private static let exposed: [ResponseHeaderName] = [
         .entityTag, .expiresAt, .nextCursor, .readVersion, .staleness, .servedBy, .requestID,
         .retryAfter,
-        .allow, .acceptEncoding, .replayed,
+        .allow, .acceptEncoding, .replayed, .acceptPatch, .acceptRanges, .contentRange, .location,
     ]
     fileprivate static let exposedText = Bytes(
         exposed.map(\.rawValue).joined(separator: ", ").utf8)
-    private static let methods: [Method] = [.get, .head, .put, .post, .delete]
+    private static let methods: [Method] = [.get, .head, .put, .post, .delete, .patch]
     private static let methodsText = Bytes(methods.map(\.name).joined(separator: ", ").utf8)
 
     package static func isOpen(_ method: Method, _ target: Bytes) -> Bool {

@@ -14,15 +14,20 @@ package struct JSONValue {
 
     private let tape: UnsafePointer<UInt64>
     private let strings: UnsafePointer<UInt8>
-    private let index: Int
+    /// The position in the tape, which simdjson limits to 32 bits.
+    private var position: UInt32 = 1
+    /// Whether each `value_json` of the document has become a string (`EmbeddedValues`).
+    let hasQuotedValues: Bool
+
+    private var index: Int { Int(position) }
 
     /// The UTF-8 byte order mark, which editors and .NET add. A parser may ignore it (RFC 8259
     /// §8.1).
-    private static let byteOrderMark: Bytes = [0xEF, 0xBB, 0xBF]
+    static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
     /// Parses a document and calls `body` with its top-level value.
     package static func read<Result>(
-        _ document: [UInt8], _ body: (JSONValue) throws(Problem) -> Result
+        _ document: [UInt8], hasQuotedValues: Bool = false, _ body: (JSONValue) throws(Problem) -> Result
     ) throws(Problem) -> Result {
         var tape: UnsafePointer<UInt64>?
         var strings: UnsafePointer<UInt8>?
@@ -38,13 +43,13 @@ package struct JSONValue {
             throw problem(status, document, skipping: skipped)
         }
         // Word 0 is the root, and the top-level value follows it.
-        return try body(JSONValue(tape: tape, strings: strings, index: 1))
+        return try body(JSONValue(tape: tape, strings: strings, hasQuotedValues: hasQuotedValues))
     }
 
-    private init(tape: UnsafePointer<UInt64>, strings: UnsafePointer<UInt8>, index: Int) {
+    private init(tape: UnsafePointer<UInt64>, strings: UnsafePointer<UInt8>, hasQuotedValues: Bool) {
         self.tape = tape
         self.strings = strings
-        self.index = index
+        self.hasQuotedValues = hasQuotedValues
     }
 
     package var kind: Kind {
@@ -135,7 +140,9 @@ package struct JSONValue {
     private var payload: UInt64 { tape[index] & 0x00FF_FFFF_FFFF_FFFF }
 
     private func at(_ index: Int) -> JSONValue {
-        JSONValue(tape: tape, strings: strings, index: index)
+        var other = self
+        other.position = UInt32(truncatingIfNeeded: index)
+        return other
     }
 
     private var indexAfter: Int {

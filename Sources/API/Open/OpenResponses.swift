@@ -131,11 +131,11 @@ extension Problem {
                     + "and reads as many keys and ranges. This request had no effect. Commit or "
                     + "roll back, and use several transactions.")
         case (.refused, _):
-            guard case .refused(let refusal)? = report.outcomes.first else {
-                self = .unexpectedOutcome
-                return
+            switch report.outcomes.first {
+            case .refused(let refusal)?: self.init(refusal)
+            case .transaction(let step)?: self = Self(step.failure, of: nil) ?? .unexpectedOutcome
+            default: self = .unexpectedOutcome
             }
-            self.init(refusal)
         }
     }
 

@@ -49,7 +49,7 @@ extension CommandRequest {
                 "Needs txn, the txn_id of an open transaction. POST /v1/txns begins one.")
         }
         try request.refuseIdempotencyKeyOfStep()
-        try query.refuseInStep(Fields.ruleNames.union(FieldNames(.at, .stream, .returnPrevious)))
+        try query.refuseInStep(Fields.ruleNames.union(FieldNames(.at, .stream, .returnPrevious, .returnEntry)))
         for name in [HeaderName.ifMatch, .ifNoneMatch] where request.headers[name] != nil {
             throw .mistake(.invalidArgument, at: name.rawValue, Fields.notInStep)
         }
@@ -106,7 +106,9 @@ extension OpenCall {
     fileprivate mutating func readOperations(_ body: JSONValue, _ fields: Fields) throws(Problem) {
         var element = Fields(.body)
         let allowed = VersionedOperation.allNames.union(FieldNames(.lock))
-        let refused = FieldNames(.ifVersion, .ifAbsent, .returnPrevious)
+        let refused = FieldNames(.ifVersion, .ifAbsent, .returnPrevious, .returnEntry)
+        // A body with `value_json` is read twice.
+        work.then = []
         try Router.forEachElement(of: body, .operations, fields) { (value, index) throws(Problem) in
             try element.read(
                 value, at: .element(.operations, index), allowed: allowed,
@@ -120,8 +122,8 @@ extension OpenCall {
             guard operation.traits.scope == .everywhere else {
                 throw element.mistake(
                     .invalidArgument, .operation,
-                    "An open transaction takes get, put, delete, scan, count and unlock. Read with "
-                        + "a lock, and put what you have computed.")
+                    "An open transaction takes get, put, delete, merge, patch, scan, count and "
+                        + "unlock. Read with a lock, and put what you have computed.")
             }
             try element.refuseInStep(refused)
             if try element.flag(.lock) == true { lockingReads.insert(index) }

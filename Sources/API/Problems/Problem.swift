@@ -63,6 +63,8 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case restoring
     // 409: about a value
     case notANumber = "not_a_number"
+    case notJSON = "not_json"
+    case patchFailed = "patch_failed"
     case numberOverflow = "number_overflow"
     case versionExpired = "snapshot_expired"
     case stateLockConflict = "state_lock_conflict"
@@ -74,12 +76,14 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case transactionExpired = "txn_expired"
     case lockTimeout = "lock_timeout"
     case outcomeExpired = "outcome_expired"
-    // 412, 413, 414, 417, 422, 431
+    // 412, 413, 414, 416, 417, 422, 431
     case idempotencyKeyReused = "idempotency_key_reused"
     case typeMismatch = "type_mismatch"
     case tooManyGroups = "too_many_groups"
     case preconditionFailed = "precondition_failed"
     case valueTooLarge = "value_too_large"
+    case patchTooLarge = "patch_too_large"
+    case rangeNotSatisfiable = "range_not_satisfiable"
     case requestTooLarge = "request_too_large"
     /// Occurs only in the results of a batch.
     case answerTooLarge = "answer_too_large"
@@ -125,13 +129,14 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .wrongRegion, .membershipConflict, .storeLeads, .storesJoining, .changeInProgress,
             .notLeader, .notANumber, .numberOverflow, .transactionConflict, .transactionAborted:
             409
-        case .transactionDeadlock, .transactionEnded, .lockTimeout: 409
+        case .transactionDeadlock, .transactionEnded, .lockTimeout, .notJSON, .patchFailed: 409
         case .methodNotAllowed: 405
         case .versionExpired, .outcomeExpired, .historyLost, .transactionExpired: 410
         case .requestTimeout: 408
         case .unsupportedMediaType: 415
         case .preconditionFailed: 412
-        case .valueTooLarge, .requestTooLarge, .answerTooLarge: 413
+        case .valueTooLarge, .requestTooLarge, .answerTooLarge, .patchTooLarge: 413
+        case .rangeNotSatisfiable: 416
         case .targetTooLong: 414
         case .expectationFailed: 417
         case .idempotencyKeyReused, .typeMismatch, .tooManyGroups: 422
@@ -173,6 +178,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .outcomeUnknown, .versionNotSupported, .idempotencyKeyReused, .outcomeExpired:
             "no"
         case .historyLost, .storeCopied, .stateLockConflict: "no"
+        case .notJSON, .patchFailed, .patchTooLarge, .rangeNotSatisfiable: "no"
         }
     }
 
@@ -214,8 +220,10 @@ package struct Problem: Error, Hashable, Sendable {
         var lockHolder: String?
         /// For `txn_conflict`: some of the keys that other clients have changed.
         package var conflicts: [ConflictingKey] = []
-        /// For a failed increment of a versioned key, and for `type_mismatch`: that key.
+        /// For a failed increment or patch of a versioned key, and for `type_mismatch`: that key.
         var key: Bytes?
+        /// For a JSON Patch: the index of the step that is malformed or has failed.
+        var step: Int?
         /// For `…_too_large`: the limit and the size of the request.
         package var limit: Int?
         package var actual: Int?

@@ -118,7 +118,18 @@ extension ProblemCode {
         case .numberOverflow:
             "The sum exceeds the range of a 64-bit integer. Nothing was written. Use a smaller "
                 + "delta, or put another number there. In a query, a sum has more than 38 digits: "
-                + "declare fewer digits after the point, or sum smaller ranges."
+                + "declare fewer digits after the point, or sum smaller ranges. The same limit applies "
+                + "to an increment in a patch."
+        case .notJSON:
+            "A patch needs a stored value that is JSON. Nothing was written. Replace it with PUT."
+        case .patchFailed:
+            "A test of a JSON Patch is false, a path is missing, or a member has the wrong type; "
+                + "step has the index. Nothing was written. Read the value, and decide again."
+        case .patchTooLarge:
+            "A patch has too many steps, needs too much work, or gives too large or deep a value. "
+                + "Nothing was written. Divide the request, or the value; see GET /v1/limits."
+        case .rangeNotSatisfiable:
+            "The Range begins after the end of the value. Content-Range has its size."
         case .typeMismatch:
             "A query has found a value that is no JSON object, or a member of another type than "
                 + "its column; key names it. Correct the value or the type, or set invalid to null."

@@ -209,6 +209,7 @@ extension Problem.Particulars {
         if let oldestVersion { json.member("oldest_version", oldestVersion) }
         if let transactionID { json.member("txn_id", transactionID) }
         if let key { json.twin("key", "key_base64", key, alwaysBase64: forcesBase64) }
+        if let step { json.member("step", step) }
         if !conflicts.isEmpty {
             json.name("conflicts")
             json.beginArray()

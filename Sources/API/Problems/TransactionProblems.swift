@@ -118,6 +118,16 @@ extension Problem {
         switch failure {
         case nil: return nil
         case .notIncremented where isQuestion, .cancelled where isQuestion: return nil
+        case .notPatched where isQuestion, .keyMissing where isQuestion: return nil
+        case .notPatched(let cause, let key): self.init(cause, key: key)
+        case .keyMissing(let key):
+            self.init(
+                .keyNotFound,
+                "The key has no value to patch. Nothing was written. With create=true it starts as "
+                    + "an empty object.")
+            self.key = key.bytes
+        // The request has ended before the gateway could draw another key.
+        case .keyTaken: self.init(Refusal.deadlineExceeded)
         case .notIncremented(let number, let key):
             self = .notIncremented(number)
             self.key = key?.bytes

@@ -34,25 +34,25 @@ extension ScanCursor {
 
 extension JSONWriter {
     /// Writes a key with its value, its tag and its expiry time.
-    mutating func writeEntry(_ key: Key, _ value: RawValue, forcesBase64: Bool) {
+    mutating func writeEntry(_ key: Key, _ value: RawValue, encoding: ValueEncoding) {
         beginObject()
-        writeEntryMembers(key, value, forcesBase64: forcesBase64)
+        writeEntryMembers(key, value, encoding: encoding)
         endObject()
     }
 
-    mutating func writeEntryMembers(_ key: Key, _ value: RawValue, forcesBase64: Bool) {
-        twin("key", "key_base64", key.bytes, alwaysBase64: forcesBase64)
-        twin("value", "value_base64", value.value, alwaysBase64: forcesBase64)
+    mutating func writeEntryMembers(_ key: Key, _ value: RawValue, encoding: ValueEncoding) {
+        twin("key", "key_base64", key.bytes, alwaysBase64: encoding == .base64)
+        member(value: value.value, as: encoding)
         member("etag", Fingerprint(of: value.value).tag)
         if let expiresAt = value.expiresAt { member("expires_at", expiresAt.rfc3339) }
     }
 
     // Hot path: a thousand times per page. Entries have no tag, which would add 43 bytes to each.
-    mutating func writeEntry(_ entry: RawPage.EntryBytes, keysOnly: Bool, forcesBase64: Bool) {
+    mutating func writeEntry(_ entry: RawPage.EntryBytes, keysOnly: Bool, encoding: ValueEncoding) {
         beginObject()
-        twin("key", "key_base64", entry.key, alwaysBase64: forcesBase64)
+        twin("key", "key_base64", entry.key, alwaysBase64: encoding == .base64)
         if !keysOnly {
-            twin("value", "value_base64", entry.value, alwaysBase64: forcesBase64)
+            member(value: entry.value, as: encoding)
         }
         if let expiresAt = entry.expiresAt { member("expires_at", expiresAt.rfc3339) }
         endObject()
@@ -72,17 +72,17 @@ extension JSONWriter {
         endLine()
     }
 
-    mutating func writePage(_ page: RawPage, _ cursor: ScanCursor, forcesBase64: Bool) {
+    mutating func writePage(_ page: RawPage, _ cursor: ScanCursor, encoding: ValueEncoding) {
         name("entries")
         beginArray()
         page.forEachEntry {
-            writeEntry($0, keysOnly: cursor.isKeysOnly, forcesBase64: forcesBase64)
+            writeEntry($0, keysOnly: cursor.isKeysOnly, encoding: encoding)
         }
         endArray()
         if cursor.delimiter != nil {
             name("common_prefixes")
             beginArray()
-            for prefix in page.commonPrefixes { writePrefix(prefix, forcesBase64: forcesBase64) }
+            for prefix in page.commonPrefixes { writePrefix(prefix, forcesBase64: encoding == .base64) }
             endArray()
         }
         if let rest = page.rest { member("next_cursor", cursor.continued(at: rest).text) }

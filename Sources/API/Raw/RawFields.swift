@@ -41,7 +41,8 @@ extension Fields {
     }
 
     func optionalValue(_ name: FieldName) throws(Problem) -> Bytes? {
-        guard let bytes = try bytes(name) else { return nil }
+        let name = name == .value && names.contains(.valueJSON) ? .valueJSON : name
+        guard let bytes = try name == .valueJSON ? embeddedValue() : bytes(name) else { return nil }
         guard bytes.count <= Limits.valueBytes else {
             throw .valueTooLarge(bytes.count, at: place.pointer(to: given(name).text))
         }
@@ -51,23 +52,13 @@ extension Fields {
     /// Reads the required value, which may be empty.
     func value() throws(Problem) -> Bytes {
         guard let value = try optionalValue(.value) else {
-            throw mistake(.invalidArgument, .value, "Required: value, or value_base64.")
+            throw mistake(.invalidArgument, nulls.contains(.valueJSON) ? .valueJSON : .value, "Required: value, value_base64 or value_json.")
         }
         return value
     }
 
     func timeToLive() throws(Problem) -> UInt64? {
         try integer(.timeToLive, in: 1...Limits.timeToLiveSecondsMax)
-    }
-
-    /// `encoding=base64`: text values are encoded too.
-    func forcesBase64() throws(Problem) -> Bool {
-        let encoding = try text(.encoding) { $0.elementsEqual("base64".utf8) }
-        guard encoding != false else {
-            throw mistake(
-                .invalidArgument, .encoding, "Must be base64; leave it out to get text as text.")
-        }
-        return encoding ?? false
     }
 
     /// Reads `ttl_seconds`, or `persist` as nil. A permanent value has to be requested explicitly,

@@ -19,13 +19,13 @@ enum RawOperation: String, CaseIterable {
         case .get: FieldNames(.key, .keyBase64)
         case .put:
             FieldNames(
-                .key, .keyBase64, .value, .valueBase64, .timeToLive, .ifEntityTag, .ifAbsent,
+                .key, .keyBase64, .value, .valueBase64, .valueJSON, .timeToLive, .ifEntityTag, .ifAbsent,
                 .returnPrevious)
         case .delete: FieldNames(.key, .keyBase64, .ifEntityTag, .returnPrevious)
         case .compareAndSwap:
             FieldNames(
                 .key, .keyBase64, .previousValue, .previousValueBase64, .previousAbsent, .value,
-                .valueBase64, .delete, .timeToLive)
+                .valueBase64, .valueJSON, .delete, .timeToLive)
         case .scan: Fields.scanNames
         case .deleteRange: Fields.boundNames.union(FieldNames(.all, .dryRun))
         case .touch: FieldNames(.key, .keyBase64, .timeToLive, .persist, .ifEntityTag)

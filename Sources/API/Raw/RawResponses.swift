@@ -57,7 +57,7 @@ func itemResponse(
             status: status, pretty: answer.isPretty, requestID: requestID
         ) { json in
             json.beginObject()
-            writeMembers(of: outcome, item, forcesBase64: answer.forcesBase64, to: &json)
+            writeMembers(of: outcome, item, encoding: answer.encoding, to: &json)
             json.write(stamp)
             if answer.hasStoredForm { json.member("hint", Request.formHint) }
             json.endObject()
@@ -69,7 +69,7 @@ func itemResponse(
         pretty: answer.isPretty, requestID: requestID, capacity: estimatedBytes(outcome)
     ) { json in
         json.beginObject()
-        writeMembers(of: outcome, item, forcesBase64: answer.forcesBase64, to: &json)
+        writeMembers(of: outcome, item, encoding: answer.encoding, to: &json)
         json.write(stamp)
         json.endObject()
     }
@@ -88,7 +88,7 @@ func linesResponse(
     }
     var json = JSONWriter(reservingCapacity: estimatedBytes(outcome))
     page.forEachEntry { entry in
-        json.writeEntry(entry, keysOnly: cursor.isKeysOnly, forcesBase64: answer.forcesBase64)
+        json.writeEntry(entry, keysOnly: cursor.isKeysOnly, encoding: answer.encoding)
         json.endLine()
     }
     for prefix in page.commonPrefixes {
@@ -165,7 +165,7 @@ private struct BatchWriter {
     ) -> Bool {
         let mark = json.mark
         json.member("ok", true)
-        writeResult(of: outcome, item, forcesBase64: answer.forcesBase64, to: &json)
+        writeResult(of: outcome, item, encoding: answer.encoding, to: &json)
         guard json.bytes.count > Limits.batchAnswerBytes, outcome.byteCount > 0 else { return true }
         json.revert(to: mark)
         isTight = true
@@ -188,7 +188,7 @@ private struct BatchWriter {
             .ruled:
             json.member("ok", true)
             writeResult(
-                of: outcome.withoutPrevious, item, forcesBase64: answer.forcesBase64, to: &json)
+                of: outcome.withoutPrevious, item, encoding: answer.encoding, to: &json)
             if outcome != outcome.withoutPrevious { json.member("previous_omitted", true) }
         }
     }
@@ -265,30 +265,30 @@ private func estimatedBytes(_ outcome: Outcome) -> Int {
 /// Writes an element of `results`: the members of a single response, but an entry in its own
 /// member.
 private func writeResult(
-    of outcome: Outcome, _ item: RawItem, forcesBase64: Bool, to json: inout JSONWriter
+    of outcome: Outcome, _ item: RawItem, encoding: ValueEncoding, to json: inout JSONWriter
 ) {
     if case .raw(.found(let value)) = outcome, case .entry(let key) = item {
         json.member("found", true)
         json.name("entry")
-        json.writeEntry(key, value, forcesBase64: forcesBase64)
+        json.writeEntry(key, value, encoding: encoding)
     } else {
-        writeMembers(of: outcome, item, forcesBase64: forcesBase64, to: &json)
+        writeMembers(of: outcome, item, encoding: encoding, to: &json)
     }
 }
 
 /// Writes the members of an outcome's JSON object.
 private func writeMembers(
-    of outcome: Outcome, _ item: RawItem, forcesBase64: Bool, to json: inout JSONWriter
+    of outcome: Outcome, _ item: RawItem, encoding: ValueEncoding, to json: inout JSONWriter
 ) {
     func previous(_ key: Key, _ value: RawValue?) {
         guard let value else { return }
         json.name("previous")
-        json.writeEntry(key, value, forcesBase64: forcesBase64)
+        json.writeEntry(key, value, encoding: encoding)
     }
     switch item {
     case .entry(let key):
         guard case .raw(.found(let value)) = outcome else { break }
-        return json.writeEntryMembers(key, value, forcesBase64: forcesBase64)
+        return json.writeEntryMembers(key, value, encoding: encoding)
     case .written(let key, let fingerprint, isCreation: _):
         guard case .raw(.written(let value)) = outcome else { break }
         json.member("etag", fingerprint.tag)
@@ -307,7 +307,7 @@ private func writeMembers(
         return
     case .page(let cursor):
         guard case .raw(.page(let page)) = outcome else { break }
-        return json.writePage(page, cursor, forcesBase64: forcesBase64)
+        return json.writePage(page, cursor, encoding: encoding)
     case .count:
         guard case .raw(.counted(let count)) = outcome else { break }
         return json.member("count", count)

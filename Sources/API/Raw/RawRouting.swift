@@ -9,14 +9,14 @@ extension CommandRequest {
     mutating func takeRawOptions(_ fields: Fields) throws(Problem) {
         guard !fields.names.isEmpty else { return }
         answer.isPretty = try fields.isPretty()
-        answer.forcesBase64 = try fields.forcesBase64()
+        answer.encoding = try fields.encoding()
         try checkTakesRule(fields)
         rule = try fields.readRule()
     }
 }
 
 extension Router {
-    private static let jsonType = Bytes(ContentType.json.rawValue.utf8)
+    static let jsonType = Bytes(ContentType.json.rawValue.utf8)
 
     /// Reads the conditional header fields. Other routes than a value and the writes of an entry
     /// would ignore them, so they are refused there.
@@ -81,6 +81,10 @@ extension Router {
                     returnPrevious: try fields.flag(.returnPrevious) ?? false))
             raw.answer.alteredTags = preconditions.ifMatch?.alteredTags ?? []
             return raw
+        case _ where fields.names.contains(.type):
+            let typed = try TypedValue(request, fields, preconditions)
+            return CommandRequest(
+                commands: [.raw(.get(key))], answer: AnswerFormat(.typedValue(typed)))
         default:
             return CommandRequest(
                 commands: [.raw(.get(key))], answer: AnswerFormat(.value(preconditions)))
@@ -229,11 +233,7 @@ extension Router {
         }
         try refuseCodings(request)
         try request.refuseForm()
-        let mediaType = request.headers[.contentType]?.prefix { $0 != UInt8(ascii: ";") }
-        let isJSON = mediaType.map {
-            $0.trimmingSpace.elementsEqual(jsonType) { $0 == $1 || $0 | 0x20 == $1 }
-        }
-        guard isJSON == true else {
+        guard request.hasType(jsonType) else {
             var problem = Problem.mistake(
                 .unsupportedMediaType, at: HeaderName.contentType.rawValue,
                 "Must be application/json (curl: --json DATA, "
@@ -241,7 +241,7 @@ extension Router {
             if request.method == .patch { problem.acceptPatch = ContentType.json.rawValue }
             throw problem
         }
-        return try JSONValue.read(body) { (top) throws(Problem) in
+        return try JSONValue.readWithEmbedded(body) { (top) throws(Problem) in
             var fields = Fields(.body)
             try fields.read(top, at: .body, allowed: allowed)
             return try decode(top, fields)

@@ -78,7 +78,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         switch self {
         case .rawValue:
             Row(
-                "/v1/raw/kv/{key}", .raw, .keys, get: [.rule, Names(.timeout)],
+                "/v1/raw/kv/{key}", .raw, .keys, get: [.rule, Names(.timeout, .type)],
                 put: [.shown, Names(.timeToLive, .returnPrevious)],
                 delete: [.shown, Names(.returnPrevious)])
         case .rawEntry:
@@ -95,10 +95,12 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
 
         case .value:
             Row(
-                "/v1/kv/{key}", .versioned, .keys, get: [.read, .step, Names(.lock, .timeout)],
+                "/v1/kv/{key}", .versioned, .keys, get: [.read, .step, Names(.lock, .timeout, .type)],
                 put: [
                     .shown, .step, Names(.timeToLive, .returnPrevious, .stateLock, .stateLockID),
-                ], delete: [.shown, .step, Names(.returnPrevious, .stateLock)])
+                ], post: [.shown, Names(.timeToLive)],
+                delete: [.shown, .step, Names(.returnPrevious, .stateLock)],
+                patch: [.shown, .step, Fields.patchOptions])
         case .entry:
             Row(
                 "/v1/entry", .versioned, .keys, get: [.shown, .key, .read, .step, Names(.lock)],

@@ -36,12 +36,13 @@ package struct Router: Sendable {
             }
             guard let allowed = route.parameters(request.method) else {
                 let advice =
-                    (route == .rawValue || route == .value) && request.method == .post
+                    route == .rawValue && request.method == .post
                     ? " PUT writes a value (curl: -T FILE, or -X PUT -d TEXT)." : ""
                 throw Problem(
                     .methodNotAllowed, "\(route.template) takes \(route.allow).\(advice)",
                     allow: route.allow)
             }
+            if route == .value, request.method == .post { try Self.refusePost(unlessPrefix: tail) }
             if let name = request.headers.repeated {
                 throw .mistake(
                     .invalidArgument, at: name.rawValue,

@@ -7,6 +7,7 @@
 package import Base
 internal import Commands
 package import Replication
+internal import Rows
 internal import Transactions
 
 extension Request {
@@ -51,7 +52,7 @@ extension Request {
 
     /// The fingerprint of everything that decides what the request does. The timeout and the
     /// indentation of the response may differ when the request is repeated.
-    fileprivate var fingerprint: Fingerprint {
+    fileprivate func fingerprint(as transaction: Transaction) -> Fingerprint {
         let question = target.firstIndex(of: UInt8(ascii: "?")) ?? target.endIndex
         // The capacity suffices for the method and the fingerprint of the body.
         var text = Bytes(capacity: target.count + 32)
@@ -65,6 +66,10 @@ extension Request {
         }
         for field in headers.fields where field.name == .ifMatch || field.name == .ifNoneMatch {
             text += Bytes("\n\(field.name.rawValue):".utf8) + field.value
+        }
+        // The Content-Type decides what the same array means.
+        if method == .patch, case .patch(let write)? = transaction.then.first {
+            text += "\npatch:\(write.patch.kind.rawValue)".utf8
         }
         let body = Fingerprint(of: body ?? [])
         text.append(0x0A)
@@ -104,7 +109,7 @@ extension CommandRequest {
             case .transaction(var transaction)? = commands.first
         else { return }
         transaction.identity = TransactionIdentity(
-            anchor: transaction.anchor, name: name, fingerprint: request.fingerprint)
+            anchor: transaction.anchor, name: name, fingerprint: request.fingerprint(as: transaction))
         commands[0] = .transaction(transaction)
     }
 

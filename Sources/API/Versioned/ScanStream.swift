@@ -10,6 +10,7 @@
 package import Base
 package import Commands
 internal import Raw
+internal import Rows
 internal import Transactions
 
 package struct ScanStream: PagedStream {
@@ -31,6 +32,8 @@ package struct ScanStream: PagedStream {
         let isText: Bool
         /// The bytes in the page's arena that are not written yet.
         var rest: Range<Int>
+        /// The text of a `value_json`. `rest` then refers to it, and not to the page.
+        var embedded: Bytes?
     }
 
     private enum NextPage: Sendable {
@@ -221,10 +224,16 @@ package struct ScanStream: PagedStream {
     private mutating func beginLongLine(
         _ entry: VersionedPage.EntryBytes, _ json: inout JSONWriter
     ) -> Bytes {
-        let isText = !format.forcesBase64 && TextScan.isUTF8(entry.value)
-        longValue = LongValue(isText: isText, rest: page.entries[nextEntry].value)
         json.beginObject()
         json.twin("key", "key_base64", entry.key, alwaysBase64: format.forcesBase64)
+        var embedded = Bytes()
+        if format.encoding == .json, CompactJSON.withEmbeddable(entry.value, { embedded += $0 }) {
+            longValue = LongValue(isText: false, rest: embedded.indices, embedded: embedded)
+            json.name("value_json")
+            return json.bytes
+        }
+        let isText = !format.forcesBase64 && TextScan.isUTF8(entry.value)
+        longValue = LongValue(isText: isText, rest: page.entries[nextEntry].value)
         if isText { json.name("value") } else { json.name("value_base64") }
         return json.bytes + [Self.quote]
     }
@@ -232,12 +241,7 @@ package struct ScanStream: PagedStream {
     /// Writes the next piece of a long value, and after the last piece the end of its line.
     private mutating func writePiece(of value: LongValue) -> Bytes {
         let piece = value.rest.lowerBound..<endOfPiece(of: value)
-        var json = JSONWriter(reservingCapacity: piece.count * 3 / 2)
-        page.arena.withUnsafeBytes { arena in
-            let bytes = UnsafeRawBufferPointer(rebasing: arena[piece])
-            if value.isText { json.string(bytes) } else { json.base64(bytes) }
-        }
-        let unquoted = Bytes(json.bytes.dropFirst().dropLast())
+        let unquoted = text(of: piece, in: value)
         guard piece.upperBound == value.rest.upperBound else {
             longValue?.rest = piece.upperBound..<value.rest.upperBound
             return unquoted
@@ -249,7 +253,18 @@ package struct ScanStream: PagedStream {
             json.member("version", quoted: entry.version.rawValue)
             if let expiresAt = entry.expiresAt { json.member("expires_at", expiresAt.rfc3339) }
         }
-        return unquoted + [Self.quote, UInt8(ascii: ",")] + members.dropFirst()
+        let end = value.embedded == nil ? "\"," : ","
+        return unquoted + Bytes(end.utf8) + members.dropFirst()
+    }
+
+    private func text(of piece: Range<Int>, in value: LongValue) -> Bytes {
+        if let embedded = value.embedded { return Bytes(embedded[piece]) }
+        var json = JSONWriter(reservingCapacity: piece.count * 3 / 2)
+        page.arena.withUnsafeBytes { arena in
+            let bytes = UnsafeRawBufferPointer(rebasing: arena[piece])
+            if value.isText { json.string(bytes) } else { json.base64(bytes) }
+        }
+        return Bytes(json.bytes.dropFirst().dropLast())
     }
 
     /// A piece consists of whole characters, or of whole groups of three bytes for base64.

@@ -1,6 +1,7 @@
 /// The operations of the versioned space's JSON bodies: alone, in a batch, or in a transaction.
 internal import Base
 internal import Raw
+internal import Rows
 internal import Transactions
 
 enum VersionedOperation: String, CaseIterable {
@@ -12,11 +13,12 @@ enum VersionedOperation: String, CaseIterable {
     case deleteRange = "delete_range"
     case touch
     case increment
+    case merge, patch, insert
 
     // The sets of the frequent operations are built once, not for each element of a body.
     private static let keyNames = FieldNames(.key, .keyBase64)
     private static let putNames = keyNames.union(
-        FieldNames(.value, .valueBase64, .timeToLive, .returnPrevious))
+        FieldNames(.value, .valueBase64, .valueJSON, .timeToLive, .returnPrevious))
     private static let deleteNames = keyNames.union(FieldNames(.returnPrevious))
     private static let conditionNames = FieldNames(.ifVersion, .ifAbsent)
 
@@ -31,14 +33,16 @@ enum VersionedOperation: String, CaseIterable {
         case .deleteRange: Fields.boundNames.union(FieldNames(.all, .dryRun))
         case .touch: Self.keyNames.union(FieldNames(.timeToLive, .persist))
         case .increment: Self.keyNames.union(FieldNames(.delta, .timeToLive))
+        case .merge, .patch: Self.keyNames.union(Fields.valueNames).union(Fields.patchOptions)
+        case .insert: Fields.valueNames.union(FieldNames(.prefix, .prefixBase64, .timeToLive))
         }
     }
 
     /// Conditions on the one key that a write changes. In a transaction `compare` has them.
     private var conditionNames: FieldNames {
         switch self {
-        case .put, .delete, .touch, .increment: Self.conditionNames
-        case .get, .scan, .count, .deleteRange: []
+        case .put, .delete, .touch, .increment, .merge, .patch: Self.conditionNames
+        case .get, .scan, .count, .deleteRange, .insert: []
         }
     }
 
@@ -51,7 +55,7 @@ enum VersionedOperation: String, CaseIterable {
 
     /// What other stores call them.
     private static let namesElsewhere: [String: Self] = [
-        "set": .put, "insert": .put, "read": .get, "del": .delete, "remove": .delete,
+        "set": .put, "update": .merge, "read": .get, "del": .delete, "remove": .delete,
         "incr": .increment, "add": .increment, "expire": .touch,
     ]
 
@@ -112,6 +116,9 @@ enum VersionedOperation: String, CaseIterable {
         case .deleteRange:
             .deleteRange(
                 try fields.boundsOfDeletion(), dryRun: try fields.flag(.dryRun) ?? false)
+        case .merge: try fields.write(fields.patch(.merge), to: fields.key())
+        case .patch: try fields.write(fields.patch(.steps), to: fields.key())
+        case .insert: try fields.insert(fields.value(), under: fields.bound(.prefix))
         case .touch: .touch(try fields.key(), timeToLive: try fields.timeToLiveOrPersist())
         case .increment:
             .increment(
@@ -182,7 +189,7 @@ extension Fields {
                 .invalidArgument, .returnPrevious,
                 "A commit returns its version only. Read the value before, with at.")
         case .get, .scan, .count, .deleteRange, .increment, .touch, .undo, .configure,
-            .expire, .inspect, .query, .unlock:
+            .expire, .inspect, .query, .unlock, .patch, .insert, .putExpiring:
             throw mistake(
                 .invalidArgument, .operation,
                 "A commit takes put, delete and delete_range. Read before it, with at, and put "
@@ -193,6 +200,9 @@ extension Fields {
     /// An element of `compare`.
     func comparison() throws(Problem) -> Transaction.Comparison {
         let key = try key()
+        guard names.isDisjoint(with: Self.memberNames) else {
+            return .init(key, .member(try memberTest()))
+        }
         var found: Transaction.Comparison.Expectation?
         var count = 0
         func add(_ expectation: Transaction.Comparison.Expectation) {
@@ -219,9 +229,11 @@ extension Fields {
         (.less, .less), (.atMost, .atMost), (.greater, .greater), (.atLeast, .atLeast),
     ]
 
+    private static let memberNames = FieldNames(.path, .operation, .valueJSON)
+
     static let comparisonNames = FieldNames(
         .key, .keyBase64, .exists, .version, .value, .valueBase64, .notEqual, .notEqualBase64,
-        .less, .atMost, .greater, .atLeast)
+        .less, .atMost, .greater, .atLeast, .path, .operation, .valueJSON)
 }
 
 extension Transaction.Comparison.Expectation {

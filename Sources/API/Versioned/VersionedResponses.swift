@@ -9,7 +9,10 @@ internal import Transactions
 package enum VersionedAnswer: Hashable, Sendable {
     /// The value's bytes as the body.
     case value(Preconditions)
+    indirect case typedValue(TypedValue)
     case entry
+    /// The Location is this text, followed by the digits of the new key.
+    case inserted(locationBase: [UInt8])
     case written(isCreation: Bool)
     indirect case page(ScanCursor)
     indirect case lines(ScanCursor)
@@ -93,6 +96,8 @@ private func respond(
     switch answer {
     case .value(let preconditions):
         return valueResponse(outcome, preconditions, requestID: requestID)
+    case .typedValue(let typed):
+        return typed.applied(to: valueResponse(outcome, typed.preconditions, requestID: requestID))
     case .lines(let cursor):
         return linesResponse(outcome, cursor, request.answer, requestID: requestID)
     case .stream: return headOfStream(outcome, requestID: requestID)
@@ -100,8 +105,15 @@ private func respond(
         return queryResponse(outcome, answer, to: request, requestID: requestID)
     case .entry where outcome.results == [.missing], .written where outcome.results == [.missing]:
         return .valueMissing(requestID: requestID)
-    default: break
+    default: return jsonResponse(outcome, answer, to: request, requestID: requestID)
     }
+}
+
+@inline(__always)
+private func jsonResponse(
+    _ outcome: TransactionOutcome, _ answer: VersionedAnswer, to request: CommandRequest,
+    requestID: Bytes
+) -> Response {
     let isCreation = answer == .written(isCreation: true)
     var response = Response.json(
         status: isCreation ? 201 : 200, pretty: request.answer.isPretty, requestID: requestID,
@@ -114,6 +126,11 @@ private func respond(
     }
     if case .written = answer, request.transaction?.then.first?.leavesValue == true {
         response.set(.entityTag, outcome.version.quotedTag)
+    }
+    if case .inserted(let base) = answer, case .inserted(let key)? = outcome.results.first {
+        response.status = 201
+        response.set(.entityTag, outcome.version.quotedTag)
+        response.set(.location, base + key.bytes.suffix(Insert.digitCount))
     }
     if case .page = answer { response.set(.vary, Response.CommonValues.accept) }
     return response
@@ -271,7 +288,7 @@ extension CommandRequest {
 }
 
 extension Command {
-    fileprivate var transaction: Transaction? {
+    var transaction: Transaction? {
         if case .transaction(let transaction) = self { transaction } else { nil }
     }
 }

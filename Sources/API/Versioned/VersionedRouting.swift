@@ -12,10 +12,11 @@ extension CommandRequest {
         if fields.isStep(on: route) || route == .scan && cursor?.transaction != nil {
             try becomeStep(request, fields)
         }
+        if request.method == .post || request.method == .patch { notePatchesAndInserts() }
         answer.alteredVersions = preconditions.ifMatch?.alteredVersions ?? []
         try identify(by: request, orByAliasOn: route)
         answer.isPretty = try fields.isPretty()
-        answer.forcesBase64 = try fields.forcesBase64()
+        answer.encoding = try fields.encoding()
         if route == .batch { try readBatch(at: fields.asOf(), fields) }
         try takeReplicaOptions(fields)
         if route == .scan { keepScanOnReplicas(fields) }
@@ -67,15 +68,22 @@ extension Router {
             let delete = Transaction.Operation.delete(
                 key, returnPrevious: try fields.flag(.returnPrevious) ?? false)
             return Self.write(delete, preconditions.comparisons(of: key))
-        case .get, .head, .post, .options, .patch, .other:
-            return Self.alone(.get(key), .value(preconditions), at: try fields.asOf())
+        case .patch:
+            let patch = try fields.write(request.patch(), to: key)
+            return Self.write(patch, preconditions.comparisons(of: key))
+        case .post: return try Self.insert(request, fields, under: key, tail)
+        case .get, .head, .options, .other:
+            let answer: VersionedAnswer =
+                fields.names.contains(.type)
+                ? .typedValue(try TypedValue(request, fields, preconditions)) : .value(preconditions)
+            return Self.alone(.get(key), answer, at: try fields.asOf())
         }
     }
 
     private static func write(
         _ operation: Transaction.Operation, _ comparisons: [Transaction.Comparison]
     ) -> CommandRequest {
-        let isPut = if case .put = operation { true } else { false }
+        let isPut = operation.traits.label == .put
         let isCreation = isPut && comparisons.contains { $0.expectation == .absent }
         return alone(operation, .written(isCreation: isCreation), comparisons: comparisons)
     }

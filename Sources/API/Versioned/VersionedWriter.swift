@@ -59,6 +59,10 @@ struct VersionedWriter {
         case (.increment(let key, _, _), .incremented(_, let expiry)),
             (.touch(let key, _), .touched(let expiry)):
             ownExpiries[key] = expiry.time(from: version.wall)
+        case (.patch(let write), .patched(let result)):
+            ownExpiries[write.key] = result.expiry.time(from: version.wall)
+        case (.insert(let insert), .inserted(let key)):
+            ownExpiries[key] = insert.timeToLive.map { version.wall.adding(seconds: $0) }
         default: break
         }
     }
@@ -107,8 +111,27 @@ struct VersionedWriter {
             json.member("value", Bytes("\(number)".utf8))
             write(expiry, to: &json)
         case .touched(let expiry): write(expiry, to: &json)
+        case .patched(let result):
+            if let key = operation.key { write(result, of: key, to: &json) }
+        case .inserted(let key):
+            json.twin("key", "key_base64", key.bytes, alwaysBase64: answer.forcesBase64)
         case .written(nil), .deleted(nil), .missing, .page, .expired, .queried, .unlocked: break
         }
+    }
+
+    private func write(_ result: PatchResult, of key: Key, to json: inout JSONWriter) {
+        if let previous = result.previous {
+            json.name("previous")
+            writeEntry(key, previous, to: &json)
+        }
+        if let value = result.value {
+            let entry = VersionedValue(
+                value: value, version: version, expiresAt: result.expiry.time(from: version.wall))
+            json.name("entry")
+            // The expiries of earlier operations do not apply to it.
+            VersionedWriter(answer: answer, version: version).writeEntry(key, entry, to: &json)
+        }
+        write(result.expiry, to: &json)
     }
 
     private func write(_ expiry: PendingWrites.Expiry, to json: inout JSONWriter) {
@@ -126,7 +149,7 @@ struct VersionedWriter {
         _ key: Key, _ value: VersionedValue, to json: inout JSONWriter
     ) {
         json.twin("key", "key_base64", key.bytes, alwaysBase64: answer.forcesBase64)
-        json.twin("value", "value_base64", value.value, alwaysBase64: answer.forcesBase64)
+        json.member(value: value.value, as: answer.encoding)
         json.member(version: value.version)
         if let expiresAt = value.expiresAt ?? ownExpiries[key] {
             json.member("expires_at", expiresAt.rfc3339)
@@ -140,7 +163,7 @@ struct VersionedWriter {
         json.beginObject()
         json.twin("key", "key_base64", entry.key, alwaysBase64: answer.forcesBase64)
         if !keysOnly {
-            json.twin("value", "value_base64", entry.value, alwaysBase64: answer.forcesBase64)
+            json.member(value: entry.value, as: answer.encoding)
         }
         json.member(version: entry.version)
         let isOwn = entry.version == version && !ownExpiries.isEmpty

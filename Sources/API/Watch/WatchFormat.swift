@@ -8,7 +8,7 @@ package import Transactions
 package struct WatchFormat: Hashable, Sendable {
     package var form: WatchRequest.Form
     package var detail = ChangeDetail()
-    package var forcesBase64 = false
+    package var encoding = ValueEncoding.text
 
     /// The bytes around the JSON of a server-sent event, at most.
     private static let frameBytes = 64
@@ -46,7 +46,7 @@ package struct WatchFormat: Hashable, Sendable {
 
     package func snapshot(_ page: VersionedPage, at version: Timestamp) -> Bytes {
         var answer = AnswerFormat(.versioned(.entry))
-        answer.forcesBase64 = forcesBase64
+        answer.encoding = encoding
         let writer = VersionedWriter(answer: answer, version: version)
         var part = Bytes()
         append("snapshot", at: version, hasID: false, to: &part) { json in
@@ -155,7 +155,7 @@ package struct WatchFormat: Hashable, Sendable {
         for change in commit {
             json.beginObject()
             json.member("kind", change.kind.name)
-            json.twin("key", "key_base64", change.position.key.bytes, alwaysBase64: forcesBase64)
+            json.twin("key", "key_base64", change.position.key.bytes, alwaysBase64: encoding == .base64)
             if change.kind == .put { write(change.value, until: change.expiresAt, to: &json) }
             if let previous = change.previous {
                 json.name("previous")
@@ -171,7 +171,7 @@ package struct WatchFormat: Hashable, Sendable {
 
     private func write(_ value: Bytes, until expiresAt: WallTime?, to json: inout JSONWriter) {
         if detail.hasValues {
-            json.twin("value", "value_base64", value, alwaysBase64: forcesBase64)
+            json.member(value: value, as: encoding)
         }
         if let expiresAt { json.member("expires_at", expiresAt.rfc3339) }
     }

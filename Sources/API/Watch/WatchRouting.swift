@@ -62,7 +62,7 @@ extension Router {
         }
         format.detail.hasValues = try fields.flag(.keysOnly) != true
         format.detail.hasPrevious = try fields.flag(.previous) ?? false
-        format.forcesBase64 = try fields.forcesBase64()
+        format.encoding = try fields.encoding()
 
         var watch = WatchRequest(
             ranges: try fields.watchedRanges(), since: try fields.timestamp(.since), format: format)

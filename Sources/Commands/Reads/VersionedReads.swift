@@ -70,7 +70,8 @@ extension EngineRead {
         case .answerTooLarge: return .refused(.answerTooLarge)
         case .versionExpired(let oldest):
             return .refused(.versionExpired(oldest: oldest.rawValue))
-        case .notIncremented(let number, _): return .raw(.notIncremented(number))
+        case .failed(let failure):
+ return .transaction(TransactionDecision(failure: failure).outcome(at: version))
         case .garbage, .expiries, .conflicting, .recorded, .stepped, .locks: return .ruled(ruling)
         }
     }

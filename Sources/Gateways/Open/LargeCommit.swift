@@ -3,6 +3,7 @@
 internal import Base
 internal import Commands
 internal import Replication
+internal import Rows
 internal import Transactions
 
 package struct CommitDraft: Sendable {
@@ -67,6 +68,7 @@ extension OpenCall {
         let compared = work.comparisons.map {
             switch $0.expectation {
             case .value(let value), .otherValue(let value): $0.key.bytes.count + value.count
+            case .member(let test): $0.key.bytes.count + test.path.count + (test.value?.count ?? 0)
             default: $0.key.bytes.count
             }
         }

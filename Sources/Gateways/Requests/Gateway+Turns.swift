@@ -19,6 +19,11 @@ extension Gateway {
             return
         }
         guard var exchange = requests.remove(handle) else { return }
+        if exchange.request.hasInserts, exchange.parent == nil, !exchange.isExpired, !endsRequest,
+            exchange.batch.dropsTakenKeys(after: outcomes)
+        {
+            return drawKeys(for: requests.add(exchange), at: now, into: &effects)
+        }
         turn.spend(weight: exchange.batch.received(outcomes))
         exchange.isCutShort = endsRequest
         if exchange.isExpired { exchange.batch.abandon(.deadlineExceeded) }

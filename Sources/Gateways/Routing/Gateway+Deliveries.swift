@@ -49,14 +49,15 @@ extension Gateway {
         requests[handle]?.worker = .parcel(held)
     }
 
+    @discardableResult
     mutating func send(
         _ step: Command, for owner: Parcel.Owner, until deadline: Instant,
         into effects: inout Effects
-    ) {
+    ) -> Parcel.Handle {
         // The time of the start matters only for reads with a consistency option.
         var parcel = Parcel([step], of: owner, .step, until: deadline, at: .origin)
         parcel.route = routing.regions.route(of: step)
-        deliveries.send(parcel, by: routing, into: &effects)
+        return deliveries.send(parcel, by: routing, into: &effects)
     }
 
     // MARK: News
@@ -146,6 +147,8 @@ extension Gateway {
             stepOpen(.init(number: number), event, at: now, into: &effects)
         case (.leases, .open(.renew(_, let renewals))):
             follow(renewals, after: outcome, at: now, into: &effects)
+        case (.inserts(let handle), .commitStep(.grant(let asked))):
+            receiveKeys(outcome, count: asked.count, for: handle, at: now, into: &effects)
         case (.leaders, _): finishOracleCalls(with: outcome, at: now, into: &effects)
         default: invariant(false, "a step is of the same kind as its owner")
         }

@@ -20,6 +20,8 @@ package struct Parcel: Sendable {
         case commit(Coordinators<TwoPhaseCommit>.Handle)
         case deletion(Coordinators<CrossRegionDeletion>.Handle)
         case resolver(LockID)
+        /// A request whose inserts need keys.
+        case inserts(CommandExchange.Handle)
         /// The leaders of regions on this core, which need timestamps (`OracleCalls`).
         case leaders
         case feed(ChangeFeed.GroupNumber)

@@ -19,6 +19,7 @@ extension ResponseHeaderName {
         case .cacheControl: "cache-control"
         case .challenge: "www-authenticate"
         case .contentEncoding: "content-encoding"
+        case .contentRange: "content-range"
         case .contentSecurityPolicy: "content-security-policy"
         case .contentTypeOptions: "x-content-type-options"
         case .entityTag: "etag"
@@ -41,6 +42,7 @@ extension ResponseHeaderName {
     var isUnique: Bool {
         switch self {
         case .entityTag, .expiresAt, .nextCursor, .readVersion, .requestID, .staleness: true
+        case .contentRange, .location: true
         default: false
         }
     }
@@ -53,6 +55,11 @@ extension ContentType {
         case .problem: "application/problem+json"
         case .bytes: "application/octet-stream"
         case .text: "text/plain; charset=utf-8"
+        case .csv: "text/csv; charset=utf-8"
+        case .png: "image/png"
+        case .jpeg: "image/jpeg"
+        case .gif: "image/gif"
+        case .webp: "image/webp"
         case .yaml: "application/yaml"
         case .ndjson: "application/x-ndjson"
         case .events: "text/event-stream"
@@ -74,6 +81,7 @@ enum StatusLine {
         case 201: "Created"
         case 202: "Accepted"
         case 204: "No Content"
+        case 206: "Partial Content"
         case 304: "Not Modified"
         case 308: "Permanent Redirect"
         case 400: "Bad Request"
@@ -88,6 +96,7 @@ enum StatusLine {
         case 413: "Content Too Large"
         case 414: "URI Too Long"
         case 415: "Unsupported Media Type"
+        case 416: "Range Not Satisfiable"
         case 417: "Expectation Failed"
         case 421: "Misdirected Request"
         case 429: "Too Many Requests"

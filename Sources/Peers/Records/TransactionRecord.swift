@@ -63,63 +63,71 @@ enum TransactionRecord {
             case .number(let order, let bound):
                 bytes.appendField(2, varint: order.rawValue)
                 bytes.appendField(5, zigzag: bound)
+            case .member(let test):
+                bytes.appendField(2, varint: 10)
+                PatchRecord.append(test, 6, to: &bytes)
             }
         }
     }
 
-    private enum Kind: UInt64 {
+    fileprivate enum Kind: UInt64 {
         case get, put, delete, scan, count, deleteRange, touch, increment, undo
-        case configure, expire, inspect
+        case configure, expire, inspect, patch, insert, putExpiring
         case query = 70
     }
 
     private static func append(
         _ operation: Transaction.Operation, _ number: UInt32, to bytes: inout Bytes
     ) {
-        bytes.appendMessage(number) { bytes in
+        bytes.appendMessage(number) { append(fieldsOf: operation, to: &$0) }
+    }
+
+    private static func append(fieldsOf operation: Transaction.Operation, to bytes: inout Bytes) {
             switch operation {
             case .get(let key): bytes.appendField(2, bytes: key.bytes)
             case .put(let key, let value, let timeToLive, let returnPrevious):
-                bytes.appendField(1, varint: Kind.put.rawValue)
-                bytes.appendField(2, bytes: key.bytes)
+                bytes.begin(.put, key)
                 bytes.appendField(3, bytes: value)
                 bytes.appendField(4, optionalVarint: timeToLive)
                 bytes.appendField(5, bool: returnPrevious)
             case .delete(let key, let returnPrevious):
-                bytes.appendField(1, varint: Kind.delete.rawValue)
-                bytes.appendField(2, bytes: key.bytes)
+                bytes.begin(.delete, key)
                 bytes.appendField(5, bool: returnPrevious)
             case .scan(let scan):
-                bytes.appendField(1, varint: Kind.scan.rawValue)
-                bytes.appendField(6, range: scan.range)
+                bytes.begin(.scan, scan.range)
                 bytes.appendField(7, bool: scan.reverse)
                 bytes.appendField(8, varint: UInt64(scan.limit))
                 bytes.appendField(9, bool: scan.keysOnly)
                 bytes.appendField(10, optionalBytes: scan.delimiter)
                 bytes.appendField(11, varint: UInt64(scan.prefixCount))
             case .count(let range):
-                bytes.appendField(1, varint: Kind.count.rawValue)
-                bytes.appendField(6, range: range)
+                bytes.begin(.count, range)
             case .unlock(let key):
                 // The released form is a count of the key, whose place `OpenStepRecord` lists.
-                bytes.appendField(1, varint: Kind.count.rawValue)
-                bytes.appendField(6, range: KeyRange(only: key))
+                bytes.begin(.count, KeyRange(only: key))
             case .deleteRange(let range, let dryRun):
-                bytes.appendField(1, varint: Kind.deleteRange.rawValue)
-                bytes.appendField(6, range: range)
+                bytes.begin(.deleteRange, range)
                 bytes.appendField(12, bool: dryRun)
             case .touch(let key, let timeToLive):
-                bytes.appendField(1, varint: Kind.touch.rawValue)
-                bytes.appendField(2, bytes: key.bytes)
+                bytes.begin(.touch, key)
                 bytes.appendField(4, optionalVarint: timeToLive)
             case .increment(let key, let delta, let timeToLive):
-                bytes.appendField(1, varint: Kind.increment.rawValue)
-                bytes.appendField(2, bytes: key.bytes)
+                bytes.begin(.increment, key)
                 bytes.appendField(4, optionalVarint: timeToLive)
                 bytes.appendField(13, zigzag: delta)
+            case .patch(let write):
+                bytes.begin(.patch, write.key)
+                PatchRecord.append(write, 17, to: &bytes)
+            case .insert(let insert):
+                bytes.begin(.insert, insert.key)
+                bytes.appendField(3, bytes: insert.value)
+                bytes.appendField(4, optionalVarint: insert.timeToLive)
+            case .putExpiring(let key, let value, let time):
+                bytes.begin(.putExpiring, key)
+                bytes.appendField(3, bytes: value)
+                bytes.appendField(16, varint: time.milliseconds)
             case .undo(let undo):
-                bytes.appendField(1, varint: Kind.undo.rawValue)
-                bytes.appendField(6, range: undo.range)
+                bytes.begin(.undo, undo.range)
                 bytes.appendField(12, bool: undo.dryRun)
                 bytes.appendField(14, optionalVarint: undo.until?.rawValue)
                 if let source = undo.source { RestoreStepRecord.append(source, 60, to: &bytes) }
@@ -127,20 +135,17 @@ enum TransactionRecord {
                 bytes.appendField(1, varint: Kind.configure.rawValue)
                 bytes.appendField(15, optionalVarint: change.historySeconds)
             case .expire(let entry):
-                bytes.appendField(1, varint: Kind.expire.rawValue)
-                bytes.appendField(2, bytes: entry.key.bytes)
+                bytes.begin(.expire, entry.key)
                 bytes.appendField(14, optionalVarint: entry.version.rawValue)
                 bytes.appendField(16, varint: entry.expiresAt.milliseconds)
             case .query(let step):
-                bytes.appendField(1, varint: Kind.query.rawValue)
-                bytes.appendField(6, range: step.range)
+                bytes.begin(.query, step.range)
                 QueryRecord.append(step.work, 70, to: &bytes)
             case .inspect(let inspection):
                 bytes.appendField(1, varint: Kind.inspect.rawValue)
                 bytes.appendField(2, bytes: inspection.key?.bytes ?? [])
                 if let range = inspection.range { bytes.appendField(6, range: range) }
                 bytes.appendField(8, varint: UInt64(inspection.limit))
-            }
         }
     }
 
@@ -217,6 +222,7 @@ enum TransactionRecord {
         var value: Bytes = []
         var numbers: [UInt64] = []
         var bound: Int64 = 0
+        var test: MemberTest?
         while let field = try reader.next() {
             switch field.number {
             case 1: key = try reader.copied(field)
@@ -224,12 +230,14 @@ enum TransactionRecord {
             case 3: value = try reader.copied(field)
             case 4: try reader.numbers(field, into: &numbers)
             case 5: bound = try reader.zigzag(field)
+            case 6: test = try PatchRecord.test(reader.message(field))
             default: try reader.skip(field)
             }
         }
         if let order = Transaction.Comparison.Order(rawValue: kind) {
             return .init(Key(key), .number(order, bound))
         }
+        if kind == 10, let test { return .init(Key(key), .member(test)) }
         let versions = numbers.map { Timestamp(rawValue: $0) }
         switch kind {
         case 0: return .init(Key(key), .present)
@@ -245,11 +253,17 @@ enum TransactionRecord {
     private static func operation(
         _ reader: WireReader
     ) throws(DecodeError) -> Transaction.Operation {
-        var reader = reader
-        let start = reader.offset
-        var (kind, key, value) = (UInt64(0), Bytes(), Bytes())
-        var timeToLive: UInt64?
-        var (returnPrevious, dryRun) = (false, false)
+        try OperationFields(reader).operation(at: reader.offset)
+    }
+}
+
+private struct OperationFields {
+    var kind: UInt64 = 0
+    var key = Bytes()
+    var value = Bytes()
+    var timeToLive: UInt64?
+    var returnPrevious = false
+    var dryRun = false
         var scan = Transaction.Scan(range: .all)
         var range: KeyRange?
         var delta: Int64 = 0
@@ -258,6 +272,11 @@ enum TransactionRecord {
         var settings = ClusterSettings()
         var expiresAt = WallTime(milliseconds: 0)
         var work: QueryStep.Work?
+    var patch: PatchWrite?
+
+    @inline(__always)
+    init(_ reader: WireReader) throws(DecodeError) {
+        var reader = reader
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = try reader.varint(field)
@@ -276,13 +295,18 @@ enum TransactionRecord {
             case 14: until = Timestamp(rawValue: try reader.varint(field))
             case 15: settings.historySeconds = try reader.varint(field)
             case 16: expiresAt.milliseconds = try reader.varint(field)
+            case 17: patch = try PatchRecord.write(reader.message(field))
             case 60: source = try RestoreStepRecord.source(reader.message(field))
             case 70: work = try QueryRecord.work(reader.message(field))
             default: try reader.skip(field)
             }
         }
         scan.range = range ?? .all
-        switch Kind(rawValue: kind) {
+    }
+
+    @inline(__always)
+    func operation(at start: Int) throws(DecodeError) -> Transaction.Operation {
+        switch TransactionRecord.Kind(rawValue: kind) {
         case .get: return .get(Key(key))
         case .put:
             return .put(Key(key), value, timeToLive: timeToLive, returnPrevious: returnPrevious)
@@ -296,6 +320,16 @@ enum TransactionRecord {
         case .deleteRange: return .deleteRange(scan.range, dryRun: dryRun)
         case .touch: return .touch(Key(key), timeToLive: timeToLive)
         case .increment: return .increment(Key(key), delta: delta, timeToLive: timeToLive)
+        case .patch:
+            guard var patch else { throw DecodeError(expected: "a patch", offset: start) }
+            patch.key = Key(key)
+            return .patch(patch)
+        case .insert:
+            let prefix = Key(Bytes(key.dropLast(Insert.digitCount)))
+            var insert = Insert(prefix: prefix, value, timeToLive: timeToLive)
+            insert.key = Key(key)
+            return .insert(insert)
+        case .putExpiring: return .putExpiring(Key(key), value, at: expiresAt)
         case .undo:
             var undo = Transaction.Undo(range: scan.range, until: until, dryRun: dryRun)
             undo.source = source
@@ -311,5 +345,17 @@ enum TransactionRecord {
             return .query(QueryStep(work, over: scan.range))
         case nil: throw DecodeError(expected: "an operation of a known kind", offset: start)
         }
+    }
+}
+
+extension Bytes {
+    fileprivate mutating func begin(_ kind: TransactionRecord.Kind, _ key: Key) {
+        appendField(1, varint: kind.rawValue)
+        appendField(2, bytes: key.bytes)
+    }
+
+    fileprivate mutating func begin(_ kind: TransactionRecord.Kind, _ range: KeyRange) {
+        appendField(1, varint: kind.rawValue)
+        appendField(6, range: range)
     }
 }

@@ -7,7 +7,7 @@ package import Transactions
 package enum TransactionOutcomeRecord {
     private enum Kind: UInt64 {
         case missing, found, page, counted, written, deleted, rangeDeleted, incremented, touched
-        case undone, settings, expired, inspected
+        case undone, settings, expired, inspected, patched, inserted
         case queried = 70
     }
 
@@ -39,6 +39,15 @@ package enum TransactionOutcomeRecord {
                 bytes.appendField(7, varint: number == nil ? 1 : 2)
                 if let number { bytes.appendField(8, zigzag: number) }
                 bytes.appendField(9, optionalBytes: key?.bytes)
+            case .notPatched(let cause, let key):
+                bytes.appendField(7, varint: 6)
+                bytes.appendField(9, optionalBytes: key?.bytes)
+                bytes.appendField(10, varint: cause.reason.rawValue)
+                bytes.appendField(11, optionalVarint: cause.step.map { UInt64($0) })
+            case .keyMissing(let key):
+                bytes.appendField(7, varint: 7)
+                bytes.appendField(9, optionalBytes: key.bytes)
+            case .keyTaken: bytes.appendField(7, varint: 8)
             case .cancelled: bytes.appendField(7, varint: 3)
             case .nameReused: bytes.appendField(7, varint: 4)
             case .forgotten: bytes.appendField(7, varint: 5)
@@ -51,12 +60,7 @@ package enum TransactionOutcomeRecord {
     ) {
         func append(_ kind: Kind, _ value: VersionedValue? = nil) {
             bytes.appendField(1, varint: kind.rawValue)
-            guard let value else { return }
-            bytes.appendMessage(2) { bytes in
-                bytes.appendField(2, bytes: value.value)
-                bytes.appendField(3, varint: value.version.rawValue)
-                bytes.appendField(4, optionalVarint: value.expiresAt?.milliseconds)
-            }
+            if let value { Self.append(value, 2, to: &bytes) }
         }
         func append(_ kind: Kind, _ expiry: PendingWrites.Expiry) {
             append(kind)
@@ -75,6 +79,14 @@ package enum TransactionOutcomeRecord {
         case .written(let previous): append(.written, previous)
         case .deleted(let previous): append(.deleted, previous)
         case .touched(let expiry): append(.touched, expiry)
+        case .patched(let result):
+            append(.patched, result.expiry)
+            bytes.appendField(16, optionalBytes: result.value)
+            if let previous = result.previous { Self.append(previous, 17, to: &bytes) }
+            bytes.appendField(18, varint: UInt64(result.valueBytes))
+        case .inserted(let key):
+            append(.inserted)
+            bytes.appendField(16, optionalBytes: key.bytes)
         case .expired: append(.expired)
         case .unlocked: append(.deleted)  // The released form, which has the same response.
         case .inspected(let report):
@@ -100,6 +112,22 @@ package enum TransactionOutcomeRecord {
             bytes.appendField(8, zigzag: number)
         case .undone(let result):
             append(.undone)
+            Self.append(result, to: &bytes)
+        case .page(let page):
+            append(.page)
+            Self.append(page, to: &bytes)
+        }
+    }
+
+    private static func append(_ value: VersionedValue, _ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            bytes.appendField(2, bytes: value.value)
+            bytes.appendField(3, varint: value.version.rawValue)
+            bytes.appendField(4, optionalVarint: value.expiresAt?.milliseconds)
+        }
+    }
+
+    private static func append(_ result: UndoResult, to bytes: inout Bytes) {
             if let rest = result.rest { bytes.appendField(5, range: rest) }
             bytes.appendField(6, varint: UInt64(result.restored))
             bytes.appendField(9, varint: UInt64(result.deleted))
@@ -111,10 +139,6 @@ package enum TransactionOutcomeRecord {
                     bytes.appendField(2, bool: change.isDeletion)
                 }
             }
-        case .page(let page):
-            append(.page)
-            Self.append(page, to: &bytes)
-        }
     }
 
     private static func append(_ page: VersionedPage, to bytes: inout Bytes) {
@@ -141,6 +165,7 @@ package enum TransactionOutcomeRecord {
         var actual: Timestamp?
         var failure: UInt64 = 0
         var key: Key?
+        var (reason, step): (PatchFailure.Reason?, Int?)
         var number: Int64 = 0
         let start = reader.offset
         while let field = try reader.next() {
@@ -154,6 +179,8 @@ package enum TransactionOutcomeRecord {
             case 7: failure = try reader.varint(field)
             case 8: number = try reader.zigzag(field)
             case 9: key = Key(try reader.copied(field))
+            case 10: reason = PatchFailure.Reason(rawValue: try reader.varint(field))
+            case 11: step = try reader.count(field)
             default: try reader.skip(field)
             }
         }
@@ -165,6 +192,10 @@ package enum TransactionOutcomeRecord {
         case 3: outcome.failure = .cancelled
         case 4: outcome.failure = .nameReused
         case 5: outcome.failure = .forgotten
+        case 6 where reason != nil:
+            outcome.failure = reason.map { .notPatched(PatchFailure($0, step: step), key: key) }
+        case 7: outcome.failure = .keyMissing(key ?? .least)
+        case 8: outcome.failure = .keyTaken
         default: throw DecodeError(expected: "a failure of a known kind", offset: start)
         }
         return outcome
@@ -196,22 +227,16 @@ package enum TransactionOutcomeRecord {
         var kind: UInt64 = 0
         var value: VersionedValue?
         var page = VersionedPage()
-        var count = 0
-        var dryRun = false
-        var number: Int64 = 0
+        var (count, dryRun, number) = (0, false, Int64(0))
+        var patched = PatchResult(valueBytes: 0, expiry: .never)
         var undone = UndoResult(target: .zero)
         var (settings, pauses) = (ClusterSettings(), VersionPauses())
         var lifetime = PendingWrites.Expiry.never
-        var report = InspectionReport()
-        var queried = QueryResult()
+        var (report, queried) = (InspectionReport(), QueryResult())
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = try reader.varint(field)
-            case 2:
-                let fields = try EntryFields(reader.message(field))
-                value = VersionedValue(
-                    value: Bytes(reader.bytes[fields.value]), version: fields.version,
-                    expiresAt: fields.expiresAt)
+            case 2: value = try Self.value(reader.message(field))
             case 3: try readEntry(reader.message(field), into: &page)
             case 4: page.append(commonPrefix: Key(try reader.copied(field)))
             case 5: page.rest = try reader.range(field)
@@ -226,6 +251,9 @@ package enum TransactionOutcomeRecord {
             case 61: pauses.bounds.append(try reader.varint(field))
             case 14: lifetime = .after(try reader.varint(field))
             case 15: report = try InspectionRecord.read(reader.message(field))
+            case 16: patched.value = try reader.copied(field)
+            case 17: patched.previous = try Self.value(reader.message(field))
+            case 18: patched.valueBytes = try reader.count(field)
             case 70: queried = try QueryRecord.result(reader.message(field))
             default: try reader.skip(field)
             }
@@ -245,6 +273,10 @@ package enum TransactionOutcomeRecord {
         case .rangeDeleted: return .rangeDeleted(count: count, dryRun: dryRun)
         case .incremented: return .incremented(number, expiry)
         case .touched: return .touched(expiry)
+        case .patched:
+            patched.expiry = expiry
+            return .patched(patched)
+        case .inserted: return .inserted(Key(patched.value ?? []))
         case .expired: return .expired
         case .inspected: return .inspected(report)
         case .queried: return .queried(queried)
@@ -252,11 +284,17 @@ package enum TransactionOutcomeRecord {
             return .settings(
                 SettingsReport(settings: settings, oldest: undone.target, pauses: pauses))
         case .undone:
-            undone.restored = count
-            undone.rest = page.rest
+            (undone.restored, undone.rest) = (count, page.rest)
             return .undone(undone)
         case nil: throw DecodeError(expected: "a result of a known kind", offset: start)
         }
+    }
+
+    private static func value(_ reader: WireReader) throws(DecodeError) -> VersionedValue {
+        let fields = try EntryFields(reader)
+        return VersionedValue(
+            value: Bytes(reader.bytes[fields.value]), version: fields.version,
+            expiresAt: fields.expiresAt)
     }
 
     private static func readEntry(_ reader: WireReader, into page: inout VersionedPage)

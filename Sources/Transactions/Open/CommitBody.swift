@@ -1,6 +1,7 @@
 /// Identifies the body of the commit of an open transaction by its content, so that a repetition
 /// may have other spaces or another encoding. Frozen, because outcomes record it.
 package import Base
+internal import Rows
 
 extension Transaction {
     package var fingerprintAsBody: Fingerprint {
@@ -34,6 +35,9 @@ extension Transaction {
             case .noVersion(let versions): add(7, one.key, [], versions.map(\.rawValue))
             case .number(let order, let bound):
                 add(8, one.key, [], [order.rawValue, UInt64(bitPattern: bound)])
+            case .member(let test):
+                add(12, one.key, test.path)
+                add(13, Key(utf8: test.operation.rawValue), test.value ?? [])
             }
         }
         if let readSet {

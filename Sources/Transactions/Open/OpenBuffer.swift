@@ -6,10 +6,14 @@ package struct OpenBuffer: Sendable {
     package struct Write: Sendable {
         /// nil deletes the key.
         package var value: Bytes?
-        var timeToLive: UInt64?
+        package var expiry: PendingWrites.Expiry
 
         package init(_ value: Bytes?, timeToLive: UInt64? = nil) {
-            (self.value, self.timeToLive) = (value, timeToLive)
+            self.init(value, expiry: .init(timeToLive: timeToLive))
+        }
+
+        package init(_ value: Bytes?, expiry: PendingWrites.Expiry) {
+            (self.value, self.expiry) = (value, expiry)
         }
     }
 
@@ -138,7 +142,12 @@ package struct OpenBuffer: Sendable {
             guard let write = writes[key], let value = write.value else {
                 return .delete(key, returnPrevious: false)
             }
-            return .put(key, value, timeToLive: write.timeToLive, returnPrevious: false)
+            return switch write.expiry {
+            case .never: .put(key, value, timeToLive: nil, returnPrevious: false)
+            case .after(let seconds): .put(key, value, timeToLive: seconds, returnPrevious: false)
+            // The patch has read the value with a lock, so the commit conflicts after that time.
+            case .at(let time): .putExpiring(key, value, at: time)
+            }
         }
         var read = Transaction.Footprint(keys: Array(readKeys), ranges: Array(readRanges))
         if let more = body.readSet {

@@ -16,6 +16,8 @@ struct Evaluation {
     var resultBytes = 0
     var writes = PendingWrites()
     var validUntil: WallTime?
+    var patchWork = PatchWork()
+    var patchedBytes = 0
     private var writtenKeys = WrittenKeys()
     /// What the range deletes have removed so far. They share one limit and one log entry.
     private var deleted = RangeWeight.none
@@ -54,7 +56,7 @@ struct Evaluation {
         for (index, comparison) in comparisons.enumerated() {
             try look()
             let current = try value(of: comparison.key)
-            guard comparison.expectation.holds(for: current) else {
+            guard try holds(comparison, for: current) else {
                 return TransactionOutcome.Mismatch(index: index, actual: current?.version)
             }
         }
@@ -83,7 +85,7 @@ struct Evaluation {
         case .get(let key): return try value(of: key).map { .found($0) } ?? .missing
         case .put(let key, let value, let timeToLive, let returnPrevious):
             let previous = returnPrevious ? try self.value(of: key) : nil
-            writes.write(key, .put(value, timeToLive.map { .after($0) } ?? .never))
+            writes.write(key, .put(value, .init(timeToLive: timeToLive)))
             return .written(previous: previous)
         case .delete(let key, let returnPrevious):
             let previous = returnPrevious ? try value(of: key) : nil
@@ -102,11 +104,16 @@ struct Evaluation {
             return try increment(key, by: delta, timeToLive)
         case .touch(let key, let timeToLive):
             guard let current = try value(of: key) else { return .missing }
-            let expiry = timeToLive.map { PendingWrites.Expiry.after($0) } ?? .never
+            let expiry = PendingWrites.Expiry(timeToLive: timeToLive)
             writes.write(key, .put(current.value, expiry))
             // The request is short, and the log entry contains the whole value.
             resultBytes += current.value.count
             return .touched(expiry)
+        case .patch(let write): return try patch(write)
+        case .insert(let new): return try insert(new)
+        case .putExpiring(let key, let value, let time):
+            writes.write(key, .put(value, .at(time)))
+            return .written(previous: nil)
         // Only a coordinator carries it out, and the record of a transaction cannot contain it.
         case .unlock: throw .ruling(.unwanted)
         case .undo(let undo): return .undone(try restore(undo))
@@ -192,23 +199,28 @@ struct Evaluation {
         _ key: Key, by delta: Int64, _ timeToLive: UInt64?
     ) throws(Interruption) -> OperationResult {
         var number: Int64 = 0
-        var expiry = timeToLive.map { PendingWrites.Expiry.after($0) } ?? .never
+        var expiry = PendingWrites.Expiry(timeToLive: timeToLive)
         if let current = try value(of: key) {
             guard let found = Int64(canonical: current.value) else {
-                throw .ruling(.notIncremented(nil, key: key))
+                throw .ruling(.failed(.notIncremented(nil, key: key)))
             }
             number = found
-            expiry = writes.expiry(of: key) ?? current.expiresAt.map { .at($0) } ?? .never
+            expiry = self.expiry(of: key, current)
         }
         let (sum, overflows) = number.addingReportingOverflow(delta)
-        guard !overflows else { throw .ruling(.notIncremented(number, key: key)) }
+        guard !overflows else { throw .ruling(.failed(.notIncremented(number, key: key))) }
         writes.write(key, .put(Bytes("\(sum)".utf8), expiry))
         return .incremented(sum, expiry)
     }
 
     // MARK: Reads, which see the writes before them
 
-    private mutating func value(of key: Key) throws(Interruption) -> VersionedValue? {
+    /// The expiry that a change of this value keeps.
+    func expiry(of key: Key, _ current: VersionedValue) -> PendingWrites.Expiry {
+        writes.expiry(of: key) ?? current.expiresAt.map { .at($0) } ?? .never
+    }
+
+    mutating func value(of key: Key) throws(Interruption) -> VersionedValue? {
         if let write = writes[key] {
             guard case .put(let value, _) = write else { return nil }
             return VersionedValue(value: value, version: .newest)

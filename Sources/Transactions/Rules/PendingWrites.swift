@@ -9,6 +9,8 @@ package struct PendingWrites: Hashable, Sendable {
         case after(UInt64)
         case at(WallTime)
 
+        package init(timeToLive: UInt64?) { self = timeToLive.map { .after($0) } ?? .never }
+
         package func time(from commit: WallTime) -> WallTime? {
             switch self {
             case .never: nil

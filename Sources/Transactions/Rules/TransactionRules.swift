@@ -61,9 +61,8 @@ package enum TransactionRuling: Hashable, Sendable {
     case rangeTooLarge
     /// The results are larger than one answer may be.
     case answerTooLarge
-    /// The number that an increment found, and whose sum exceeds 64 bits; nil if the value is no
-    /// number. Nothing of the transaction is carried out.
-    case notIncremented(Int64?, key: Key)
+    /// An operation does not fit the stored value. Nothing of the transaction is carried out.
+    case failed(TransactionOutcome.Failure)
     /// The state to restore is below the safe point.
     case versionExpired(oldest: Timestamp)
     /// Others have changed what an optimistic transaction has read or writes.
@@ -106,9 +105,11 @@ extension Transaction {
     }
 }
 
-extension Transaction.Comparison.Expectation {
-    package func holds(for current: VersionedValue?) -> Bool {
-        switch self {
+extension Evaluation {
+    mutating func holds(
+        _ comparison: Transaction.Comparison, for current: VersionedValue?
+    ) throws(Interruption) -> Bool {
+        switch comparison.expectation {
         case .present: current != nil
         case .absent: current == nil
         case .value(let expected): current?.value == expected
@@ -117,6 +118,7 @@ extension Transaction.Comparison.Expectation {
             current.map { !versions.contains($0.version) } ?? true
         case .otherValue(than: let other): current?.value != other
         case .number(let order, let bound): order.holds(for: current, bound: bound)
+        case .member(let test): try holds(test, for: current?.value, of: comparison.key)
         }
     }
 }

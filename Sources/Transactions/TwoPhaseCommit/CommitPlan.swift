@@ -31,6 +31,8 @@ package struct CommitPlan: Sendable {
     /// The lists of a transaction.
     private enum List: Comparable, Sendable {
         case comparisons, then, otherwise, readKeys, readRanges, locks
+        /// The prefixes of inserts. They are not locked, but the alias may belong to one.
+        case prefixes
     }
 
     /// An element of one of those lists.
@@ -195,6 +197,7 @@ package struct CommitPlan: Sendable {
 
     /// Returns nil if an operation needs a transaction of its own.
     private static func items(of transaction: Transaction) -> [Item]? {
+        var leastPrefix: Key?
         var items: [Item] = []
         func add(_ list: List, _ index: Int, _ key: Key, valueBytes: Int = 0) {
             add(list, index, KeyRange(only: key), valueBytes: valueBytes)
@@ -211,10 +214,16 @@ package struct CommitPlan: Sendable {
                 guard traits.scope == .everywhere || traits.scope == .oneRequest else { return nil }
                 switch traits.target {
                 case .key(let key): add(list, index, key, valueBytes: traits.valueBytes)
+                case .newKey(let key, let prefix):
+                    add(list, index, key, valueBytes: traits.valueBytes)
+                    leastPrefix = min(leastPrefix ?? prefix, prefix)
                 case .range(let range): add(list, index, range, valueBytes: traits.valueBytes)
                 case .firstRegion, .settings, .records: return nil
                 }
             }
+        }
+        if let leastPrefix, leastPrefix == transaction.alias?.anchor {
+            add(.prefixes, 0, leastPrefix)
         }
         if let readSet = transaction.readSet {
             for (index, key) in readSet.keys.enumerated() { add(.readKeys, index, key) }

@@ -137,5 +137,6 @@ package struct PreparedPart: Hashable, Sendable {
         outcome.mismatch == nil && outcome.conflicts.isEmpty && outcome.failure == nil
             && excess == nil && validUntil == nil
             && outcome.byteCount <= Limits.answerBytesPerAsyncPart
+            && outcome.patchedBytes <= Limits.patchedBytesPerAsyncPart
     }
 }

@@ -80,8 +80,12 @@ package struct Prewrite: Hashable, Sendable {
 
         let comparison = try Transaction(comparisons: work.comparisons, then: [])
             .decide(with: reader)
-        guard case .decided(let compared) = comparison else { return comparison }
         var part = PreparedPart()
+        guard case .decided(let compared) = comparison else {
+            guard case .failed(let failure) = comparison else { return comparison }
+            part.outcome.failure = failure
+            return .stepped(lock(part, PendingWrites(), replacing: replaced, reader.limits))
+        }
         part.outcome.mismatch = compared.mismatch
         part.validUntil = compared.validUntil
         var writes = PendingWrites()
@@ -95,8 +99,7 @@ package struct Prewrite: Hashable, Sendable {
             part.validUntil = [part.validUntil, decision.validUntil].compactMap(\.self).min()
             writes = decision.writes
         case .conflicting(let conflicts): part.outcome.conflicts = conflicts
-        case .notIncremented(let number, let key):
-            part.outcome.failure = .notIncremented(number, key: key)
+        case .failed(let failure): part.outcome.failure = failure
         case .rangeTooLarge: part.excess = .range
         case .answerTooLarge: part.excess = .answer
         case .notCached, .unwanted, .versionExpired, .recorded, .garbage, .expiries, .stepped,

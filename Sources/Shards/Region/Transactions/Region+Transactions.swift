@@ -72,7 +72,7 @@ extension Region {
             return readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
         }
         do throws(StorageError) {
-            let ruling = try decideInline(transaction, by: wall, in: shard.engine)
+            let ruling = try decideInline(transaction, by: wall, on: &shard)
             if case .notCached = ruling {
                 shard.counters.readsCold += 1
                 readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
@@ -93,21 +93,26 @@ extension Region {
     /// Returns `notCached` also if the decision needs more work than an event loop may do. History:
     /// 200 scans with 5,000 folders each, all of them in memory, caused an election.
     private mutating func decideInline(
-        _ transaction: Transaction, by wall: WallTime, in engine: any KeyValueEngine
+        _ transaction: Transaction, by wall: WallTime, on shard: inout ShardState
     ) throws(StorageError) -> TransactionRuling {
         // It needs no view, which costs the engine's lock, and its work follows from its size.
         if transaction.isBlind {
             return try transaction.decide(
                 with: VersionReader(NothingToRead.view, at: .newest, wall: wall, tier: .cached))
         }
-        let state = rules.view(of: transaction, engine)
-        var looksLeft = rules.boundsInlineWork ? settings.looksInline : .max
+        let state = rules.view(of: transaction, shard.engine)
+        let looks = rules.boundsInlineWork ? settings.looksInline : .max
+        var looksLeft = looks
         let ruling = try EngineRead.ruling(
             of: transaction, state, wall: wall, tier: .cached, records: group.records,
             limits: settings.rules
         ) {
             looksLeft -= 1
             return looksLeft >= 0
+        }
+        // A patch may scan much and write nothing, and one run has thousands of them.
+        if looks - looksLeft > 1, transaction.scansJSON {
+            shard.conditionBytes += (looks - looksLeft) * Limits.scannedBytesPerLook
         }
         return looksLeft < 0 ? .notCached : ruling
     }

@@ -53,16 +53,16 @@ package struct TransactionAttempt: Sendable {
         let hasOldTime = hasOldTime(isOracle: isOracle)
         switch ruling {
         // The values that have caused these failures may have expired.
-        case .notIncremented where hasOldTime, .rangeTooLarge where hasOldTime,
+        case .failed where hasOldTime, .rangeTooLarge where hasOldTime,
             .answerTooLarge where hasOldTime:
             return .askForTime
         case .decided(let decision): return .commit(decision)
         case .stepped(let decision): return .store(decision)
         case .recorded(let outcome): return .answer(outcome)
-        case .notIncremented(let number, let key):
-            return isNamed
-                ? .commit(TransactionDecision(failure: .notIncremented(number, key: key)))
-                : .answer(TransactionOutcome(failure: .notIncremented(number, key: key)))
+        case .failed(let failure):
+            return isNamed && failure != .keyTaken
+                ? .commit(TransactionDecision(failure: failure))
+                : .answer(TransactionOutcome(failure: failure))
         case .conflicting(let conflicts):
             return isNamed
                 ? .commit(TransactionDecision(conflicts: conflicts))
