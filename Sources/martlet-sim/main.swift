@@ -41,6 +41,7 @@ struct Run: ParsableCommand {
     @Option(help: "Clients that run open transactions.") var open: UInt8 = 0
     @Flag(help: "Take backups, and restore them in a second world.") var backups = false
     @Flag(help: "Clients also read versioned keys on followers.") var replicaReads = false
+    @Flag(help: "Clients also patch JSON values, and insert under new keys.") var json = false
     @Option(help: "The most keys that commit in one phase; by default 1 for most seeds.")
     var partKeys: Int?
     @Option(help: "How many regions split; by default none for half of the seeds.")
@@ -90,7 +91,7 @@ struct Run: ParsableCommand {
             versionedSplits.map { " --versioned-splits \($0)" },
             load.map { " --load \($0)" }, stores.map { " --stores \($0)" }, calm ? " --calm" : nil,
             backups ? " --backups" : nil, watchers > 0 ? " --watchers \(watchers)" : nil,
-            heat ? " --heat" : nil, replicaReads ? " --replica-reads" : nil,
+            heat ? " --heat" : nil, replicaReads ? " --replica-reads" : nil, json ? " --json" : nil,
             merges ? " --merges" : nil, open > 0 ? " --open \(open)" : nil,
             bug.map { " --bug \($0)" },
         ]
@@ -111,6 +112,7 @@ struct Run: ParsableCommand {
             options.versionedClients = versionedClients
             (options.watchers, options.takesBackups) = (Int(watchers), backups)
             (options.readsReplicas, options.openClients) = (replicaReads, Int(open))
+            options.usesJSON = json
             known?.switchOn(in: &options)
             let cluster = nodes > 1 ? " --nodes \(nodes)" : ""
             let kind = steady ? "--steady" : "--seconds \(seconds)"

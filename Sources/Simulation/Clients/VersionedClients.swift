@@ -47,6 +47,7 @@ struct VersionedClients {
     private var meetsRestore = false
     /// Whether they also send reads that any replica may serve.
     private var readsReplicas = false
+    private var usesJSON = false
     private var valueCount = 0
     /// The last request with an `Idempotency-Key`, which may still be in progress.
     private var lastNamed: VersionedRequest?
@@ -60,6 +61,7 @@ struct VersionedClients {
     mutating func inherit(_ options: WorldOptions) {
         named = options.inheritedVersions
         readsReplicas = options.readsReplicas
+        usesJSON = options.usesJSON
         meetsRestore = !options.inheritedFiles.isEmpty
     }
 
@@ -97,6 +99,10 @@ struct VersionedClients {
             return VersionedRequest(then: [])
         }
         if let lastNamed, generator.chance(1, in: 8) { return repeated(lastNamed) }
+        if usesJSON, generator.chance(2, in: 3) {
+            valueCount += 1
+            return JSONWorkload.request(valueCount, from: &generator)
+        }
         return sometimesNamed(draw(), client)
     }
 
@@ -236,7 +242,7 @@ struct VersionedClients {
             switch result {
             case .entry(let entry?): known[entry.key] = entry
             case .page(let entries, _): for entry in entries { known[entry.key] = entry }
-            case .entry(nil), .counted, .written, .number, .touched: break
+            case .entry(nil), .counted, .written, .number, .touched, .inserted: break
             }
         }
         if let cursor { goOn(client, calls[call].request, results, cursor, version) }

@@ -49,7 +49,7 @@ extension VersionedRequest {
         return Self.post("/v1/commit", json.bytes)
     }
 
-    /// A single read or put uses its own route, and a request without operations asks for the
+    /// A single read, put, patch or insert uses its own route, and a request without operations asks for the
     /// current version. Every other request uses `/v1/txn`.
     private func unnamed(cursor: Bytes?) -> Request {
         if then.isEmpty { return Self.get("/v1/version", []) }
@@ -68,13 +68,28 @@ extension VersionedRequest {
             let count = [Bytes("limit=\(limit)".utf8)]
             return Self.get("/v1/scan", Self.bounds(range) + order + count + at)
         case .put(let key, let value, let seconds):
-            let limit = seconds.map { [Bytes("ttl_seconds=\($0)".utf8)] } ?? []
-            var put = Self.get("/v1/kv/" + String(decoding: key.bytes, as: UTF8.self), limit)
-            put.method = .put
-            put.body = value
-            return put
+            return Self.write(.put, key, value, seconds: seconds)
+        case .insert(let prefix, let value): return Self.write(.post, prefix, value)
+        case .patch(let key, let delta, let seconds):
+            var patch = Self.write(.patch, key, Self.steps(adding: delta), seconds: seconds)
+            patch.target += (seconds == nil ? "?create=true" : "&create=true").utf8
+            patch.headers.append(.contentType, Bytes("application/json-patch+json".utf8))
+            return patch
         case .delete, .deleteRange, .increment, .touch: return transaction
         }
+    }
+
+    private static func write(_ method: Method, _ key: Key, _ body: Bytes, seconds: UInt64? = nil)
+        -> Request
+    {
+        let limit = seconds.map { [Bytes("ttl_seconds=\($0)".utf8)] } ?? []
+        var request = get("/v1/kv/" + String(decoding: key.bytes, as: UTF8.self), limit)
+        (request.method, request.body) = (method, body)
+        return request
+    }
+
+    static func steps(adding delta: Int64, at path: String = "/n") -> Bytes {
+        Bytes(#"[{"op":"increment","path":"\#(path)","value":\#(delta)}]"#.utf8)
     }
 
     private static func parameter(_ name: String, _ key: Key) -> Bytes {
@@ -126,6 +141,10 @@ extension VersionedRequest.Comparison {
         case .exists(let exists): json.member("exists", exists)
         case .value(let value): json.member("value", value)
         case .version(let version): json.member("version", "\(version)")
+        case .member(let least):
+            json.member("path", "/n")
+            json.member("op", "ge")
+            json.member("value_json", Int(least))
         }
         json.endObject()
     }
@@ -168,6 +187,17 @@ extension VersionedRequest.Operation {
             json.member("key", key.bytes)
             json.name("delta")
             json.integer(Int(delta))
+        case .patch(let key, let delta, let seconds):
+            json.member("op", "patch")
+            json.member("key", key.bytes)
+            json.member("create", true)
+            json.name("value_json")
+            VersionedRequest.steps(adding: delta).withUnsafeBytes { json.embed($0) }
+            if let seconds { json.member("ttl_seconds", seconds) }
+        case .insert(let prefix, let value):
+            json.member("op", "insert")
+            json.member("prefix", prefix.bytes)
+            json.member("value", value)
         case .touch(let key, let seconds):
             json.member("op", "touch")
             json.member("key", key.bytes)
@@ -196,7 +226,7 @@ extension VersionedReply {
     ) throws(UnreadableResponse) {
         let object = try Members(of: response)
         let readVersion = request.version ?? ReadStamp(response).version
-        guard response.status == 200 else {
+        guard response.status == 200 || response.status == 201 else {
             let code = object.texts["code"].map { String(decoding: $0, as: UTF8.self) } ?? ""
             let isFuture = code == "invalid_argument" && request.version != nil
             if code == "key_not_found" {
@@ -272,7 +302,8 @@ extension VersionedResult {
                 throw UnreadableResponse(reason: "a count is missing")
             }
             self = .counted(Int(count))
-        case .put, .delete: self = .written
+        case .put, .delete, .patch: self = .written
+        case .insert: self = .inserted(Key(object.texts["key"] ?? []))
         case .touch: self = .touched(!isMissing)
         case .increment:
             let text = object.texts["value"].map { String(decoding: $0, as: UTF8.self) }

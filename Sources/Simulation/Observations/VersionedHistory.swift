@@ -8,6 +8,8 @@ package struct VersionedRequest: Hashable, Sendable {
         case exists(Bool)
         case value(Bytes)
         case version(UInt64)
+        /// The member `n` of a JSON object is at least this number.
+        case member(atLeast: Int64)
     }
 
     package struct Comparison: Hashable, Sendable {
@@ -30,11 +32,15 @@ package struct VersionedRequest: Hashable, Sendable {
         case deleteRange(KeyRange)
         case increment(Key, Int64)
         case touch(Key, seconds: UInt64?)
+        /// Adds to the member `n` of a JSON object, which it creates with this time to live.
+        case patch(Key, Int64, seconds: UInt64?)
+        /// No other request has the same value.
+        case insert(prefix: Key, Bytes)
 
         var isWrite: Bool {
             switch self {
             case .get, .scan, .count: false
-            case .put, .delete, .deleteRange, .increment, .touch: true
+            case .put, .delete, .deleteRange, .increment, .touch, .patch, .insert: true
             }
         }
     }
@@ -85,7 +91,7 @@ package struct VersionedRequest: Hashable, Sendable {
         for operation in then + otherwise {
             switch operation {
             case .get(let key), .put(let key, _, _), .delete(let key), .increment(let key, _),
-                .touch(let key, _):
+                .touch(let key, _), .patch(let key, _, _), .insert(let key, _):
                 keys.append(key)
             case .scan(let range, _, _), .count(let range), .deleteRange(let range):
                 ranges.append(range)
@@ -121,10 +127,11 @@ package enum VersionedResult: Hashable, Sendable {
     /// `goesOn`: the answer contained a cursor.
     case page([VersionedEntry], goesOn: Bool)
     case counted(Int)
-    /// A put or a delete.
+    /// A put, a patch or a delete.
     case written
     case number(Int64)
     case touched(Bool)
+    case inserted(Key)
 }
 
 package enum VersionedReply: Hashable, Sendable {
@@ -249,6 +256,7 @@ package struct VersionedHistory: Sendable {
         found += ReplicaReads(history: merged, replay: replay).violations()
         found += Serializability(calls: merged.calls, replay: replay).violations()
         found += OptimisticCommits(calls: merged.calls, replay: replay).violations()
+        found += InsertedKeys(calls: merged.calls, replay: replay).violations()
         found += OptimisticWorkload.violations(in: replay)
         found += TimestampOrder(history: merged, replay: replay).violations()
         return found + VersionCleanup(history: merged, historyKept: historyKept).violations()

@@ -156,6 +156,7 @@ extension VersionedRequest.Comparison {
         case .exists(let exists): (exists ? "has " : "no ") + key.shown
         case .value(let value): "\(key.shown)=\(value.shownValue)"
         case .version(let version): "\(key.shown) has version \(version)"
+        case .member(let least): "\(key.shown).n>=\(least)"
         }
     }
 }
@@ -173,6 +174,8 @@ extension VersionedRequest.Operation {
         case .delete(let key): "erase \(key.shown)"
         case .deleteRange(let range): "erase \(range.shownBounds)"
         case .increment(let key, let delta): "\(key.shown)+\(delta)"
+        case .patch(let key, let delta, let seconds): "\(key.shown).n+\(delta)" + limit(seconds)
+        case .insert(let prefix, let value): "insert \(value.shownValue) under \(prefix.shown)"
         case .touch(let key, let seconds): "touch \(key.shown)" + limit(seconds)
         }
     }
@@ -188,6 +191,7 @@ extension VersionedResult {
                 : entries.map { "\($0.key.shown)=\($0.value.shownValue)" }.joined(separator: " ")
         case .counted(let count): "\(count) keys"
         case .written: "written"
+        case .inserted(let key): key.shown
         case .number(let number): "\(number)"
         case .touched(let isThere): isThere ? "touched" : "nothing"
         }

@@ -59,6 +59,8 @@ struct Bank {
     var tellers: [Teller]
     /// The last audit, with everything healed, is under way or has yet to begin.
     var hasLastAudit = false
+    /// Whether transfers treat the balances as JSON, which they compare and patch.
+    var usesJSON = false
     private(set) var transfers: [Int: Transfer] = [:]
     private var opened: UInt64?
     private var told: UInt64 = 0
@@ -172,7 +174,13 @@ struct Bank {
             for (account, entry) in zip([transfer.from, transfer.to], before) where isCompared {
                 json.beginObject()
                 json.member("key", Self.account(account))
+                if usesJSON {
+                    json.member("path", "")
+                    json.member("op", "eq")
+                    json.member("value_json", Self.number(entry?.value ?? []))
+                } else {
                 json.member("version", "\(entry?.version ?? 0)")
+}
                 json.endObject()
             }
             json.endArray()
@@ -181,10 +189,12 @@ struct Bank {
             let changes = [(transfer.from, -transfer.amount), (transfer.to, transfer.amount)]
             for ((account, change), entry) in zip(changes, before) {
                 json.beginObject()
-                json.member("op", isCompared ? "put" : "increment")
+                json.member("op", isCompared ? "put" : usesJSON ? "patch" : "increment")
                 json.member("key", Self.account(account))
                 if isCompared {
                     json.member("value", "\(Self.number(entry?.value ?? []) + change)")
+                } else if usesJSON {
+                    json.member("value", VersionedRequest.steps(adding: Int64(change), at: ""))
                 } else {
                     json.name("delta")
                     json.integer(change)

@@ -43,6 +43,7 @@ struct OpenWorkload {
     var generator: SeededGenerator
     /// Whether requests may get a timeout that they cannot keep.
     let allowsTimeouts: Bool
+    var usesJSON = false
     private var valueCount = 0
 
     init(generator: SeededGenerator, allowsTimeouts: Bool) {
@@ -66,7 +67,7 @@ struct OpenWorkload {
             plan[0].reserved = VersionedRequest(then: plan.flatMap(\.operations)).footprint.ranges
         }
         var commit = OpenRequest(.commit)
-        if plan.count > 1, plan[plan.count - 1].operations.allSatisfy(\.isWrite),
+        if plan.count > 1, plan[plan.count - 1].operations.allSatisfy(\.suitsCommit),
             generator.chance(1, in: 3)
         {
             commit.operations = plan.removeLast().operations
@@ -106,6 +107,7 @@ struct OpenWorkload {
     }
 
     private mutating func operation() -> Operation {
+        if usesJSON, generator.chance(1, in: 2) { return JSONWorkload.patch(from: &generator) }
         let keys = (0..<2).map { _ in generator.pick(VersionedClients.keys) }
         let range = KeyRange(start: min(keys[0], keys[1]), end: max(keys[0], keys[1]).successor)
         valueCount += 1
@@ -139,4 +141,8 @@ struct OpenWorkload {
         case .keepalive, .status, .batch: break
         }
     }
+}
+
+extension VersionedRequest.Operation {
+    fileprivate var suitsCommit: Bool { if case .patch = self { false } else { isWrite } }
 }

@@ -126,6 +126,7 @@ package final class World {
             count: options.script == nil ? shape.versionedClients : Self.scenarioClientCount,
             generator: bankStream.split())
         versioned.inherit(options)
+        (bank.usesJSON, open.workload.usesJSON) = (options.usesJSON, options.usesJSON)
         crossNodeReader = CrossNodeReader(shape: shape)
         // A copy, so that the other streams are not affected.
         var copy = workloadStream

@@ -39,6 +39,8 @@ package struct WorldOptions: Sendable {
     package var takesBackups = false
     /// Whether the clients of versioned keys also send reads that any replica may serve.
     package var readsReplicas = false
+    /// Whether clients also send patches, comparisons of members and inserts.
+    package var usesJSON = false
     /// The files of another cluster, and the versions that a scenario has named in it.
     var inheritedFiles: [TakenBackup] = []
     var inheritedVersions: [String: UInt64] = [:]
@@ -76,6 +78,7 @@ package struct WorldOptions: Sendable {
         var drawn = shape ?? .drawn(nodes: nodes, from: &generator, duration: duration)
         drawn.failpoints = failpoints ?? drawn.failpoints
         drawn.versionedClients = versionedClients ?? drawn.versionedClients
+        if usesJSON { drawn.versionedClients = max(drawn.versionedClients, 4) }
         if shape == nil { drawn.commits = CommitShape(for: drawn, from: &generator) }
         drawn.commits.keysPerPart = keysPerPart ?? drawn.commits.keysPerPart
         let ofStops = generator.split()
@@ -85,6 +88,9 @@ package struct WorldOptions: Sendable {
                 splits ?? (hasPlacement ? Int(ofSplits.next() % 5) + (hasMerges ? 1 : 0) : nil)
             drawn.splits = SplitShape(for: drawn, count: splitCount, from: &ofSplits)
             drawn.splits.drawVersionedKeys(count: versionedSplits, from: &ofSplits)
+            if usesJSON, !drawn.splits.versionedKeys.isEmpty {
+                drawn.splits.versionedKeys[0] = JSONWorkload.border
+            }
             // The borders alone cut transactions into parts then.
             if !drawn.splits.versionedKeys.isEmpty, ofSplits.chance(2, in: 3) {
                 drawn.commits.keysPerPart = keysPerPart ?? Limits.keysPerPart
@@ -103,7 +109,7 @@ package struct WorldOptions: Sendable {
         var ofServices = SeededGenerator(seed: ~seed)
         if watchers > 0 { drawn.drawWatches(clients: watchers, from: &ofServices) }
         if shape == nil,
-            watchers + openClients > 0 || takesBackups || readsReplicas || !inheritedFiles.isEmpty
+            watchers + openClients > 0 || takesBackups || readsReplicas || usesJSON || !inheritedFiles.isEmpty
         {
             drawn.favourCommits(from: &ofServices)
         }

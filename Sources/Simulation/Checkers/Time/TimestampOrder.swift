@@ -106,7 +106,7 @@ package struct TimestampOrder {
 extension VersionedRequest.Operation {
     fileprivate var alwaysWrites: Bool {
         switch self {
-        case .put, .delete, .increment: true
+        case .put, .delete, .increment, .patch, .insert: true
         case .get, .scan, .count, .deleteRange, .touch: false
         }
     }

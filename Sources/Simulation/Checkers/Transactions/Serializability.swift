@@ -72,7 +72,7 @@ package struct Serializability {
 
 extension VersionedRequest {
     fileprivate var ownValues: [Bytes] {
-        (then + otherwise).compactMap { operation in
+        insertedValues + (then + otherwise).compactMap { operation in
             if case .put(_, let value, _) = operation { value } else { nil }
         }
     }

@@ -102,6 +102,7 @@ package struct VersionReplay {
             case .exists(let exists): (found != nil) == exists
             case .value(let value): found?.value == value
             case .version(let version): found?.version == version
+            case .member(let least): found?.member.map { $0 >= least } ?? false
             }
         }
 
@@ -141,12 +142,32 @@ package struct VersionReplay {
                 let sum = (before ?? 0) + delta
                 put(key, Bytes("\(sum)".utf8), expiresAt: found?.expiresAt)
                 return .number(sum)
+            case .patch(let key, let delta, let seconds):
+                let found = entry(key)
+                let value = Bytes("{\"n\":\((found?.member ?? 0) + delta)}".utf8)
+                put(key, value, expiresAt: found == nil ? expiry(seconds) : found?.expiresAt)
+                return .written
+            case .insert(let prefix, let value):
+                // The node chooses the key. It must have the prefix, and have had no value.
+                let made = replay.committed(at: version).first {
+                    $0.value == value && $0.key.bytes.starts(with: prefix.bytes)
+                        && entry($0.key) == nil
+                }
+                put(made?.key ?? prefix, value, expiresAt: nil)
+                return .inserted(made?.key ?? prefix)
             case .touch(let key, let seconds):
                 guard let found = entry(key) else { return .touched(false) }
                 put(key, found.value, expiresAt: expiry(seconds))
                 return .touched(true)
             }
         }
+    }
+}
+
+extension VersionedEntry {
+    /// The number in `{"n":7}`.
+    fileprivate var member: Int64? {
+        Int64(String(decoding: value.dropFirst("{\"n\":".utf8.count).dropLast(), as: UTF8.self))
     }
 }
 
@@ -159,7 +180,7 @@ extension VersionedResult {
         return switch self {
         case .entry(let entry): .entry(entry.map(plain))
         case .page(let entries, let goesOn): .page(entries.map(plain), goesOn: goesOn)
-        case .counted, .written, .number, .touched: self
+        case .counted, .written, .number, .touched, .inserted: self
         }
     }
 }

@@ -145,7 +145,7 @@ struct OpenSession {
             switch $0 {
             case .entry(let entry): .entry(entry.map(dated))
             case .page(let entries, let goesOn): .page(entries.map(dated), goesOn: goesOn)
-            case .counted, .written, .number, .touched: $0
+            case .counted, .written, .number, .touched, .inserted: $0
             }
         }
     }

@@ -11,7 +11,7 @@ package struct AnyRequests: SteadyWorkload {
     private static let expected: [ProblemCode] = [
         .keyNotFound, .preconditionFailed, .notANumber, .numberOverflow, .versionExpired,
         .transactionConflict, .transactionAborted, .idempotencyUnsupported, .wrongRegion,
-        .typeMismatch,
+        .typeMismatch, .notJSON, .patchFailed,
     ]
 
     private let name: String
@@ -65,6 +65,7 @@ private struct RequestDraw {
     private static let keys = ["n/1", "n/1/a", "n/1/b/c", "n/2", "n/3", "n/3/a", "n/4", "n/5"]
     private static let values = ["", "0", "-7", "9223372036854775807", "text"]
     private static let writes = ["put", "delete", "touch", "increment"]
+    private static let jsonWrites = ["merge", "patch", "insert"]
 
     var generator: SeededGenerator
     /// A version that may be read; nil if the clients know none.
@@ -148,6 +149,7 @@ private struct RequestDraw {
         let method = generator.pick([Method.get, .head, .put, .put, .delete])
         var request = SteadyRequest(method, space + "/kv/" + generator.pick(Self.keys))
         if !method.isSafe { request.query = maybe(["return_previous": true]) }
+        if method.isSafe { request.query = maybe(["type": "text"]) }
         if method == .put {
             request.query = request.query + maybe(timeToLive())
             request.body = .text(generator.pick(Self.values))
@@ -177,7 +179,7 @@ private struct RequestDraw {
     }
 
     private mutating func batch() -> SteadyRequest {
-        let all = Self.writes + ["get", "scan", "delete_range", isRaw ? "cas" : "count"]
+        let all = Self.writes + ["get", "scan", "delete_range"] + (isRaw ? ["cas"] : ["count"] + Self.jsonWrites)
         let names = generator.pick([all, all, ["touch"], ["get", "scan"]])
         let operations = (0..<generator.pick(1...6)).map { _ in
             let name = generator.pick(names)
@@ -189,7 +191,7 @@ private struct RequestDraw {
     private mutating func transaction() -> SteadyRequest {
         let reads = ["get", "scan", "count"]
         let isRead = generator.chance(1, in: 4)
-        let names = isRead ? reads : reads + Self.writes + ["delete_range"]
+        let names = isRead ? reads : reads + Self.writes + Self.jsonWrites + ["delete_range"]
         let comparisons = (0..<generator.pick(0...2)).map { _ in key() + expectation() }
         let body: SimFields = [
             "compare": .objects(comparisons),
@@ -261,6 +263,13 @@ private struct RequestDraw {
         case "touch": return key() + generator.pick([timeToLive(), ["persist": true]])
         case "increment":
             return key() + maybe(["delta": .number(generator.pick(-5...5))]) + maybe(timeToLive())
+        case "merge", "patch":
+            let step: SimFields = ["op": "increment", "path": "/n", "value": 1]
+            let patch: SimJSON = operation == "merge" ? .object(["n": 7]) : .objects([step])
+            let options = maybe(["create": true]) + maybe(["return_entry": true])
+            return key() + ["value_json": patch] + options + maybe(timeToLive())
+        // The keys expire, so that their number stays bounded.
+        case "insert": return text("prefix", ["n/1/", "n/3/"]) + ["value_json": 1] + timeToLive()
         case "cas":
             let previous = [text("previous_value", Self.values), ["previous_absent": true]]
             let next = [text("value", Self.values) + maybe(timeToLive()), ["delete": true]]
@@ -289,6 +298,7 @@ private struct RequestDraw {
             ["exists": .flag(generator.chance(1, in: 2))], ["version": "\(version ?? 0)"],
             text("value", Self.values), text("not_equal", Self.values),
             [order: .number(generator.pick(-7...7))],
+            ["path": "/n", "op": "ge", "value_json": 7],
         ]
         return generator.pick(expectations)
     }
@@ -315,7 +325,8 @@ private struct RequestDraw {
     }
 
     private mutating func format() -> SimFields {
-        maybe(["pretty": true]) + maybe(["encoding": "base64"])
+        let encoding = generator.pick(["base64", "json"])
+        return maybe(["pretty": true]) + maybe(["encoding": .text(encoding)])
     }
 
     private func time(of version: UInt64) -> SimFields {
