@@ -31,8 +31,12 @@ info:
     Every request may contain `Request-Timeout` in seconds, such as `2.5`: at most 600, and 30 by
     default. It may also contain `Martlet-Request-Id` (1 to 64 letters, digits and `-_.:`), which
     the response repeats; the default is the trace id of `traceparent`. HEAD works wherever GET
-    does. JSON is compact unless the request has `pretty=true`. Range is ignored, because values are
-    only read as a whole.
+    does. JSON is compact unless the request has `pretty=true`. Range is ignored, except by a GET of
+    a value with `type`.
+
+    `value_json` is a third form of `value` and `value_base64`: any JSON except `null`, which is
+    stored without white space between its tokens. Digits, escapes and the order of members never
+    change. Responses have it with `encoding=json`.
 
     In a JSON body `null` means that the field is absent, because generated clients send it. It is
     refused where an absent value would make a write less restricted: in `if_etag`, `if_version`,
@@ -78,6 +82,9 @@ paths:
         - { $ref: '#/components/parameters/Replica' }
         - { $ref: '#/components/parameters/MinVersion' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/ValueType' }
+        - { $ref: '#/components/parameters/ByteRange' }
+        - { $ref: '#/components/parameters/IfRange' }
       responses:
         '200':
           description: The stored bytes.
@@ -85,6 +92,22 @@ paths:
             ETag: { $ref: '#/components/headers/ETag' }
             Martlet-Expires-At: { $ref: '#/components/headers/ExpiresAt' }
             Accept-Ranges: { $ref: '#/components/headers/AcceptRanges' }
+            Content-Security-Policy: { $ref: '#/components/headers/Sandbox' }
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Read-Version: { $ref: '#/components/headers/ReadVersion' }
+            Martlet-Staleness-Ms: { $ref: '#/components/headers/StalenessMs' }
+          content:
+            application/octet-stream:
+              schema: { type: string, format: binary }
+              example: hello
+        '206':
+          description: The bytes in the Range.
+          headers:
+            Content-Range: { $ref: '#/components/headers/ContentRange' }
+            ETag: { $ref: '#/components/headers/ETag' }
+            Martlet-Expires-At: { $ref: '#/components/headers/ExpiresAt' }
+            Accept-Ranges: { $ref: '#/components/headers/AcceptRanges' }
+            Content-Security-Policy: { $ref: '#/components/headers/Sandbox' }
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
             Martlet-Read-Version: { $ref: '#/components/headers/ReadVersion' }
             Martlet-Staleness-Ms: { $ref: '#/components/headers/StalenessMs' }
@@ -95,6 +118,7 @@ paths:
         '304': { description: The value has an etag of If-None-Match. }
         '404': { $ref: '#/components/responses/Problem' }
         '412': { $ref: '#/components/responses/Problem' }
+        '416': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
     head:
       operationId: rawHeadValue
@@ -109,6 +133,7 @@ paths:
         - { $ref: '#/components/parameters/Replica' }
         - { $ref: '#/components/parameters/MinVersion' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/ValueType' }
       responses:
         '200':
           description: There is a value; Content-Length is its size.
@@ -116,6 +141,7 @@ paths:
             ETag: { $ref: '#/components/headers/ETag' }
             Martlet-Expires-At: { $ref: '#/components/headers/ExpiresAt' }
             Accept-Ranges: { $ref: '#/components/headers/AcceptRanges' }
+            Content-Security-Policy: { $ref: '#/components/headers/Sandbox' }
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
             Martlet-Read-Version: { $ref: '#/components/headers/ReadVersion' }
             Martlet-Staleness-Ms: { $ref: '#/components/headers/StalenessMs' }
@@ -488,6 +514,9 @@ paths:
         - { $ref: '#/components/parameters/OpenTxn' }
         - { $ref: '#/components/parameters/Lock' }
         - { $ref: '#/components/parameters/LockWaitSeconds' }
+        - { $ref: '#/components/parameters/ValueType' }
+        - { $ref: '#/components/parameters/ByteRange' }
+        - { $ref: '#/components/parameters/IfRange' }
       responses:
         '200':
           description: The stored bytes.
@@ -495,6 +524,22 @@ paths:
             ETag: { $ref: '#/components/headers/VersionTag' }
             Martlet-Expires-At: { $ref: '#/components/headers/ExpiresAt' }
             Accept-Ranges: { $ref: '#/components/headers/AcceptRanges' }
+            Content-Security-Policy: { $ref: '#/components/headers/Sandbox' }
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Read-Version: { $ref: '#/components/headers/KvReadVersion' }
+            Martlet-Staleness-Ms: { $ref: '#/components/headers/StalenessMs' }
+          content:
+            application/octet-stream:
+              schema: { type: string, format: binary }
+              example: hello
+        '206':
+          description: The bytes in the Range.
+          headers:
+            Content-Range: { $ref: '#/components/headers/ContentRange' }
+            ETag: { $ref: '#/components/headers/VersionTag' }
+            Martlet-Expires-At: { $ref: '#/components/headers/ExpiresAt' }
+            Accept-Ranges: { $ref: '#/components/headers/AcceptRanges' }
+            Content-Security-Policy: { $ref: '#/components/headers/Sandbox' }
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
             Martlet-Read-Version: { $ref: '#/components/headers/KvReadVersion' }
             Martlet-Staleness-Ms: { $ref: '#/components/headers/StalenessMs' }
@@ -506,6 +551,7 @@ paths:
         '404': { $ref: '#/components/responses/Problem' }
         '410': { $ref: '#/components/responses/Problem' }
         '412': { $ref: '#/components/responses/Problem' }
+        '416': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
     head:
       operationId: headValue
@@ -524,6 +570,7 @@ paths:
         - { $ref: '#/components/parameters/OpenTxn' }
         - { $ref: '#/components/parameters/Lock' }
         - { $ref: '#/components/parameters/LockWaitSeconds' }
+        - { $ref: '#/components/parameters/ValueType' }
       responses:
         '200':
           description: There is a value; Content-Length is its size.
@@ -531,6 +578,7 @@ paths:
             ETag: { $ref: '#/components/headers/VersionTag' }
             Martlet-Expires-At: { $ref: '#/components/headers/ExpiresAt' }
             Accept-Ranges: { $ref: '#/components/headers/AcceptRanges' }
+            Content-Security-Policy: { $ref: '#/components/headers/Sandbox' }
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
             Martlet-Read-Version: { $ref: '#/components/headers/KvReadVersion' }
             Martlet-Staleness-Ms: { $ref: '#/components/headers/StalenessMs' }
@@ -569,6 +617,83 @@ paths:
         '201': { $ref: '#/components/responses/Written' }
         '202': { $ref: '#/components/responses/TxnState' }
         '412': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+    patch:
+      operationId: patchValue
+      tags: [KV]
+      summary: Change a part of a JSON value
+      description: |
+        An object is a merge patch (RFC 7396), and an array is a JSON Patch (RFC 6902). The types
+        `application/merge-patch+json` and `application/json-patch+json` name the kind instead.
+        A JSON Patch may also have the steps `increment`, `min`, `max` and `append`, each with `path`
+        and `value`. The value keeps its expiry; `ttl_seconds` applies only to a new key.
+
+        A failed patch writes nothing. Its code is `key_not_found`, `not_json`, `patch_failed`,
+        `number_overflow` or `patch_too_large`. With `txn`, `return_entry` is refused. A patch is
+        refused with `store_outdated` until all stores are upgraded.
+      parameters:
+        - { $ref: '#/components/parameters/PathKey' }
+        - { $ref: '#/components/parameters/Create' }
+        - { $ref: '#/components/parameters/ReturnEntry' }
+        - { $ref: '#/components/parameters/TtlSeconds' }
+        - { $ref: '#/components/parameters/ReturnPrevious' }
+        - { $ref: '#/components/parameters/VersionMatch' }
+        - { $ref: '#/components/parameters/VersionNoneMatch' }
+        - { $ref: '#/components/parameters/Encoding' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/IdempotencyKey' }
+        - { $ref: '#/components/parameters/OpenTxn' }
+        - { $ref: '#/components/parameters/LockWaitSeconds' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {}
+            example: { title: Hello }
+      responses:
+        '200': { $ref: '#/components/responses/Patched' }
+        '201': { $ref: '#/components/responses/Patched' }
+        '202': { $ref: '#/components/responses/TxnState' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '412': { $ref: '#/components/responses/Problem' }
+        '413': { $ref: '#/components/responses/Problem' }
+        '415': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+    post:
+      operationId: insertValue
+      tags: [KV]
+      summary: Store a value under a new key
+      description: |
+        The key is the prefix, followed by 20 digits. It is greater than the key of every insert
+        with this prefix that was answered before this one was sent. The body is stored unchanged.
+        An insert is refused with `store_outdated` until all stores are upgraded.
+      parameters:
+        - { $ref: '#/components/parameters/PathPrefix' }
+        - { $ref: '#/components/parameters/TtlSeconds' }
+        - { $ref: '#/components/parameters/Encoding' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/IdempotencyKey' }
+      requestBody:
+        required: true
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+            example: hello
+      responses:
+        '201':
+          description: The value was committed under this key.
+          headers:
+            Location: { $ref: '#/components/headers/Location' }
+            ETag: { $ref: '#/components/headers/VersionTag' }
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Replayed: { $ref: '#/components/headers/Replayed' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/InsertResult' }
+        '405': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
     delete:
       operationId: deleteValue
@@ -1000,9 +1125,9 @@ paths:
         and an `error`, and the others are still carried out. For an atomic batch use runTxn. With
         `at` all operations read that version, and none may write.
 
-        With `txn` the batch is one step of `get`, `put`, `delete`, `scan` and `count`. It takes its
-        locks in the order of their keys, and fails as a whole. With `wait_seconds=0`, only the
-        operations on keys that others have locked fail, with `lock_timeout`.
+        With `txn` the batch is one step of `get`, `put`, `delete`, `merge`, `patch`, `scan` and
+        `count`. It takes its locks in the order of their keys, and fails as a whole. With
+        `wait_seconds=0`, only the operations on keys that others have locked fail, with `lock_timeout`.
       parameters:
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Pretty' }
@@ -2207,6 +2332,38 @@ components:
         and the path is not normalized.
       schema: { type: string, minLength: 1 }
       example: greeting
+    PathPrefix:
+      name: key
+      in: path
+      required: true
+      description: The prefix of the new key. It must end with `/`; otherwise the response is 405.
+      schema: { type: string, minLength: 1 }
+      example: posts/
+    ValueType:
+      name: type
+      in: query
+      description: Sets the Content-Type of the response without checking the value, and allows Range.
+      schema: { type: string, enum: [bytes, json, text, csv, png, jpeg, gif, webp] }
+    ByteRange:
+      name: Range
+      in: header
+      description: With `type`, one range such as `bytes=0-99` or `bytes=-8`. Any other is ignored.
+      schema: { type: string }
+    IfRange:
+      name: If-Range
+      in: header
+      description: The response has the whole value unless this is its ETag.
+      schema: { type: string }
+    Create:
+      name: create
+      in: query
+      description: A missing key starts as an empty object; false by default.
+      schema: { type: boolean }
+    ReturnEntry:
+      name: return_entry
+      in: query
+      description: Return the new value too; false by default.
+      schema: { type: boolean }
     Key:
       name: key
       in: query
@@ -2465,8 +2622,11 @@ components:
     Encoding:
       name: encoding
       in: query
-      description: With `base64` the response has `X_base64` for text too.
-      schema: { type: string, enum: [base64] }
+      description: |
+        With `base64` the response has `X_base64` for text too. With `json` it has `value_json`,
+        unless a value is not JSON, is `null`, or has more than 32 levels, a lone surrogate or a
+        number beyond the range of a double.
+      schema: { type: string, enum: [base64, json] }
     Pretty:
       name: pretty
       in: query
@@ -2773,7 +2933,16 @@ components:
       schema: { type: string }
       example: 'true'
     AcceptRanges:
-      description: Always `none`.
+      description: '`bytes` with `type`, otherwise `none`.'
+      schema: { type: string }
+    ContentRange:
+      description: With 206 and 416, the part of the value and its whole size.
+      schema: { type: string }
+    Sandbox:
+      description: With `type`, always `sandbox`.
+      schema: { type: string }
+    Location:
+      description: The address of the new key, relative to that of the request.
       schema: { type: string }
     Allow:
       description: 'With 405, the methods that the path supports.'
@@ -2783,7 +2952,7 @@ components:
       schema: { type: string }
       example: '1'
     AcceptPatch:
-      description: 'With 415 for a PATCH, `application/json`.'
+      description: 'With 415 for a PATCH, the media types that it takes.'
       schema: { type: string }
     AcceptEncoding:
       description: 'With 415 for a Content-Encoding, `identity` or `gzip, identity`.'
@@ -2795,6 +2964,7 @@ components:
         Allow: { $ref: '#/components/headers/Allow' }
         Accept-Encoding: { $ref: '#/components/headers/AcceptEncoding' }
         Accept-Patch: { $ref: '#/components/headers/AcceptPatch' }
+        Content-Range: { $ref: '#/components/headers/ContentRange' }
         WWW-Authenticate: { $ref: '#/components/headers/Challenge' }
         Retry-After: { $ref: '#/components/headers/RetryAfter' }
         Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
@@ -2812,6 +2982,15 @@ components:
             detail: Nothing is stored under this key, or what was has expired.
             retry: 'no'
             request_id: 01JD9Q7M3W
+    Patched:
+      description: The patch was committed at this version.
+      headers:
+        ETag: { $ref: '#/components/headers/VersionTag' }
+        Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+        Martlet-Replayed: { $ref: '#/components/headers/Replayed' }
+      content:
+        application/json:
+          schema: { $ref: '#/components/schemas/PatchResult' }
     Written:
       description: The write was committed at this version.
       headers:
@@ -2884,7 +3063,7 @@ components:
   schemas:
     RawOpKind:
       type: string
-      enum: [get, put, delete, cas, scan, count, delete_range, touch, increment, unlock]
+      enum: [get, put, delete, cas, scan, count, delete_range, touch, increment, unlock, merge, patch, insert]
       example: put
     KvEntry:
       type: object
@@ -2894,6 +3073,7 @@ components:
         key_base64: { type: string }
         value: { type: string }
         value_base64: { type: string }
+        value_json: {}
         version: { type: string, description: The version of the write. An open transaction's own writes have neither version nor expiry yet. }
         expires_at: { type: string, format: date-time, description: Absent if the value never expires. }
       example: { key: users/42, value: ada, version: '464200000000000000' }
@@ -2904,6 +3084,7 @@ components:
         key_base64: { type: string, minLength: 1 }
         value: { type: string }
         value_base64: { type: string }
+        value_json: {}
         ttl_seconds: { type: integer, format: int64, minimum: 1, maximum: 3153600000 }
         if_version: { type: string, description: 'The version that the value must have, `*` for any, or `0` for a missing key.' }
         if_absent: { type: boolean, description: Write only if the key has no value. }
@@ -2947,6 +3128,23 @@ components:
         expires_at: { type: string, format: date-time, description: Absent if the value never expires. }
         version: { type: string }
       example: { value: '8', version: '464200000000000007' }
+    PatchResult:
+      type: object
+      required: [version]
+      properties:
+        version: { type: string }
+        expires_at: { type: string, format: date-time, description: Absent if the value never expires. }
+        entry: { $ref: '#/components/schemas/KvEntry' }
+        previous: { $ref: '#/components/schemas/KvEntry' }
+      example: { version: '464200000000000007' }
+    InsertResult:
+      type: object
+      required: [version]
+      properties:
+        key: { type: string }
+        key_base64: { type: string }
+        version: { type: string }
+      example: { key: posts/00464200000000000006, version: '464200000000000007' }
     WriteResult:
       type: object
       required: [version]
@@ -2976,6 +3174,7 @@ components:
         key_base64: { type: string }
         value: { type: string }
         value_base64: { type: string }
+        value_json: {}
         expires_at: { type: string, format: date-time, description: Absent if the value never expires. }
         previous: { $ref: '#/components/schemas/KvEntry' }
       example: { kind: put, key: users/42, value: ada, previous: { value: eve, version: '7' } }
@@ -3300,6 +3499,9 @@ components:
         if_absent; in a transaction the conditions are in `compare`. `cas` exists only in rawRunBatch.
         `unlock`: key. It exists only with `txn`, and releases the lock of a key that the transaction
         has not written. The commit then does not check what was read under that lock.
+        `merge` (RFC 7396) and `patch` (RFC 6902): key, the patch as the value, create, return_entry,
+        and the other fields of `put`; see patchValue. `insert`: prefix, value, ttl_seconds; see
+        insertValue. An open transaction takes no `insert`, and a commit none of these three.
       required: [op]
       properties:
         op: { $ref: '#/components/schemas/RawOpKind' }
@@ -3307,6 +3509,7 @@ components:
         key_base64: { type: string, minLength: 1 }
         value: { type: string }
         value_base64: { type: string }
+        value_json: {}
         ttl_seconds: { type: integer, format: int64, minimum: 1, maximum: 3153600000 }
         persist: { type: boolean }
         delta: { type: integer, format: int64 }
@@ -3327,6 +3530,8 @@ components:
         all: { type: boolean }
         dry_run: { type: boolean }
         lock: { type: boolean, description: Only for a `get` in an open transaction. It locks the key. }
+        create: { type: boolean }
+        return_entry: { type: boolean }
       additionalProperties: false
       example: { op: put, key: a, value: '1' }
     KvOpResult:
@@ -3336,6 +3541,7 @@ components:
         entries, common_prefixes, next_cursor. `count`: count. `delete_range`: count, dry_run.
         `increment`: value, expires_at. `touch`: expires_at, or found if the key has no value. In a
         batch each result has its version; with `txn`, only the reads of the snapshot have one.
+        `merge` and `patch`: entry, previous, expires_at. `insert`: key.
       required: [ok]
       properties:
         ok: { type: boolean, description: False with an `error`. }
@@ -3351,6 +3557,8 @@ components:
         expires_at: { type: string, format: date-time }
         version: { type: string }
         error: { $ref: '#/components/schemas/Problem' }
+        key: { type: string }
+        key_base64: { type: string }
       example: { ok: true, version: '464200000000000007' }
     KvBatch:
       type: object
@@ -3376,6 +3584,9 @@ components:
         A key and exactly one condition. `less`, `at_most`, `greater` and `at_least` read the value
         as an increment does: a missing key counts as 0. They are all false for a value that is not
         a whole decimal number of 64 bits.
+
+        With `path` and `op`, it compares a member of a JSON value with `value_json`, or with the JSON
+        text in `value`. For a missing member or key, or a value that is not JSON, only `is_null` holds.
       properties:
         key: { type: string, minLength: 1 }
         key_base64: { type: string, minLength: 1 }
@@ -3383,12 +3594,15 @@ components:
         version: { type: string, description: '`0` stands for a missing key.' }
         value: { type: string }
         value_base64: { type: string }
+        value_json: {}
         not_equal: { type: string, description: 'True if the key has another value, or none.' }
         not_equal_base64: { type: string }
         less: { type: integer, format: int64 }
         at_most: { type: integer, format: int64 }
         greater: { type: integer, format: int64 }
         at_least: { type: integer, format: int64 }
+        path: { type: string, description: 'A JSON Pointer (RFC 6901), which is empty for the whole value.' }
+        op: { type: string, enum: [eq, ne, lt, le, gt, ge, contains, is_null, not_null] }
       additionalProperties: false
       example: { key: seat/12, exists: false }
     Txn:
@@ -3626,6 +3840,7 @@ components:
         key_base64: { type: string }
         value: { type: string }
         value_base64: { type: string }
+        value_json: {}
         etag: { type: string, description: 32 hexadecimal digits. }
         expires_at: { type: string, format: date-time, description: Absent if the value never expires. }
         version: { type: string, description: As in Martlet-Read-Version. }
@@ -3638,6 +3853,7 @@ components:
         key_base64: { type: string, minLength: 1 }
         value: { type: string }
         value_base64: { type: string }
+        value_json: {}
         ttl_seconds: { type: integer, format: int64, minimum: 1, maximum: 3153600000 }
         if_etag: { type: string, description: 'The etag that the value must have, or `*` for any.' }
         if_absent: { type: boolean, description: Write only if the key has no value. }
@@ -3707,6 +3923,7 @@ components:
         key_base64: { type: string, minLength: 1 }
         value: { type: string }
         value_base64: { type: string }
+        value_json: {}
         ttl_seconds: { type: integer, format: int64, minimum: 1, maximum: 3153600000 }
         if_etag: { type: string }
         if_absent: { type: boolean }
@@ -3809,6 +4026,7 @@ components:
         previous_absent: { type: boolean }
         value: { type: string }
         value_base64: { type: string }
+        value_json: {}
         delete: { type: boolean }
         ttl_seconds:
           type: integer
@@ -3951,6 +4169,11 @@ components:
         column_name_bytes: { type: integer, format: int64 }
         column_path_parts: { type: integer, format: int64 }
         row_depth: { type: integer, format: int64 }
+        value_json_depth: { type: integer, format: int64 }
+        patch_steps: { type: integer, format: int64 }
+        patch_work_bytes: { type: integer, format: int64 }
+        open_txn_patch_work_bytes: { type: integer, format: int64 }
+        patched_bytes: { type: integer, format: int64 }
         columns_listed: { type: integer, format: int64 }
         query_conditions: { type: integer, format: int64 }
         query_constants: { type: integer, format: int64 }
@@ -4609,8 +4832,9 @@ components:
         oldest_version: { type: string, description: 'With `snapshot_expired` and `history_lost`, the oldest readable version.' }
         txn_id: { type: string, description: 'With `outcome_unknown` and an Idempotency-Key or an open transaction; see resolveTxn.' }
         id: { type: string, description: 'With `state_lock_conflict`, the holder of the lock.' }
-        key: { type: string, description: 'With `not_a_number`, `number_overflow`, `type_mismatch` and `lock_timeout`, the versioned key. With `txn_conflict`, a key whose lock was lost.' }
+        key: { type: string, description: 'With a failed patch, `not_a_number`, `number_overflow`, `type_mismatch` and `lock_timeout`, the versioned key. With `txn_conflict`, a key whose lock was lost.' }
         key_base64: { type: string }
+        step: { type: integer, format: int32, description: The index of the step of a JSON Patch that is malformed or has failed. }
         conflicts:
           type: array
           description: 'With `txn_conflict`, up to 16 keys that others have changed.'

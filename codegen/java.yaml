@@ -13,3 +13,5 @@ additionalProperties:
   useSingleRequestParameter: true
   # A list that is not set stays absent. An empty `select` would return rows without columns.
   containerDefaultToNull: true
+  # value_json is a plain Object, and the client needs no further library.
+  openApiNullable: false

@@ -93,7 +93,13 @@ OPERATIONS = {
     "POST /v1/raw/cas": [
         Case("raw:rw", "/v1/raw/cas", {**KEY, "previous_value": "1", "value": "2"})
     ],
+    # Even a patch without a result reveals the value by its errors.
+    "PATCH /v1/kv/{key}": [Case("kv:rw", "/v1/kv/a/k", [])],
+    "POST /v1/kv/{key}": [Case("kv:w", "/v1/kv/a/", b"1"), Case("admin", "/v1/kv/z/", b"1")],
     "POST /v1/txn": [
+        Case("kv:r", "/v1/txn", {"compare": [{**KEY, "path": "/n", "op": "is_null"}]}),
+        Case("kv:rw", "/v1/txn", {"then": [{**PUT, "op": "merge"}]}),
+        Case("kv:w", "/v1/txn", {"then": [{"op": "insert", **RANGE, "value": "1"}]}),
         Case("kv:r", "/v1/txn", {"compare": COMPARE}),
         Case("kv:r", "/v1/txn", {"then": [{"op": "scan", **RANGE}, {"op": "count", **RANGE}]}),
         Case("kv:w", "/v1/txn", {"then": [PUT]}),

@@ -126,6 +126,12 @@ class Contract:
             yield "there is no Martlet-Request-Id"
         are_rows = name == ("GET", "/v1/query") and status == 200
         is_empty = exchange["method"] == "HEAD" or are_rows and not body
+        # The client has chosen the media type of a value, which may be any bytes.
+        is_value = name and name[1].endswith("/kv/{key}") and status in (200, 206)
+        if is_value and "type" in parse_qs(exchange["target"].partition("?")[2]):
+            kind = "application/octet-stream"
+            if fields.get("content-security-policy") != "sandbox":
+                yield "a value with a type is not sandboxed"
         if kind.endswith("json") and not is_empty and not body.endswith(b"\n"):
             yield "the JSON does not end in a newline"
         if status >= 400:

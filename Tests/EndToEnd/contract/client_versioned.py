@@ -225,9 +225,22 @@ def replays():
         same([each.headers.get("martlet-replayed") for each in (first, second)], [None, "true"])
 
 
+def json_values():
+    key = kv.insert_value("posts/", b'{"title":"Hi","draft":true}').key
+    kv.patch_value(key, {"draft": None})
+    like = [{"op": "increment", "path": "/likes", "value": 10**29}]
+    patched = kv.patch_value(key, like, return_entry=True, encoding="json")
+    same(patched.entry.value_json, {"title": "Hi", "likes": 10**29})
+    is_liked = models.KvComparison(key=key, path="/likes", op="gt", value_json=0)
+    copy = op("insert", prefix="posts/", value_json=[1])
+    made = transactions.run_txn(models.Txn(compare=[is_liked], then=[copy])).results[0].key
+    same(kv.get_value(made, type="bytes", range="bytes=1-"), b"1]")
+    fails(409, "patch_failed", kv.patch_value, made, like)
+
+
 if __name__ == "__main__":
     for part in [
             values, entries, pages, changes, numbers, optimism, repetition, replays, diagnostics,
-            transfers, settings, undo]:
+            transfers, json_values, settings, undo]:
         part()
         print(part.__name__, flush=True)

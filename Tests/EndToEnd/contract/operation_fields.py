@@ -23,13 +23,19 @@ RAW = {
     "increment": {"key", "delta", "ttl_seconds"},
 }
 TXN = {op: names - {"if_etag", "if_absent"} for op, names in RAW.items() if op != "cas"}
+PATCHES = ("merge", "patch")
+TXN |= dict.fromkeys(PATCHES, TXN["put"] | {"create", "return_entry"})
+TXN["insert"] = {"prefix", "value", "ttl_seconds"}
+# Random JSON is hardly ever a list of steps.
+STEPS = [{"op": "increment", "path": "/n", "value": 1}]
 KV = TXN | {
-    op: TXN[op] | {"if_version", "if_absent"} for op in ("put", "delete", "touch", "increment")}
+    op: TXN[op] | {"if_version", "if_absent"}
+    for op in ("put", "delete", "touch", "increment", *PATCHES)}
 COMMIT = {
     "put": {"key", "value", "ttl_seconds"}, "delete": {"key"}, "delete_range": {*BOUNDS, "all"}}
 STEP = {
     "get": {"key", "lock"}, "put": COMMIT["put"], "delete": {"key"}, "scan": TXN["scan"],
-    "count": {*BOUNDS}}
+    "count": {*BOUNDS}, **dict.fromkeys(PATCHES, COMMIT["put"] | {"create"})}
 BODIES = {
     ("POST", "/v1/regions/{region_id}/split"): ({"get": {"key", "space"}}, "get"),
     ("POST", "/v1/regions/merge"): ({"get": {"key", "space"}}, "get"),
@@ -61,6 +67,11 @@ STEP_PARAMETERS = {"txn", "lock", "wait_seconds"}
 # Who answers a read, how fresh, and until when: beside the fields of any operation.
 READS_ONLY = {"consistency", "max_staleness_seconds", "replica", "min_version"}
 RULE = READS_ONLY | {"timeout_ms", "at"}
+
+
+def plain(name):
+    """The name of a field without the suffix of its form."""
+    return name.removesuffix("_base64").removesuffix("_json")
 
 
 def is_version(text):

@@ -1,7 +1,8 @@
 # Random requests, changed so that openapi.yaml's prose allows them as well.
 import base64
 
-from operation_fields import BOUNDS, CONDITIONS, OPS, OWN_TAG, RAW, RULE, TWINS, is_version
+from operation_fields import (
+    BOUNDS, CONDITIONS, OPS, OWN_TAG, PATCHES, RAW, RULE, STEPS, TWINS, is_version, plain)
 
 
 def repaired(space, op, raw, conditions=()):
@@ -9,15 +10,22 @@ def repaired(space, op, raw, conditions=()):
     and what they do is tried, not only how they are refused."""
     fields = {
         name: value for name, value in raw.items()
-        if name.removesuffix("_base64") in space[op] | {"op", "encoding", "pretty"} | RULE}
+        if plain(name) in space[op] | {"op", "encoding", "pretty"} | RULE}
     fields.pop("cursor", None)
     if fields.get("stream") in (True, "true"):
         fields.pop("limit", None)
     repair_twins(fields)
-    here = {name.removesuffix("_base64") for name in fields}
+    here = {plain(name) for name in fields}
     if "key" in space[op] and "key" not in here:
         fields["key"] = "k"
-    if op == "put" and "value" not in here:
+    if op in PATCHES:
+        patch = STEPS if op == "patch" else fields.get("value_json", {})
+        without(fields, "value")
+        fields["value_json"] = patch
+    if op == "insert":
+        fields.pop("prefix_base64", None)
+        fields["prefix"] = fields.get("prefix", "") + "/"
+    if op in ("put", "insert") and "value" not in here:
         fields["value"] = ""
     if op == "cas":
         fields["previous_absent"] = "previous_value" not in here
@@ -30,7 +38,7 @@ def repaired(space, op, raw, conditions=()):
         without(fields, "start", "end")
     if op == "delete_range":
         fields["all"] = not any(
-            fields.get(name) for name in fields if name.removesuffix("_base64") in BOUNDS)
+            fields.get(name) for name in fields if plain(name) in BOUNDS)
         if fields["all"]:
             without(fields, *BOUNDS)
     if not OWN_TAG.fullmatch(str(fields.get("if_etag", "*"))):
@@ -45,6 +53,9 @@ def repaired(space, op, raw, conditions=()):
 
 
 def repair_twins(fields):
+    if (embedded := fields.pop("value_json", None)) is not None:
+        without(fields, "value")
+        fields["value_json"] = embedded
     for name in TWINS:
         if name in fields:
             fields.pop(f"{name}_base64", None)
@@ -70,6 +81,12 @@ def repaired_undo(raw):
 def repaired_comparison(raw):
     fields = {"key": "k"} | raw if "key_base64" not in raw else dict(raw)
     repair_twins(fields)
+    if fields.keys() & {"path", "op", "value_json"}:
+        op, value = fields.get("op", "eq"), fields.get("value_json", 1)
+        without(fields, *CONDITIONS)
+        if not op.endswith("null"):
+            fields["value_json"] = value if op in ("eq", "ne") else 1
+        return fields | {"path": "/n", "op": op}
     given = [name for name in CONDITIONS if name in fields or f"{name}_base64" in fields]
     without(fields, *given[1:])
     if not given:
@@ -102,8 +119,8 @@ def repaired_lists(space, names, body):
 
 def without(fields, *names):
     for name in names:
-        fields.pop(name, None)
-        fields.pop(f"{name}_base64", None)
+        for suffix in ("", "_base64", "_json"):
+            fields.pop(name + suffix, None)
 
 
 def repaired_rule(query):

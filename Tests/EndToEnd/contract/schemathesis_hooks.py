@@ -12,9 +12,10 @@ import schemathesis
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
+from json_rules import judge_member, judge_patch, judge_prefix  # noqa: E402
 from operation_fields import (  # noqa: E402
     ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY, RULE,
-    STEP_PARAMETERS, STEP_PATHS, TAGS, VALUES, VALUE_BYTES, is_version)
+    PATCHES, STEPS, STEP_PARAMETERS, STEP_PATHS, TAGS, VALUES, VALUE_BYTES, is_version, plain)
 from query_samples import QUERY_PATHS, is_sample, repaired_query  # noqa: E402
 from repairs import repaired, repaired_undo, repaired_lists, repaired_rule  # noqa: E402
 from twins import Wrong, decoded  # noqa: E402
@@ -37,7 +38,7 @@ def judge_rule(query):
 
 def judge(space, op, raw, conditions=()):
     """Raises Wrong if fields that keep to their schema do not go together in `op`."""
-    names = {name.removesuffix("_base64") for name in raw} - {"op", "encoding", "pretty"} - RULE
+    names = {plain(name) for name in raw} - {"op", "encoding", "pretty"} - RULE
     if names - space[op]:
         raise Wrong("a field goes with its op")
     fields = decoded(raw)
@@ -50,7 +51,11 @@ def judge(space, op, raw, conditions=()):
         raise Wrong("values are limited in bytes")
     if op in ("scan", "delete_range"):
         judge_range(op, fields)
-    if op == "put" and "value" not in fields:
+    if op in PATCHES:
+        judge_patch(op, raw.get("value_json"))
+    if op == "insert":
+        judge_prefix(fields.get("prefix", b""))
+    if op in ("put", "insert") and "value" not in fields:
         raise Wrong("a put needs a value")
     if op == "cas":
         if ("previous_value" in fields) == fields.get("previous_absent", False):
@@ -104,6 +109,8 @@ def judge_comparison(raw):
     fields = decoded(raw)
     if not 0 < len(fields.get("key", b"")) <= KEY_BYTES:
         raise Wrong("a key is needed, not empty, and limited in bytes")
+    if raw.keys() & {"path", "op", "value_json"}:
+        return judge_member(raw)
     if len(fields.keys() & {*CONDITIONS}) != 1:
         raise Wrong("a comparison is with one thing")
     if not is_version(fields.get("version", "0")):
@@ -174,6 +181,18 @@ def judge_placement(case):
         raise Wrong("the settings of placement take no Idempotency-Key")
 
 
+def judge_value(method, key, body):
+    # Schemathesis may hand out the key already encoded; it is then only longer.
+    if len(encoded := key.encode(errors="surrogatepass")) > KEY_BYTES:
+        raise Wrong("keys are limited in bytes")
+    if key in (".", ".."):
+        raise Wrong("clients resolve dot segments before they send")
+    if method == "POST":
+        judge_prefix(encoded.replace(b"%2F", b"/"))
+    if method == "PATCH" and not isinstance(body, dict):
+        judge_patch("patch", body)
+
+
 def broken_rule(case):
     """What is wrong with a request that keeps to its schemas; None if nothing is."""
     where = (case.method.upper(), case.path)
@@ -196,12 +215,7 @@ def broken_rule(case):
         if query.get("state_lock") or "ID" in query:
             raise Wrong("a lock of Terraform has its own key and body, and no other options")
         if where[1] in VALUES:
-            key = str(case.path_parameters["key"])
-            # Schemathesis may hand out the key already encoded; it is then only longer.
-            if len(key.encode(errors="surrogatepass")) > KEY_BYTES:
-                raise Wrong("keys are limited in bytes")
-            if key in (".", ".."):
-                raise Wrong("clients resolve dot segments before they send")
+            judge_value(where[0], str(case.path_parameters["key"]), case.body)
         if where in QUERIES:
             judge(*QUERIES[where], query, conditions)
         if where in BODIES and isinstance(case.body, dict):
@@ -256,6 +270,10 @@ def map_case(context, case):
         case.query = {k: v for k, v in case.query.items() if k not in ("state_lock", "ID")}
         if case.path in STEP_PATHS:
             case.query = {k: v for k, v in case.query.items() if k not in STEP_PARAMETERS}
+    if where == ("POST", "/v1/kv/{key}"):
+        case.path_parameters = {"key": f"{case.path_parameters['key']}%2F"}
+    if where == ("PATCH", "/v1/kv/{key}") and not isinstance(case.body, dict):
+        case.body = STEPS
     if where in QUERIES:
         case.query = repaired(*QUERIES[where], case.query or {}, conditions)
     if where in BODIES and isinstance(case.body, dict):
@@ -331,15 +349,15 @@ def filter_failure(context, failure, case, response):
         # The same: whether another client has written the key since.
         return False
     if name == "RejectedPositiveData" and response.status_code == 409 and case.path in VALUES:
-        # The same: whether this id holds the lock.
-        return "ID" not in (case.query or {})
-    if name == "RejectedPositiveData" and response.status_code == 412:
+        # The same: whether this id holds the lock, or the value suits the patch.
+        return "ID" not in (case.query or {}) and case.method.upper() != "PATCH"
+    if name == "RejectedPositiveData" and response.status_code in (412, 416):
         # Whether a condition holds is a matter of what is stored, not of the request.
         return False
     if name == "RejectedPositiveData" and response.status_code == 410:
         # So is whether the history reaches back to the state that a request names.
         return case.path not in ("/v1/version", "/v1/commit", "/v1/undo", "/v1/changes")
-    if name == "RejectedPositiveData" and response.status_code in (400, 404, 413):
+    if name == "RejectedPositiveData" and response.status_code in (400, 404, 405, 413):
         return broken_rule(case) is None
     if name == "ServerError" and response.status_code == 504 and re.search("merge|move", case.path):
         # It has waited for a move to a store that never starts, which is given up after 30 seconds.
@@ -362,9 +380,12 @@ def filter_failure(context, failure, case, response):
     if name == "UndefinedContentType" and case.path == "/v1/scan":
         # Generators take one media type, so a stream is prose. check_exchanges.py checks its lines.
         return (case.query or {}).get("stream") not in (True, "true")
+    if name in ("UndefinedContentType", "MalformedJson", "JsonSchemaError") and case.path in VALUES:
+        # The same for a value, whose type the request chooses.
+        return "type" not in (case.query or {}) or response.status_code >= 300
     if name == "AcceptedNegativeData" and case.path in VALUES:
         # "Missing body": the client says Content-Length: 0 then, which is the empty value.
-        return not (case.method.upper() == "PUT" and not response.request.body)
+        return not (case.method.upper() in ("PUT", "POST") and not response.request.body)
     if name == "AcceptedNegativeData" and response.status_code == 413:
         # A list that is too long is refused, in a way that schemathesis does not count.
         return False

@@ -1,6 +1,7 @@
 # Decodes the pairs `X` and `X_base64` of a request, for schemathesis_hooks.py.
 import base64
 import binascii
+import json
 import re
 
 from operation_fields import TWINS
@@ -13,6 +14,10 @@ class Wrong(Exception):
 def decoded(fields):
     """The fields with each pair of twins as one, in bytes."""
     result = dict(fields)
+    if (embedded := result.pop("value_json", None)) is not None:
+        if result.get("value") is not None:
+            raise Wrong("a value has one form")
+        result["value"] = json.dumps(embedded)
     for name in TWINS:
         encoded = result.pop(f"{name}_base64", None)
         text = result.pop(name, None)

@@ -23,6 +23,7 @@ def node(tmp_path_factory):
         "command-line.md",
         "expiry.md",
         "import.md",
+        "json.md",
         "limits.md",
         "locks.md",
         "metrics.md",

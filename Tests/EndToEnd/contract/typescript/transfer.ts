@@ -79,6 +79,10 @@ async function main() {
         async (error: ResponseError) => (await error.response.json()).code,
     );
     same(code, "key_not_found");
+    const post = { key: "post", valueJson: { tags: ["a"], by: { name: "ada" } } };
+    await kv.putEntry({ kvWrite: post });
+    await kv.patchValue({ key: "post", body: { by: null } });
+    same((await kv.getEntry({ key: "post", encoding: "json" })).valueJson, { tags: ["a"] });
     await misspell(kv, transactions);
     await query(kv);
     await openTransaction(kv, transactions);
