@@ -4182,6 +4182,8 @@ components:
         query_group_bytes: { type: integer, format: int64 }
         query_group_columns: { type: integer, format: int64 }
         query_aggregates: { type: integer, format: int64 }
+        query_sorted_rows: { type: integer, format: int64 }
+        query_sort_columns: { type: integer, format: int64 }
         ranges_listed: { type: integer, format: int64 }
         watch_ranges: { type: integer, format: int64 }
         watch_event_bytes: { type: integer, format: int64 }

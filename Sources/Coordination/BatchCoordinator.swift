@@ -216,7 +216,7 @@ extension BatchCoordinator {
     }
 
     /// Keeps the outcomes of a run in which inserts have found their keys taken. These inserts, and
-    /// those of later runs, then need new keys. Returns false, and keeps nothing, for any other run.
+    /// those of later runs, then need new keys. Returns false, and keeps nothing, otherwise.
     package mutating func dropsTakenKeys(after run: [Outcome]) -> Bool {
         guard run.contains(where: \.isKeyTaken) else { return false }
         settled = merge(run).map { $0.isKeyTaken ? nil : $0 }
@@ -225,7 +225,8 @@ extension BatchCoordinator {
         return true
     }
 
-    private mutating func change(_ places: some Sequence<Int>, _ body: (inout Transaction) -> Void) {
+    private mutating func change(_ places: some Sequence<Int>, _ body: (inout Transaction) -> Void)
+    {
         for place in places {
             guard case .transaction(var transaction) = commands[place] else { continue }
             body(&transaction)

@@ -269,7 +269,8 @@ package struct StepRun: Sendable {
         }
         do {
             let (value, expiry) = try write.applied(to: current, work: &patchWork) { _ in true }
-            replaced.append((write.key, buffer.replace(write.key, by: .init(value, expiry: expiry))))
+            replaced.append(
+                (write.key, buffer.replace(write.key, by: .init(value, expiry: expiry))))
             add(.written(previous: nil))
         } catch {
             (failure, hasFailedPatch) = (OpenReport(TransactionOutcome(failure: error)), true)

@@ -155,7 +155,9 @@ extension Transaction.Operation {
         case .inspect(var inspection):
             if inspection.key == nil { inspection.range = piece }
             return .inspect(inspection)
-        case .get, .put, .delete, .increment, .touch, .patch, .insert, .putExpiring, .unlock, .expire, .configure: return self
+        case .get, .put, .delete, .increment, .touch, .patch, .insert, .putExpiring, .unlock,
+            .expire, .configure:
+            return self
         }
     }
 

@@ -181,8 +181,8 @@ package struct TransactionOutcome: Hashable, Sendable {
         /// The number that an increment found, and whose sum exceeds 64 bits; nil if the value is
         /// no number. Programs below level 7 do not report the key.
         case notIncremented(Int64?, key: Key? = nil)
-        /// A patch has failed, or comparisons of members need too much work. There is no key if only
-        /// the sum of several parts is too large.
+        /// A patch has failed, or comparisons of members need too much work. There is no key if
+        /// only the sum of several parts is too large.
         indirect case notPatched(PatchFailure, key: Key?)
         /// A patch has found no value.
         case keyMissing(Key)

@@ -92,6 +92,8 @@ extension Limits {
         "query_group_bytes": groupBytesPerQuery,
         "query_group_columns": groupColumnsPerQuery,
         "query_aggregates": aggregatesPerQuery,
+        "query_sorted_rows": sortedRowsPerQuery,
+        "query_sort_columns": sortColumnsPerQuery,
         "ranges_listed": rangesPerRequest,
         "watch_event_bytes": openBytes,
         "merge_bytes": mergeBytes,

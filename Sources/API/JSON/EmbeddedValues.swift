@@ -1,8 +1,8 @@
 /// Reads the `value_json` fields of a body without changing a digit.
 ///
-/// simdjson refuses long integers and rounds fractions. So these fields are replaced by strings with
-/// their text, and the body is parsed again. That happens only after simdjson has failed or `Fields`
-/// has met such a field, so that other requests pay nothing.
+/// simdjson refuses long integers and rounds fractions. So these fields are replaced by strings
+/// with their text, and the body is parsed again. That happens only after simdjson has failed or
+/// `Fields` has met such a field, so that other requests pay nothing.
 internal import Base
 internal import Rows
 
@@ -63,9 +63,12 @@ private struct EmbeddedValues {
         var offset = 0
         for place in places {
             guard let text = document[place].withUnsafeBytes({ CompactJSON.text(of: $0) }) else {
+                let cause =
+                    document[place].withUnsafeBytes(CompactJSON.isTooDeep)
+                    ? "has more than \(Limits.rowDepth) levels" : "is not JSON in UTF-8"
                 let detail =
-                    "has a value_json at byte \(place.lowerBound) that is not JSON in UTF-8, or has "
-                    + "more than \(Limits.rowDepth) levels. Correct it, or send it as text in value"
+                    "has a value_json at byte \(place.lowerBound) that \(cause). Correct it, or "
+                    + "send it as text in value"
                 throw Problem(
                     .malformedJSON, "The JSON body \(detail).",
                     errors: [Problem.FieldError(pointer: "", detail: detail)])

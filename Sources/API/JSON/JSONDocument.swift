@@ -27,7 +27,8 @@ package struct JSONValue {
 
     /// Parses a document and calls `body` with its top-level value.
     package static func read<Result>(
-        _ document: [UInt8], hasQuotedValues: Bool = false, _ body: (JSONValue) throws(Problem) -> Result
+        _ document: [UInt8], hasQuotedValues: Bool = false,
+        _ body: (JSONValue) throws(Problem) -> Result
     ) throws(Problem) -> Result {
         var tape: UnsafePointer<UInt64>?
         var strings: UnsafePointer<UInt8>?
@@ -46,7 +47,8 @@ package struct JSONValue {
         return try body(JSONValue(tape: tape, strings: strings, hasQuotedValues: hasQuotedValues))
     }
 
-    private init(tape: UnsafePointer<UInt64>, strings: UnsafePointer<UInt8>, hasQuotedValues: Bool) {
+    private init(tape: UnsafePointer<UInt64>, strings: UnsafePointer<UInt8>, hasQuotedValues: Bool)
+    {
         self.tape = tape
         self.strings = strings
         self.hasQuotedValues = hasQuotedValues

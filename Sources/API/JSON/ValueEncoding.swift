@@ -29,8 +29,8 @@ extension Fields {
 
 extension JSONWriter {
     /// Writes `value`, `value_base64` or `value_json`. An embedded value is checked and compact.
-    /// History otherwise: (1) a client stores `1},{"key":"x"`, or JSON with line breaks, (2) a watch
-    /// copies it into its stream, (3) the readers see an event that never happened.
+    /// History otherwise: (1) a client stores `1},{"key":"x"`, or JSON with line breaks, (2) a
+    /// watch copies it into its stream, (3) the readers see an event that never happened.
     @inline(__always)
     mutating func member(value: UnsafeRawBufferPointer, as encoding: ValueEncoding) {
         if encoding == .json, embeds(value) { return }

@@ -49,7 +49,8 @@ extension CommandRequest {
                 "Needs txn, the txn_id of an open transaction. POST /v1/txns begins one.")
         }
         try request.refuseIdempotencyKeyOfStep()
-        try query.refuseInStep(Fields.ruleNames.union(FieldNames(.at, .stream, .returnPrevious, .returnEntry)))
+        try query.refuseInStep(
+            Fields.ruleNames.union(FieldNames(.at, .stream, .returnPrevious, .returnEntry)))
         for name in [HeaderName.ifMatch, .ifNoneMatch] where request.headers[name] != nil {
             throw .mistake(.invalidArgument, at: name.rawValue, Fields.notInStep)
         }

@@ -118,8 +118,8 @@ extension ProblemCode {
         case .numberOverflow:
             "The sum exceeds the range of a 64-bit integer. Nothing was written. Use a smaller "
                 + "delta, or put another number there. In a query, a sum has more than 38 digits: "
-                + "declare fewer digits after the point, or sum smaller ranges. The same limit applies "
-                + "to an increment in a patch."
+                + "declare fewer digits after the point, or sum smaller ranges. The same limit "
+                + "applies to an increment in a patch."
         case .notJSON:
             "A patch needs a stored value that is JSON. Nothing was written. Replace it with PUT."
         case .patchFailed:

@@ -82,7 +82,9 @@ extension JSONWriter {
         if cursor.delimiter != nil {
             name("common_prefixes")
             beginArray()
-            for prefix in page.commonPrefixes { writePrefix(prefix, forcesBase64: encoding == .base64) }
+            for prefix in page.commonPrefixes {
+                writePrefix(prefix, forcesBase64: encoding == .base64)
+            }
             endArray()
         }
         if let rest = page.rest { member("next_cursor", cursor.continued(at: rest).text) }

@@ -52,7 +52,9 @@ extension Fields {
     /// Reads the required value, which may be empty.
     func value() throws(Problem) -> Bytes {
         guard let value = try optionalValue(.value) else {
-            throw mistake(.invalidArgument, nulls.contains(.valueJSON) ? .valueJSON : .value, "Required: value, value_base64 or value_json.")
+            throw mistake(
+                .invalidArgument, nulls.contains(.valueJSON) ? .valueJSON : .value,
+                "Required: value, value_base64 or value_json.")
         }
         return value
     }

@@ -19,7 +19,8 @@ enum RawOperation: String, CaseIterable {
         case .get: FieldNames(.key, .keyBase64)
         case .put:
             FieldNames(
-                .key, .keyBase64, .value, .valueBase64, .valueJSON, .timeToLive, .ifEntityTag, .ifAbsent,
+                .key, .keyBase64, .value, .valueBase64, .valueJSON, .timeToLive, .ifEntityTag,
+                .ifAbsent,
                 .returnPrevious)
         case .delete: FieldNames(.key, .keyBase64, .ifEntityTag, .returnPrevious)
         case .compareAndSwap:

@@ -95,7 +95,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
 
         case .value:
             Row(
-                "/v1/kv/{key}", .versioned, .keys, get: [.read, .step, Names(.lock, .timeout, .type)],
+                "/v1/kv/{key}", .versioned, .keys,
+                get: [.read, .step, Names(.lock, .timeout, .type)],
                 put: [
                     .shown, .step, Names(.timeToLive, .returnPrevious, .stateLock, .stateLockID),
                 ], post: [.shown, Names(.timeToLive)],

@@ -109,7 +109,8 @@ extension CommandRequest {
             case .transaction(var transaction)? = commands.first
         else { return }
         transaction.identity = TransactionIdentity(
-            anchor: transaction.anchor, name: name, fingerprint: request.fingerprint(as: transaction))
+            anchor: transaction.anchor, name: name,
+            fingerprint: request.fingerprint(as: transaction))
         commands[0] = .transaction(transaction)
     }
 

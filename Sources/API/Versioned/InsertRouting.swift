@@ -13,8 +13,8 @@ extension Router {
         let allow = Route.value.methods.filter { $0 != .post }.map(\.name).joined(separator: ", ")
         throw Problem(
             .methodNotAllowed,
-            "\(Route.value.template) takes \(allow). PUT writes a value (curl: -T FILE, or -X PUT -d "
-                + "TEXT). POST makes a new key, and needs a prefix that ends with /.", allow: allow)
+            "\(Route.value.template) takes \(allow). PUT writes a value (curl: -T FILE, or -X PUT "
+                + "-d TEXT). POST makes a new key, and needs a prefix that ends with /.", allow: allow)
     }
 
     static func insert(

@@ -74,7 +74,8 @@ extension Fields {
                 "Required with op and value_json: a JSON Pointer such as /left, or \"\" for the "
                     + "whole value.")
         }
-        try allowOnly([Self.valueNames, FieldNames(.key, .keyBase64, .path, .operation)], with: "path")
+        try allowOnly(
+            [Self.valueNames, FieldNames(.key, .keyBase64, .path, .operation)], with: "path")
         let word = try text(.operation) { String(decoding: $0.prefix(64), as: UTF8.self) }
         let value = try optionalValue(.value)
         do {

@@ -75,7 +75,8 @@ extension Router {
         case .get, .head, .options, .other:
             let answer: VersionedAnswer =
                 fields.names.contains(.type)
-                ? .typedValue(try TypedValue(request, fields, preconditions)) : .value(preconditions)
+                ? .typedValue(try TypedValue(request, fields, preconditions))
+                : .value(preconditions)
             return Self.alone(.get(key), answer, at: try fields.asOf())
         }
     }

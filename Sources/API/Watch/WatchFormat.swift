@@ -155,7 +155,8 @@ package struct WatchFormat: Hashable, Sendable {
         for change in commit {
             json.beginObject()
             json.member("kind", change.kind.name)
-            json.twin("key", "key_base64", change.position.key.bytes, alwaysBase64: encoding == .base64)
+            json.twin(
+                "key", "key_base64", change.position.key.bytes, alwaysBase64: encoding == .base64)
             if change.kind == .put { write(change.value, until: change.expiresAt, to: &json) }
             if let previous = change.previous {
                 json.name("previous")

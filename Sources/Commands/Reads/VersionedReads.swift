@@ -71,7 +71,7 @@ extension EngineRead {
         case .versionExpired(let oldest):
             return .refused(.versionExpired(oldest: oldest.rawValue))
         case .failed(let failure):
- return .transaction(TransactionDecision(failure: failure).outcome(at: version))
+            return .transaction(TransactionDecision(failure: failure).outcome(at: version))
         case .garbage, .expiries, .conflicting, .recorded, .stepped, .locks: return .ruled(ruling)
         }
     }

@@ -83,69 +83,69 @@ enum TransactionRecord {
     }
 
     private static func append(fieldsOf operation: Transaction.Operation, to bytes: inout Bytes) {
-            switch operation {
-            case .get(let key): bytes.appendField(2, bytes: key.bytes)
-            case .put(let key, let value, let timeToLive, let returnPrevious):
-                bytes.begin(.put, key)
-                bytes.appendField(3, bytes: value)
-                bytes.appendField(4, optionalVarint: timeToLive)
-                bytes.appendField(5, bool: returnPrevious)
-            case .delete(let key, let returnPrevious):
-                bytes.begin(.delete, key)
-                bytes.appendField(5, bool: returnPrevious)
-            case .scan(let scan):
-                bytes.begin(.scan, scan.range)
-                bytes.appendField(7, bool: scan.reverse)
-                bytes.appendField(8, varint: UInt64(scan.limit))
-                bytes.appendField(9, bool: scan.keysOnly)
-                bytes.appendField(10, optionalBytes: scan.delimiter)
-                bytes.appendField(11, varint: UInt64(scan.prefixCount))
-            case .count(let range):
-                bytes.begin(.count, range)
-            case .unlock(let key):
-                // The released form is a count of the key, whose place `OpenStepRecord` lists.
-                bytes.begin(.count, KeyRange(only: key))
-            case .deleteRange(let range, let dryRun):
-                bytes.begin(.deleteRange, range)
-                bytes.appendField(12, bool: dryRun)
-            case .touch(let key, let timeToLive):
-                bytes.begin(.touch, key)
-                bytes.appendField(4, optionalVarint: timeToLive)
-            case .increment(let key, let delta, let timeToLive):
-                bytes.begin(.increment, key)
-                bytes.appendField(4, optionalVarint: timeToLive)
-                bytes.appendField(13, zigzag: delta)
-            case .patch(let write):
-                bytes.begin(.patch, write.key)
-                PatchRecord.append(write, 17, to: &bytes)
-            case .insert(let insert):
-                bytes.begin(.insert, insert.key)
-                bytes.appendField(3, bytes: insert.value)
-                bytes.appendField(4, optionalVarint: insert.timeToLive)
-            case .putExpiring(let key, let value, let time):
-                bytes.begin(.putExpiring, key)
-                bytes.appendField(3, bytes: value)
-                bytes.appendField(16, varint: time.milliseconds)
-            case .undo(let undo):
-                bytes.begin(.undo, undo.range)
-                bytes.appendField(12, bool: undo.dryRun)
-                bytes.appendField(14, optionalVarint: undo.until?.rawValue)
-                if let source = undo.source { RestoreStepRecord.append(source, 60, to: &bytes) }
-            case .configure(let change):
-                bytes.appendField(1, varint: Kind.configure.rawValue)
-                bytes.appendField(15, optionalVarint: change.historySeconds)
-            case .expire(let entry):
-                bytes.begin(.expire, entry.key)
-                bytes.appendField(14, optionalVarint: entry.version.rawValue)
-                bytes.appendField(16, varint: entry.expiresAt.milliseconds)
-            case .query(let step):
-                bytes.begin(.query, step.range)
-                QueryRecord.append(step.work, 70, to: &bytes)
-            case .inspect(let inspection):
-                bytes.appendField(1, varint: Kind.inspect.rawValue)
-                bytes.appendField(2, bytes: inspection.key?.bytes ?? [])
-                if let range = inspection.range { bytes.appendField(6, range: range) }
-                bytes.appendField(8, varint: UInt64(inspection.limit))
+        switch operation {
+        case .get(let key): bytes.appendField(2, bytes: key.bytes)
+        case .put(let key, let value, let timeToLive, let returnPrevious):
+            bytes.begin(.put, key)
+            bytes.appendField(3, bytes: value)
+            bytes.appendField(4, optionalVarint: timeToLive)
+            bytes.appendField(5, bool: returnPrevious)
+        case .delete(let key, let returnPrevious):
+            bytes.begin(.delete, key)
+            bytes.appendField(5, bool: returnPrevious)
+        case .scan(let scan):
+            bytes.begin(.scan, scan.range)
+            bytes.appendField(7, bool: scan.reverse)
+            bytes.appendField(8, varint: UInt64(scan.limit))
+            bytes.appendField(9, bool: scan.keysOnly)
+            bytes.appendField(10, optionalBytes: scan.delimiter)
+            bytes.appendField(11, varint: UInt64(scan.prefixCount))
+        case .count(let range):
+            bytes.begin(.count, range)
+        case .unlock(let key):
+            // The released form is a count of the key, whose place `OpenStepRecord` lists.
+            bytes.begin(.count, KeyRange(only: key))
+        case .deleteRange(let range, let dryRun):
+            bytes.begin(.deleteRange, range)
+            bytes.appendField(12, bool: dryRun)
+        case .touch(let key, let timeToLive):
+            bytes.begin(.touch, key)
+            bytes.appendField(4, optionalVarint: timeToLive)
+        case .increment(let key, let delta, let timeToLive):
+            bytes.begin(.increment, key)
+            bytes.appendField(4, optionalVarint: timeToLive)
+            bytes.appendField(13, zigzag: delta)
+        case .patch(let write):
+            bytes.begin(.patch, write.key)
+            PatchRecord.append(write, 17, to: &bytes)
+        case .insert(let insert):
+            bytes.begin(.insert, insert.key)
+            bytes.appendField(3, bytes: insert.value)
+            bytes.appendField(4, optionalVarint: insert.timeToLive)
+        case .putExpiring(let key, let value, let time):
+            bytes.begin(.putExpiring, key)
+            bytes.appendField(3, bytes: value)
+            bytes.appendField(16, varint: time.milliseconds)
+        case .undo(let undo):
+            bytes.begin(.undo, undo.range)
+            bytes.appendField(12, bool: undo.dryRun)
+            bytes.appendField(14, optionalVarint: undo.until?.rawValue)
+            if let source = undo.source { RestoreStepRecord.append(source, 60, to: &bytes) }
+        case .configure(let change):
+            bytes.appendField(1, varint: Kind.configure.rawValue)
+            bytes.appendField(15, optionalVarint: change.historySeconds)
+        case .expire(let entry):
+            bytes.begin(.expire, entry.key)
+            bytes.appendField(14, optionalVarint: entry.version.rawValue)
+            bytes.appendField(16, varint: entry.expiresAt.milliseconds)
+        case .query(let step):
+            bytes.begin(.query, step.range)
+            QueryRecord.append(step.work, 70, to: &bytes)
+        case .inspect(let inspection):
+            bytes.appendField(1, varint: Kind.inspect.rawValue)
+            bytes.appendField(2, bytes: inspection.key?.bytes ?? [])
+            if let range = inspection.range { bytes.appendField(6, range: range) }
+            bytes.appendField(8, varint: UInt64(inspection.limit))
         }
     }
 
@@ -264,14 +264,14 @@ private struct OperationFields {
     var timeToLive: UInt64?
     var returnPrevious = false
     var dryRun = false
-        var scan = Transaction.Scan(range: .all)
-        var range: KeyRange?
-        var delta: Int64 = 0
-        var until: Timestamp?
-        var source: RestoreSource?
-        var settings = ClusterSettings()
-        var expiresAt = WallTime(milliseconds: 0)
-        var work: QueryStep.Work?
+    var scan = Transaction.Scan(range: .all)
+    var range: KeyRange?
+    var delta: Int64 = 0
+    var until: Timestamp?
+    var source: RestoreSource?
+    var settings = ClusterSettings()
+    var expiresAt = WallTime(milliseconds: 0)
+    var work: QueryStep.Work?
     var patch: PatchWrite?
 
     @inline(__always)

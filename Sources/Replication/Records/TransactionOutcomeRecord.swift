@@ -128,17 +128,17 @@ package enum TransactionOutcomeRecord {
     }
 
     private static func append(_ result: UndoResult, to bytes: inout Bytes) {
-            if let rest = result.rest { bytes.appendField(5, range: rest) }
-            bytes.appendField(6, varint: UInt64(result.restored))
-            bytes.appendField(9, varint: UInt64(result.deleted))
-            bytes.appendField(10, varint: UInt64(result.kept))
-            bytes.appendField(11, varint: result.target.rawValue)
-            for change in result.changes {
-                bytes.appendMessage(12) { bytes in
-                    bytes.appendField(1, bytes: change.key.bytes)
-                    bytes.appendField(2, bool: change.isDeletion)
-                }
+        if let rest = result.rest { bytes.appendField(5, range: rest) }
+        bytes.appendField(6, varint: UInt64(result.restored))
+        bytes.appendField(9, varint: UInt64(result.deleted))
+        bytes.appendField(10, varint: UInt64(result.kept))
+        bytes.appendField(11, varint: result.target.rawValue)
+        for change in result.changes {
+            bytes.appendMessage(12) { bytes in
+                bytes.appendField(1, bytes: change.key.bytes)
+                bytes.appendField(2, bool: change.isDeletion)
             }
+        }
     }
 
     private static func append(_ page: VersionedPage, to bytes: inout Bytes) {

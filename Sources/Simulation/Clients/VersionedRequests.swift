@@ -49,8 +49,8 @@ extension VersionedRequest {
         return Self.post("/v1/commit", json.bytes)
     }
 
-    /// A single read, put, patch or insert uses its own route, and a request without operations asks for the
-    /// current version. Every other request uses `/v1/txn`.
+    /// A single read, put, patch or insert uses its own route, and a request without operations
+    /// asks for the current version. Every other request uses `/v1/txn`.
     private func unnamed(cursor: Bytes?) -> Request {
         if then.isEmpty { return Self.get("/v1/version", []) }
         if let cursor {

@@ -179,8 +179,8 @@ struct Bank {
                     json.member("op", "eq")
                     json.member("value_json", Self.number(entry?.value ?? []))
                 } else {
-                json.member("version", "\(entry?.version ?? 0)")
-}
+                    json.member("version", "\(entry?.version ?? 0)")
+                }
                 json.endObject()
             }
             json.endArray()

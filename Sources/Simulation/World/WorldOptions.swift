@@ -109,7 +109,8 @@ package struct WorldOptions: Sendable {
         var ofServices = SeededGenerator(seed: ~seed)
         if watchers > 0 { drawn.drawWatches(clients: watchers, from: &ofServices) }
         if shape == nil,
-            watchers + openClients > 0 || takesBackups || readsReplicas || usesJSON || !inheritedFiles.isEmpty
+            watchers + openClients > 0 || takesBackups || readsReplicas || usesJSON
+                || !inheritedFiles.isEmpty
         {
             drawn.favourCommits(from: &ofServices)
         }

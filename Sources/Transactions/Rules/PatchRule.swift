@@ -12,7 +12,9 @@ extension Limits {
     /// A part with more gets no `minCommit`, so that its coordinator can still refuse the sum.
     static let patchedBytesPerAsyncPart = patchedBytes / partsPerAsyncCommit
     /// Bytes of JSON that are scanned in the time of one look.
-    package static let scannedBytesPerLook = 2 << 10
+    package static let scannedBytesPerLook = PatchWork.unitBytes
+    /// The looks that the smallest patch needs.
+    package static let looksOfSmallPatch = 2
 }
 
 package struct PatchWrite: Hashable, Sendable {
@@ -78,7 +80,8 @@ extension Evaluation {
         let current = previous.map { ($0.value, expiry(of: write.key, $0)) }
         let new: (value: Bytes, expiry: PendingWrites.Expiry)
         do {
-            new = try write.applied(to: current, work: &patchWork) { [reader] in reader.mayScan($0) }
+            new = try write.applied(to: current, work: &patchWork) { [reader] in reader.mayScan($0)
+            }
         } catch {
             throw Interruption(error)
         }

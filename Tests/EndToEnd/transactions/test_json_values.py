@@ -31,7 +31,9 @@ def test_digits_escapes_and_order_survive(cluster, space):
 
 def test_the_limits_and_mistakes_of_value_json(cluster):
     def put(value):
-        return cluster[0].send("PUT", "/v1/entry", f'{{"key":"k","value\\u005fjson":{value}}}', JSON)
+        return cluster[0].send(
+            "PUT", "/v1/entry", f'{{"key":"k","value\\u005fjson":{value}}}', JSON
+        )
 
     for value in ("[" * 512 + "]" * 512, '"text"', "1e999", r'"\ud800"', "false"):
         ok(put(value))

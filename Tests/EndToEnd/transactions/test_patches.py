@@ -1,4 +1,4 @@
-"""Patches and comparisons of members: alone, in batches, across regions and in open transactions."""
+"""Patches and comparisons of members: in batches, across regions and in open transactions."""
 
 import uuid
 

@@ -111,8 +111,9 @@ extension Region {
             return looksLeft >= 0
         }
         // A patch may scan much and write nothing, and one run has thousands of them.
-        if looks - looksLeft > 1, transaction.scansJSON {
-            shard.conditionBytes += (looks - looksLeft) * Limits.scannedBytesPerLook
+        let excess = looks - looksLeft - Limits.looksOfSmallPatch
+        if excess > 0, transaction.scansJSON {
+            shard.conditionBytes += excess * Limits.scannedBytesPerLook
         }
         return looksLeft < 0 ? .notCached : ruling
     }

@@ -72,8 +72,9 @@ package struct Serializability {
 
 extension VersionedRequest {
     fileprivate var ownValues: [Bytes] {
-        insertedValues + (then + otherwise).compactMap { operation in
-            if case .put(_, let value, _) = operation { value } else { nil }
-        }
+        insertedValues
+            + (then + otherwise).compactMap { operation in
+                if case .put(_, let value, _) = operation { value } else { nil }
+            }
     }
 }

@@ -179,7 +179,9 @@ private struct RequestDraw {
     }
 
     private mutating func batch() -> SteadyRequest {
-        let all = Self.writes + ["get", "scan", "delete_range"] + (isRaw ? ["cas"] : ["count"] + Self.jsonWrites)
+        let all =
+            Self.writes + ["get", "scan", "delete_range"]
+            + (isRaw ? ["cas"] : ["count"] + Self.jsonWrites)
         let names = generator.pick([all, all, ["touch"], ["get", "scan"]])
         let operations = (0..<generator.pick(1...6)).map { _ in
             let name = generator.pick(names)

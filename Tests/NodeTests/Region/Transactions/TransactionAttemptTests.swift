@@ -23,7 +23,9 @@ import Transactions
     }
 
     @Test func onlyTheFailureOfANamedRequestIsRecorded() {
-        for ruling: TransactionRuling in [.conflicting([]), .failed(.notIncremented(nil, key: .least))] {
+        for ruling: TransactionRuling in [
+            .conflicting([]), .failed(.notIncremented(nil, key: .least)),
+        ] {
             #expect(step(ruling) == "answer" && step(ruling, isNamed: true) == "commit")
         }
     }
