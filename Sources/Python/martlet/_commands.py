@@ -2,14 +2,26 @@
 
 from __future__ import annotations
 
+import dataclasses
 import time
-from collections.abc import Awaitable, Callable, Iterable
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, TypeVar
 
 from ._attempts import Attempts
 from ._errors import OutcomeUnknown, PreconditionFailed
-from ._operations import Compare, DeleteRange, Increment, Operation, Touch, TxnResult
+from ._operations import (
+    Compare,
+    DeleteRange,
+    Increment,
+    Insert,
+    Inserted,
+    Merge,
+    Operation,
+    Patch,
+    Patched,
+    Touch,
+    TxnResult,
+)
 from ._reads import Reads, flags
 from ._request import IdempotencyKey, Request
 from ._transaction import Attempt
@@ -40,7 +52,7 @@ REPEAT_SECONDS_MAX: Final = 23 * 3600
 _T = TypeVar("_T")
 
 
-@dataclass(frozen=True)
+@dataclasses.dataclass(frozen=True)
 class Commands(Reads):
     #: The client to which the watches belong.
     client: object
@@ -95,6 +107,49 @@ class Commands(Reads):
         body = {**encode("key", key), **encode("value", data), **expiry(ttl), **conditions}
         response = await self.send(write_request("PUT", "/v1/entry", body, idempotency_key))
         return int(response["version"])
+
+    async def insert(
+        self,
+        prefix: Data,
+        value: Value,
+        *,
+        ttl: Seconds | None = None,
+        idempotency_key: IdempotencyKey = None,
+    ) -> Inserted:
+        """Stores a value under a new key, which is greater than those of earlier inserts."""
+        insert = Insert(prefix, value, ttl=ttl)
+        outcome = await self.txn(then=[insert], idempotency_key=idempotency_key)
+        return Inserted(outcome.results[0], outcome.version)
+
+    async def merge(
+        self,
+        key: Data,
+        members: Mapping[str, Any],
+        *,
+        create: bool = False,
+        ttl: Seconds | None = None,
+        if_version: int | Unset = UNSET,
+        return_entry: bool = False,
+        idempotency_key: IdempotencyKey = None,
+    ) -> Patched:
+        """Sets members of a JSON value, and removes those that are None, as `Merge` does."""
+        merge = Merge(key, members, create=create, ttl=ttl, return_entry=return_entry)
+        return await self._patch(key, merge, if_version, idempotency_key)
+
+    async def patch(
+        self,
+        key: Data,
+        steps: Sequence[Json],
+        *,
+        create: bool = False,
+        ttl: Seconds | None = None,
+        if_version: int | Unset = UNSET,
+        return_entry: bool = False,
+        idempotency_key: IdempotencyKey = None,
+    ) -> Patched:
+        """Applies all steps to a JSON value, or none, as `Patch` does."""
+        patch = Patch(key, steps, create=create, ttl=ttl, return_entry=return_entry)
+        return await self._patch(key, patch, if_version, idempotency_key)
 
     async def delete(
         self, key: Data, *, if_version: int | Unset = UNSET, idempotency_key: IdempotencyKey = None
@@ -176,7 +231,18 @@ class Commands(Reads):
                 "The write is too old to be repeated, because the cluster keeps outcomes for one "
                 "day. Read its keys to find out whether it took effect."
             )
-        return await self.transport.repeat(self.runtime, error, self.timeout)
+        response = await self.transport.repeat(self.runtime, error, self.timeout)
+        return _checked(error.request, response)
+
+    async def _patch(
+        self, key: Data, patch: Merge | Patch, version: int | Unset, idempotency_key: IdempotencyKey
+    ) -> Patched:
+        compare = [{**encode("key", key), "version": each} for each in _if(version).values()]
+        body = {"compare": compare, "then": [patch.fields]}
+        request = write_request("POST", "/v1/txn", body, idempotency_key)
+        request = dataclasses.replace(request, has_precondition=True)
+        response = _checked(request, await self.send(request))
+        return Patched(int(response["version"]), patch.result(response["results"][0]))
 
     async def _alone(self, operation: Operation, idempotency_key: IdempotencyKey) -> Any:
         return (await self.txn(then=[operation], idempotency_key=idempotency_key)).results[0]
@@ -198,6 +264,15 @@ class Commands(Reads):
             transaction.put(key, value, ttl=KEEP)
 
         return (await self.transact(replace))[1]
+
+
+def _checked(request: Request, response: Json) -> Json:
+    if request.has_precondition and not response["succeeded"]:
+        raise PreconditionFailed(
+            "precondition_failed: The key does not have the version in if_version. Read it again.",
+            {"code": "precondition_failed"},
+        )
+    return response
 
 
 def _if(version: int | Unset) -> Json:

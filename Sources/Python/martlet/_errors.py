@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from ._request import Request
+from ._values import decode
 
 
 class MartletError(Exception):
@@ -74,7 +75,15 @@ class NotANumber(MartletError):
 
 
 class NumberOverflow(MartletError):
-    """The result of an increment has more than 64 bits."""
+    """The result of an increment has more than 64 bits, or that of a patch more than 38 digits."""
+
+
+class NotJSON(MartletError):
+    """A patch needs JSON, and the key has another value."""
+
+
+class PatchFailed(MartletError):
+    """A step of a patch does not fit the value, or is a false test. See `problem["step"]`."""
 
 
 class Unavailable(MartletError):
@@ -125,7 +134,10 @@ _BY_CODE: dict[str, type[MartletError]] = {
     "key_not_found": KeyNotFound,
     "key_too_large": TooLarge,
     "not_a_number": NotANumber,
+    "not_json": NotJSON,
     "number_overflow": NumberOverflow,
+    "patch_failed": PatchFailed,
+    "type_mismatch": TypeMismatch,
     "txn_conflict": Conflict,
     "txn_aborted": Conflict,
     "txn_deadlock": Deadlock,
@@ -174,4 +186,7 @@ def error_of(url: str, status: int, problem: dict[str, Any] | None) -> MartletEr
         )
     other = InvalidRequest if 400 <= status < 500 else ServerError
     kind = _BY_CODE.get(problem["code"]) or _BY_STATUS.get(status, other)
-    return kind(f"{problem['code']}: {problem.get('detail', '')}", problem)
+    error = kind(f"{problem['code']}: {problem.get('detail', '')}", problem)
+    if isinstance(error, TypeMismatch):
+        error.key = decode(problem, "key")
+    return error

@@ -6,8 +6,9 @@ error before anything is sent.
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, ClassVar
+from typing import Any, ClassVar, NamedTuple, cast
 
 from ._values import (
     UNSET,
@@ -18,11 +19,13 @@ from ._values import (
     Seconds,
     Unset,
     Value,
+    decode,
     encode,
     entry_of,
     expiry,
     to_flag,
     to_integer,
+    to_json_text,
     to_value,
 )
 
@@ -32,6 +35,10 @@ class Compare:
 
     `not_equal` is true for a missing key. The four comparisons of integers count a missing key as
     0, and are false for a value that is no integer.
+
+    With `path`, a JSON Pointer, it compares a member: `Compare(key, path="/left", op="ge",
+    value=1)`. The value is then any JSON, and a `str` is a string. `is_null` and `not_null` take
+    none.
     """
 
     def __init__(
@@ -40,21 +47,30 @@ class Compare:
         *,
         exists: bool | Unset = UNSET,
         version: int | Unset = UNSET,
-        value: Data | Unset = UNSET,
+        value: object = UNSET,
         not_equal: Data | Unset = UNSET,
         less: int | Unset = UNSET,
         at_most: int | Unset = UNSET,
         greater: int | Unset = UNSET,
         at_least: int | Unset = UNSET,
+        path: str | Unset = UNSET,
+        op: str | Unset = UNSET,
     ) -> None:
         conditions: Json = {}
+        member: Json = {}
+        if path is not UNSET or op is not UNSET:
+            if not isinstance(path, str) or not isinstance(op, str):
+                raise TypeError('Give both path and op, such as path="/left" and op="ge".')
+            conditions["path"], member["op"] = path, op
+            if value is not UNSET:
+                member["value"], value = to_json_text(value).decode(), UNSET
         if exists is not UNSET:
             conditions["exists"] = to_flag(exists, "exists")
         if version is not UNSET:
             conditions["version"] = str(to_integer(version, "version"))
         for name, data in {"value": value, "not_equal": not_equal}.items():
             if data is not UNSET:
-                conditions.update(encode(name, data))
+                conditions.update(encode(name, cast(Data, data)))
         bounds = {"less": less, "at_most": at_most, "greater": greater, "at_least": at_least}
         for name, bound in bounds.items():
             if bound is not UNSET:
@@ -64,7 +80,7 @@ class Compare:
                 "Compare needs exactly one condition, such as exists=False. "
                 "Use one Compare for each condition."
             )
-        self.fields: Json = {**encode("key", key), **conditions}
+        self.fields: Json = {**encode("key", key), **conditions, **member}
 
 
 class Operation:
@@ -135,6 +151,71 @@ class Put(Operation):
         self.fields = {"op": "put", **encode("key", key), **data, **expiry(ttl)}
 
 
+class Insert(Operation):
+    """Stores a value under a new key, which is the result. The prefix ends with a slash."""
+
+    def __init__(self, prefix: Data, value: Value, *, ttl: Seconds | None = None) -> None:
+        data = encode("value", to_value(value))
+        self.fields = {"op": "insert", **encode("prefix", prefix), **data, **expiry(ttl)}
+
+    def result(self, document: Json) -> bytes:
+        return decode(document, "key")
+
+
+class _Change(Operation):
+    """The common part of `Merge` and `Patch`."""
+
+    def __init__(
+        self, op: str, key: Data, patch: Value, create: bool, ttl: Seconds | None, returns: bool
+    ) -> None:
+        flags = {"create": create, "return_entry": returns}
+        options = {name: True for name, flag in flags.items() if to_flag(flag, name)} | expiry(ttl)
+        data = encode("value", to_value(patch))
+        self.fields = {"op": op, **encode("key", key), **data, **options}
+
+    def result(self, document: Json) -> Entry | None:
+        return entry_of(document["entry"]) if "entry" in document else None
+
+
+class Merge(_Change):
+    """Sets members of a JSON value, and removes those that are None (RFC 7396).
+
+    The key keeps its expiry. With `create`, a missing one starts as `{}` and gets `ttl`. With
+    `return_entry`, the result is the new `Entry`.
+    """
+
+    def __init__(
+        self,
+        key: Data,
+        members: Mapping[str, Any],
+        *,
+        create: bool = False,
+        ttl: Seconds | None = None,
+        return_entry: bool = False,
+    ) -> None:
+        # By the RFC, any other value would replace the whole document.
+        if not isinstance(members, Mapping):
+            raise TypeError("A merge needs a dict. Give a list of steps to a patch.")
+        super().__init__("merge", key, dict(members), create, ttl, return_entry)
+
+
+class Patch(_Change):
+    """Applies all steps to a JSON value, or none (RFC 6902). The options are those of `Merge`."""
+
+    def __init__(
+        self,
+        key: Data,
+        steps: Sequence[Json],
+        *,
+        create: bool = False,
+        ttl: Seconds | None = None,
+        return_entry: bool = False,
+    ) -> None:
+        if not isinstance(steps, (list, tuple)):
+            raise TypeError("A patch needs a list of steps. Give a dict to a merge.")
+        super().__init__("patch", key, list(steps), create, ttl, return_entry)
+
+
 class Delete(Operation):
     """Deletes a key, if it has a value."""
 
@@ -177,6 +258,26 @@ class Touch(Operation):
 
     def result(self, document: Json) -> bool:
         return bool(document.get("found", True))
+
+
+class Inserted(NamedTuple):
+    """The outcome of `Client.insert`."""
+
+    key: bytes
+    version: int
+
+    @property
+    def key_text(self) -> str:
+        """The key as text. Raises `UnicodeDecodeError` if it is not UTF-8."""
+        return self.key.decode()
+
+
+class Patched(NamedTuple):
+    """The outcome of `Client.merge` and `Client.patch`."""
+
+    version: int
+    #: With `return_entry`, the new entry.
+    entry: Entry | None
 
 
 @dataclass(frozen=True)

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, Literal, TypeVar
 
 from ._errors import KeyNotFound
 from ._operations import Get
+from ._queries import Condition, query_fields
 from ._request import Request, target_of
 from ._runtime import Runtime
 from ._transport import Transport, encode_body
@@ -25,8 +26,10 @@ from ._values import (
     to_integer,
 )
 
-#: The entries that a scan or `get_many` requests at a time.
+#: The entries that a scan, a query or `get_many` requests at a time.
 PAGE_ENTRIES: Final = 1000
+
+_T = TypeVar("_T")
 
 
 @dataclass(frozen=True)
@@ -80,7 +83,50 @@ class Reads:
     ) -> AsyncIterator[Entry]:
         """Yields the entries of a range in order, page by page, all from one version."""
         query = _listing(KeyRange.of(prefix, start, end), reverse, keys_only, at)
-        return _Entries(self, query, checked_limit(limit))
+
+        async def fetch(size: int, cursor: str | None) -> tuple[list[Entry], str | None]:
+            page = await self.read_page(query if cursor is None else {}, size, cursor)
+            return page.entries, page.cursor
+
+        return _Pages(fetch, checked_limit(limit))
+
+    def query(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        columns: Mapping[str, str] | None = None,
+        select: Sequence[str] | None = None,
+        where: Sequence[Condition] = (),
+        where_any: Sequence[Condition] | None = None,
+        group_by: Sequence[str] = (),
+        aggregates: Sequence[str] = (),
+        order_by: Sequence[str] = (),
+        limit: int | None = None,
+        invalid: Literal["error", "null"] = "error",
+        at: int | None = None,
+    ) -> AsyncIterator[Json]:
+        """Yields the JSON objects of a range as rows, which the nodes filter, group and sort.
+
+        `columns` maps members or paths to types. A condition is a tuple such as
+        `("likes", "gt", 5)`, an aggregate a text such as `"sum.likes"`, and an order one such as
+        `"likes.desc"`. The fractions in a row are `Decimal`.
+        """
+        body = {
+            **KeyRange.of(prefix, start, end).fields,
+            **query_fields(columns or {}, select, where, where_any, group_by, aggregates, order_by),
+            "invalid": invalid,
+            "at": None if at is None else str(to_integer(at, "at")),
+        }
+        is_whole = bool(order_by or group_by or aggregates)
+
+        async def fetch(size: int, cursor: str | None) -> tuple[list[Json], str | None]:
+            encoded = encode_body(body | {"limit": limit if is_whole else size, "cursor": cursor})
+            page = await self.send(Request("POST", "/v1/query", encoded, is_exact=True))
+            return page["rows"], page.get("next_cursor")
+
+        return _Pages(fetch, checked_limit(limit))
 
     async def page(
         self,
@@ -123,18 +169,22 @@ class Reads:
         return await self.transport.send(self.runtime, request, self.timeout)
 
 
-class _Entries(AsyncIterator[Entry]):
+class _Pages(AsyncIterator[_T]):
     """Unlike a generator, it continues after a cancellation instead of ending early."""
 
-    def __init__(self, reads: Reads, query: Json, limit: int | None) -> None:
-        self._reads = reads
-        self._query = query
+    def __init__(
+        self,
+        fetch: Callable[[int, str | None], Awaitable[tuple[list[_T], str | None]]],
+        limit: int | None,
+    ) -> None:
+        #: Returns a page of at most this size after a cursor, and the next cursor.
+        self._fetch = fetch
         self._missing = limit
         self._cursor: str | None = None
-        self._fetched: deque[Entry] = deque()
+        self._fetched: deque[_T] = deque()
         self._is_fetching = False
 
-    async def __anext__(self) -> Entry:
+    async def __anext__(self) -> _T:
         while not self._fetched:
             if self._missing == 0:
                 raise StopAsyncIteration
@@ -143,15 +193,15 @@ class _Entries(AsyncIterator[Entry]):
             self._is_fetching = True
             try:
                 size = min(PAGE_ENTRIES, self._missing or PAGE_ENTRIES)
-                page = await self._reads.read_page(self._query, size, self._cursor)
+                items, cursor = await self._fetch(size, self._cursor)
             finally:
                 self._is_fetching = False
-            self._fetched.extend(page.entries)
-            self._query, self._cursor = {}, page.cursor
-            if page.cursor is None:
+            self._fetched.extend(items)
+            self._cursor = cursor
+            if cursor is None:
                 self._missing = 0
             elif self._missing is not None:
-                self._missing -= len(page.entries)
+                self._missing -= len(items)
         return self._fetched.popleft()
 
 

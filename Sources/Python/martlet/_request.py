@@ -27,6 +27,10 @@ class Request:
     wait: int = 0
     #: False for the commit of an open transaction, whose key is the id in its target.
     sends_key: bool = True
+    #: Whether the fractions of the response are `Decimal`.
+    is_exact: bool = False
+    #: Whether the comparison of a `/v1/txn` stands for `if_version`, so that a false one raises.
+    has_precondition: bool = False
 
     @staticmethod
     def get(path: str, query: Json | None = None) -> Request:

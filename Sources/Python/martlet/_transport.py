@@ -17,6 +17,7 @@ import time
 import uuid
 import weakref
 from collections.abc import Iterator, Sequence
+from decimal import Decimal
 from typing import Any, Final, NamedTuple, Protocol
 
 from . import _sockets
@@ -70,6 +71,9 @@ _RECORDED_CODES: Final = frozenset(
         "key_not_found",
         "not_a_number",
         "number_overflow",
+        "not_json",
+        "patch_failed",
+        "patch_too_large",
     )
 )
 _NO_KEY: Final = (
@@ -298,7 +302,7 @@ class Transport:
         body = bytes(response.body)
         if response.status == 200 and response.headers.get("content-type") == ARROW:
             return {"arrow": body, "next_cursor": response.headers.get("martlet-next-cursor")}
-        return _interpret(node.url, response.status, body)
+        return _interpret(node.url, response.status, body, request.is_exact)
 
 
 def _message(node: Connections, request: Request, header: str | None, seconds: float) -> bytes:
@@ -318,9 +322,9 @@ def _message(node: Connections, request: Request, header: str | None, seconds: f
     return f"{start}{head}\r\n".encode() + (request.body or b"")
 
 
-def _interpret(url: str, status: int, body: bytes) -> Json | _Failure:
+def _interpret(url: str, status: int, body: bytes, is_exact: bool) -> Json | _Failure:
     try:
-        document = json.loads(body)
+        document = json.loads(body, parse_float=Decimal if is_exact else None)
     except ValueError:
         document = None
     if isinstance(document, dict) and status in (200, 201):

@@ -55,8 +55,10 @@ def to_bytes(data: Data, name: str) -> bytes:
 
 
 def to_value(value: Value) -> bytes:
-    if not isinstance(value, (dict, list)):
-        return to_bytes(value, "value")
+    return to_json_text(value) if isinstance(value, (dict, list)) else to_bytes(value, "value")
+
+
+def to_json_text(value: object) -> bytes:
     # `json` cannot write given digits, so they pass as a string between marks that no value has.
     mark = uuid.uuid4().hex
 

@@ -14,7 +14,6 @@ from typing import Final
 import pyarrow as pa
 
 from .._client import Client
-from .._errors import InvalidRequest, TypeMismatch
 from .._request import Request
 from .._transport import ARROW, encode_body
 from .._values import Json, KeyRange, decode
@@ -54,14 +53,7 @@ class NodeSource:
             ahead.shutdown(wait=False)
 
     def _page(self, body: Json) -> Json:
-        try:
-            return self.client._send(Request("POST", "/v1/query", encode_body(body), accept=ARROW))
-        except InvalidRequest as error:
-            if error.code != "type_mismatch":
-                raise
-            mismatch = TypeMismatch(str(error), error.problem)
-            mismatch.key = decode(error.problem, "key")
-            raise mismatch from None
+        return self.client._send(Request("POST", "/v1/query", encode_body(body), accept=ARROW))
 
 
 def _batches(page: Json) -> Iterator[pa.RecordBatch]:

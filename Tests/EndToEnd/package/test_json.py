@@ -1,0 +1,143 @@
+"""Inserts, patches, comparisons of members and queries, through both clients."""
+
+import asyncio
+import pickle
+import random
+from concurrent.futures import ThreadPoolExecutor
+from datetime import date
+from decimal import Decimal
+
+import martlet
+import pytest
+from harness import WAIT_SECONDS
+from harness.proxy import problem
+from martlet import Compare, Insert, Merge, Patch, Put
+
+LIKE = [{"op": "increment", "path": "/likes", "value": 1}]
+
+
+@pytest.fixture
+def proxied(proxy):
+    with martlet.Client(proxy.url, timeout=WAIT_SECONDS) as client:
+        yield client
+
+
+def test_concurrent_patches_keep_the_digits_and_the_expiry(db):
+    key, version = db.insert("posts/", {"price": Decimal("100.10"), "draft": True}, ttl=3600)
+    expiry = db.get(key).expires_at
+    step = {"op": "increment", "path": "/price", "value": 0.2}
+    assert db.patch(key, [step], if_version=version).entry is None
+    with ThreadPoolExecutor(20) as pool:
+        assert len(set(pool.map(lambda _: db.patch(key, LIKE).version, range(20)))) == 20
+    version, entry = db.merge(key, {"draft": None}, return_entry=True)
+    assert entry == martlet.Entry(key, b'{"price":100.30,"likes":20}', version, expiry)
+
+
+def test_a_lost_response_repeats_no_insert_or_patch(proxied, proxy):
+    proxy.steps = ["lose", None, "lose"]
+    post = proxied.insert("posts/", {})
+    proxied.patch(post.key, LIKE)
+    assert [(e.key_text, e.json()) for e in proxied.scan()] == [(post.key_text, {"likes": 1})]
+
+
+@pytest.mark.parametrize(
+    ("value", "error"),
+    [
+        (None, martlet.KeyNotFound),
+        ("text", martlet.NotJSON),
+        ({"likes": "1"}, martlet.PatchFailed),
+        ({"likes": 10**38 - 1}, martlet.NumberOverflow),
+    ],
+)
+def test_a_failed_patch_is_an_outcome_after_a_lost_response(proxied, proxy, value, error):
+    if value:
+        proxied.put("a", value)
+    proxy.steps = ["lose"]
+    with pytest.raises(error):
+        proxied.patch("a", LIKE)
+
+
+def test_a_false_condition_raises_also_in_a_repetition(proxied, proxy):
+    version = proxied.merge("a", {}, create=True).version
+    with pytest.raises(martlet.PreconditionFailed):
+        proxied.patch("a", LIKE, if_version=version - 1)
+    proxy.steps = ["lose", problem(401, "unauthenticated")]
+    with pytest.raises(martlet.OutcomeUnknown) as unknown:
+        proxied.patch("a", LIKE, if_version=version - 1)
+    with pytest.raises(martlet.PreconditionFailed):
+        proxied.repeat(pickle.loads(pickle.dumps(unknown.value)))
+
+
+def test_a_transaction_compares_members(db):
+    db.put("a", {"left": 1, "name": "1", "none": None})
+    assert not db.txn([Compare("a", path="/left", op="eq", value="1")])
+    outcome = db.txn(
+        [
+            Compare("a", path="/left", op="ge", value=Decimal("1.0")),
+            Compare("a", path="/name", op="eq", value="1"),
+            Compare("a", path="/none", op="eq", value=None),
+            Compare("a", path="", op="not_null"),
+        ],
+        [Merge("a", {"likes": 1}), Patch("a", LIKE, return_entry=True), Insert(b"\xff/", "b")],
+    )
+    nothing, entry, key = outcome.results
+    assert (nothing, entry.json()["likes"], db.get(key).text) == (None, 2, "b")
+
+
+def test_queries_page_filter_group_and_sort(db):
+    draw = random.Random(1).randrange
+    posts = [
+        {"id": n, "price": Decimal(f"{draw(50)}.{'1' * 20}"), "by": {"name": f"a,{draw(3)}"}}
+        for n in range(1100)
+    ]
+    posts[7] |= {"tags": ["swift"], "day": "2026-01-02"}
+    at = db.txn(then=[Put(f"p/{post['id']:04}", post) for post in posts]).version
+    db.put("p/0000", {"id": "text"})
+    columns = {"id": "int64", "price": "decimal(30,20)", "by.name": "text"}
+    columns |= {"tags": "json", "day": "date"}
+
+    def values(**options):
+        rows = db.query("p/", columns=columns, select=["_value"], at=at, **options)
+        return [row["_value"] for row in rows]
+
+    assert values() == posts
+    assert values(limit=1001) == posts[:1001]
+    best = sorted(posts, key=lambda post: (-post["price"], post["by"]["name"]))
+    assert values(order_by=["price.desc", "by.name"], limit=1050) == best[:1050]
+    assert values(where_any=[("tags", "contains", "swift"), ("id", "in", {8})]) == posts[7:9]
+    assert values(where=[("day", "eq", date(2026, 1, 2)), ("tags", "not_null")]) == [posts[7]]
+    groups = {"group_by": ["by.name"], "aggregates": ["max.id"], "order_by": ["max_id.desc"]}
+    (last,) = db.query("p/", columns=columns, at=at, limit=1, **groups)
+    assert last == {"by.name": posts[-1]["by"]["name"], "max_id": 1099}
+    with pytest.raises(martlet.InvalidRequest):
+        values(where_any=[])
+    with pytest.raises(martlet.TypeMismatch) as mismatch:
+        list(db.query("p/", columns=columns))
+    assert mismatch.value.key == b"p/0000"
+
+
+def test_asyncio(node):
+    async def main():
+        async with martlet.AsyncClient(node.url, timeout=WAIT_SECONDS) as db:
+            key, _ = await db.insert("posts/", {})
+            await db.merge(key, {"likes": 1})
+            await db.patch(key, LIKE)
+            return [row async for row in db.query("posts/", columns={"likes": "int64"})]
+
+    assert asyncio.run(main()) == [{"likes": 2}]
+
+
+def test_mistakes_are_refused_before_a_request(proxied, proxy):
+    for mistake in [
+        lambda: proxied.merge("a", LIKE),
+        lambda: proxied.patch("a", LIKE[0]),
+        lambda: proxied.patch("a", LIKE, if_version=None),
+        lambda: proxied.query("a", order_by="likes"),
+        lambda: proxied.query("a", where=("id", "eq", "ab")),
+        lambda: proxied.query("a", where=[("id", "eq", None)]),
+        lambda: Compare("a", path="/left", at_least=1),
+        lambda: Compare("a", value=1),
+    ]:
+        with pytest.raises(TypeError):
+            mistake()
+    assert proxy.connections == 0
