@@ -10,13 +10,14 @@ SERVICE_STAGES := test-cluster test-regions test-sockets test-program test-durab
 # Those of them that `make test` runs: about two minutes of real nodes, with kills and restores.
 QUICK_STAGES := test-watch test-transactions test-backup test-endurance
 TOOL_STAGES := test-python test-postgres test-clients
-# The page comes later: Chromium aborts its requests whenever a test adds a network interface.
-ALL_STAGES := '$(TOOL_STAGES) $(SERVICE_STAGES)' 'test-page test-exchanges'
+# Chromium comes later, because it aborts its requests whenever a test adds a network interface.
+ALL_STAGES := '$(TOOL_STAGES) $(SERVICE_STAGES)' 'test-page test-javascript test-exchanges'
 STAGES := python3 make/stages.py '$(MAKE) --no-print-directory \
     $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build)'
 
 .PHONY: test test-all ci setup-test setup-tools build-tests test-pure test-exchanges test-stalls \
-    $(SERVICE_STAGES) $(TOOL_STAGES) test-page test-instructions lint tidy fix openapi
+    $(SERVICE_STAGES) $(TOOL_STAGES) test-page test-javascript test-instructions lint tidy fix \
+    openapi test-javascript-long
 
 test: setup-test ## the pure tests, and about two minutes with real nodes
 	@$(STAGES) --first build-tests test-pure '$(QUICK_STAGES)' test-exchanges
@@ -32,8 +33,10 @@ ci: setup-tools ## the linters, test-all, and fixed worlds of the simulator
 
 TEST_PACKAGES := curl nghttp2-client openssl prometheus python3-venv protobuf-compiler nftables \
     dpkg-dev jq libfaketime nginx-light
+# A Node.js from elsewhere includes npm, and conflicts with Debian's package of it.
 TOOL_PACKAGES := default-jdk-headless golang-go nodejs node-typescript eslint shellcheck valgrind \
-    chromium chromium-driver fonts-dejavu-core $(POSTGRES_PACKAGES)
+    chromium chromium-driver fonts-dejavu-core $(POSTGRES_PACKAGES) \
+    $(if $(shell command -v npm),,npm)
 SUITES := Tests/EndToEnd
 PYTHON_VENV := .build/python
 
@@ -69,7 +72,7 @@ build-tests: setup-test
 
 SWIFT_TESTS := .build/release/martletPackageTests.xctest --testing-library swift-testing --quiet
 # The tests with real processes, sockets or threads, as regular expressions. All others are pure.
-SOCKET_TARGETS := HTTP|Runtime|RocksStorage|Injection|LoadGenerator
+SOCKET_TARGETS := HTTP|Runtime|RocksStorage|Injection|LoadGenerator|MartletClient
 REGION_SUITES := ClusterTests\.\w*(Region|Split|Merge|Coordinator)
 test-program: SUITE := ProcessTests\.
 test-cluster: SUITE := (?!$(REGION_SUITES))ClusterTests\.
@@ -119,6 +122,12 @@ test-clients: setup-tools $(BUILT_PROGRAM)
 
 test-page: setup-tools $(BUILT_PROGRAM) ## test the page in headless Chromium
 	$(call pytest,.venv,page,not long)
+
+test-javascript: setup-tools $(BUILT_PROGRAM) ## test the JavaScript client in Node.js and Chromium
+	$(call pytest,.venv,javascript,not long)
+
+test-javascript-long: setup-tools $(BUILT_PROGRAM) ## count to 1,000 with it while nodes are killed
+	$(call pytest,.venv,javascript,long)
 
 # The linters check the package without the engines, so mypy checks it here with their types.
 test-python: setup-tools $(BUILT_PROGRAM) ## test the Python package, the recipes and the engines

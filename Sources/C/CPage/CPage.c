@@ -52,6 +52,42 @@ static const unsigned char keys_js[] = {
 static const unsigned char main_js[] = {
 #embed "../../Page/main.js"
 };
+static const unsigned char martlet_js[] = {
+#embed "../../JavaScript/martlet.js"
+};
+static const unsigned char martlet_arguments_js[] = {
+#embed "../../JavaScript/martlet/arguments.js"
+};
+static const unsigned char martlet_errors_js[] = {
+#embed "../../JavaScript/martlet/errors.js"
+};
+static const unsigned char martlet_json_js[] = {
+#embed "../../JavaScript/martlet/json.js"
+};
+static const unsigned char martlet_operations_js[] = {
+#embed "../../JavaScript/martlet/operations.js"
+};
+static const unsigned char martlet_queries_js[] = {
+#embed "../../JavaScript/martlet/queries.js"
+};
+static const unsigned char martlet_reads_js[] = {
+#embed "../../JavaScript/martlet/reads.js"
+};
+static const unsigned char martlet_transactions_js[] = {
+#embed "../../JavaScript/martlet/transactions.js"
+};
+static const unsigned char martlet_transport_js[] = {
+#embed "../../JavaScript/martlet/transport.js"
+};
+static const unsigned char martlet_values_js[] = {
+#embed "../../JavaScript/martlet/values.js"
+};
+static const unsigned char martlet_waiting_js[] = {
+#embed "../../JavaScript/martlet/waiting.js"
+};
+static const unsigned char martlet_watches_js[] = {
+#embed "../../JavaScript/martlet/watches.js"
+};
 static const unsigned char metrics_js[] = {
 #embed "../../Page/metrics.js"
 };
@@ -109,6 +145,18 @@ static const struct cpage_file files[] = {
     {"key.js", key_js, sizeof key_js},
     {"keys.js", keys_js, sizeof keys_js},
     {"main.js", main_js, sizeof main_js},
+    {"martlet.js", martlet_js, sizeof martlet_js},
+    {"martlet/arguments.js", martlet_arguments_js, sizeof martlet_arguments_js},
+    {"martlet/errors.js", martlet_errors_js, sizeof martlet_errors_js},
+    {"martlet/json.js", martlet_json_js, sizeof martlet_json_js},
+    {"martlet/operations.js", martlet_operations_js, sizeof martlet_operations_js},
+    {"martlet/queries.js", martlet_queries_js, sizeof martlet_queries_js},
+    {"martlet/reads.js", martlet_reads_js, sizeof martlet_reads_js},
+    {"martlet/transactions.js", martlet_transactions_js, sizeof martlet_transactions_js},
+    {"martlet/transport.js", martlet_transport_js, sizeof martlet_transport_js},
+    {"martlet/values.js", martlet_values_js, sizeof martlet_values_js},
+    {"martlet/waiting.js", martlet_waiting_js, sizeof martlet_waiting_js},
+    {"martlet/watches.js", martlet_watches_js, sizeof martlet_watches_js},
     {"metrics.js", metrics_js, sizeof metrics_js},
     {"monitor.js", monitor_js, sizeof monitor_js},
     {"overview.js", overview_js, sizeof overview_js},

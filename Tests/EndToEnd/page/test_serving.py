@@ -5,7 +5,7 @@ import re
 import signal
 import subprocess
 
-from harness import PROGRAM, WAIT_SECONDS, clean_environment, free_port, send, until
+from harness import PROGRAM, ROOT, WAIT_SECONDS, clean_environment, free_port, send, until
 from harness.tracked import tracked
 
 TYPES = {".html": "text/html", ".css": "text/css", ".js": "text/javascript"}
@@ -14,8 +14,8 @@ TYPES = {".html": "text/html", ".css": "text/css", ".js": "text/javascript"}
 def test_every_file_is_served_with_the_policy(node):
     compressed = 0
     with node.connect() as client:
-        for file in tracked("Sources/Page/[!.]*"):
-            response = client.send("GET", f"/ui/{file.name}")
+        for file in tracked("Sources/Page/[!.]*") + tracked("Sources/JavaScript/*.js"):
+            response = client.send("GET", "/ui/" + "/".join(file.relative_to(ROOT).parts[2:]))
             assert response.body == file.read_bytes(), f"{file.name}: see Sources/C/CPage"
             assert response.headers["Content-Type"] == f"{TYPES[file.suffix]}; charset=utf-8"
             policy = response.headers["Content-Security-Policy"]

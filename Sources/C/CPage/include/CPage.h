@@ -1,5 +1,5 @@
-// The files of Sources/Page, which the server returns under /ui/. This is C because a C compiler
-// can embed a file.
+// The files of Sources/Page and the modules of Sources/JavaScript, which the server returns under
+// /ui/. This is C because a C compiler can embed a file.
 #ifndef CPAGE_H
 #define CPAGE_H
 

@@ -1,0 +1,307 @@
+// The client of Martlet, a distributed transactional key-value service, for browsers and Node.js.
+//
+// Applications import only this module. It has no dependencies and needs no build, so a node serves
+// it as /ui/martlet.js, with its parts in the folder beside it.
+import { checkNames, kindOf, need, toVersion } from "./martlet/arguments.js";
+import { MartletError, nodeProcess } from "./martlet/errors.js";
+import {
+  OPERATIONS, PATCH_NAMES, comparisonFields, operationFields, toFields,
+} from "./martlet/operations.js";
+import { QUERY_NAMES } from "./martlet/queries.js";
+import { Reads } from "./martlet/reads.js";
+import { Attempts } from "./martlet/transactions.js";
+import { Transport, toBase, toBody, toTimeout } from "./martlet/transport.js";
+import { KeyRange, isData, toBinary, toBytes, toKeys } from "./martlet/values.js";
+import { Follower, watchedFields } from "./martlet/watches.js";
+
+export { MartletError } from "./martlet/errors.js";
+export { Decimal } from "./martlet/json.js";
+export { Entry } from "./martlet/values.js";
+export { Change } from "./martlet/watches.js";
+
+/** @typedef {import("./martlet/arguments.js").CallOptions} CallOptions */
+/** @typedef {import("./martlet/arguments.js").Fields} Fields */
+/** @typedef {import("./martlet/arguments.js").Key} Key */
+/** @typedef {import("./martlet/arguments.js").Keys} Keys */
+/** @typedef {import("./martlet/arguments.js").ReadOptions} ReadOptions */
+/** @typedef {import("./martlet/arguments.js").Value} Value */
+/** @typedef {import("./martlet/arguments.js").Version} Version */
+/** @typedef {import("./martlet/arguments.js").WriteOptions} WriteOptions */
+/** @typedef {import("./martlet/operations.js").Comparison} Comparison */
+/** @typedef {import("./martlet/operations.js").Operation} Operation */
+/** @typedef {import("./martlet/operations.js").PatchOptions} PatchOptions */
+/** @typedef {import("./martlet/operations.js").PatchStep} PatchStep */
+/** @typedef {import("./martlet/operations.js").Patched} Patched */
+/** @typedef {import("./martlet/operations.js").ScanOptions} ScanOptions */
+/** @typedef {import("./martlet/queries.js").Condition} Condition */
+/** @typedef {import("./martlet/queries.js").QueryOptions} QueryOptions */
+/** @typedef {import("./martlet/transactions.js").Transaction} Transaction */
+/** @typedef {import("./martlet/transport.js").Call} Call */
+/** @typedef {import("./martlet/watches.js").Commit} Commit */
+/** @typedef {import("./martlet/watches.js").Watch} Watch */
+
+const CALL_NAMES = "signal timeout";
+const WRITE_NAMES = `idempotencyKey ${CALL_NAMES}`;
+
+/**
+ * Returns the options of a write's operation, and those of its request.
+ * @param {Fields} options @param {string} names @returns {[Fields, WriteOptions]}
+ */
+function divide(options, names) {
+  checkNames(options, `${names} ${WRITE_NAMES}`);
+  const { idempotencyKey, signal, timeout, ...own } = options;
+  return [own, { idempotencyKey, signal, timeout }];
+}
+
+/**
+ * @typedef {{compare?: readonly Comparison[], then?: readonly Operation[],
+ *   otherwise?: readonly Operation[]}} Txn
+ * @typedef {{succeeded: boolean, results: any[], version: string, failedCompare?: number}}
+ *   TxnResult
+ */
+
+/** A client of one cluster. It continues at another address when a node fails. */
+export class Client {
+  #transport;
+
+  /**
+   * @param {string | URL | readonly (string | URL)[]} [url] A list, or addresses with commas.
+   * @param {object} [options]
+   * @param {string | (() => string | undefined)} [options.token] A secret, or its source.
+   * @param {string} [options.authorization] The header of this name instead, for a proxy.
+   * @param {number} [options.timeout] The seconds for a request with all its attempts.
+   */
+  constructor(url = nodeProcess?.env?.MARTLET_URL || "http://127.0.0.1:7171", options = {}) {
+    checkNames(options, "token authorization timeout");
+    const { token, authorization, timeout = 30 } = options;
+    const bases = (Array.isArray(url) ? url : String(url).split(",")).map(toBase);
+    need(bases.length, "Give at least one address, such as http://127.0.0.1:7171.");
+    need(!(token && authorization), "Give a token or an authorization, but not both.");
+    need(/^[ -~]*$/.test(authorization ?? ""), "authorization must be one line of ASCII.");
+    this.#transport = new Transport([...new Set(bases)], toTimeout(timeout), () => {
+      const secret = typeof token === "function" ? token() : token;
+      if (!secret) return authorization;
+      need(typeof secret === "string" && /^[!-~]+$/.test(secret.trim()),
+        "token must be a secret of one word, or a function that returns one without a promise.");
+      return `Bearer ${secret.trim()}`;
+    });
+  }
+
+  /**
+   * Returns the current version. All reads with it as `at` see the same state.
+   * @param {CallOptions} options
+   */
+  async version(options = {}) {
+    checkNames(options, CALL_NAMES);
+    return new Reads(this.#transport, options).pinVersion();
+  }
+
+  /**
+   * Returns the entry of a key, or undefined if it has no value.
+   * @param {Key} key @param {ReadOptions} options
+   */
+  async get(key, options = {}) {
+    return this.#reads(options, "at").get(toBinary(key, "key"));
+  }
+
+  /**
+   * Returns the entry of each key or undefined, all from one version.
+   * @param {Iterable<Key>} keys @param {ReadOptions} options
+   */
+  async getMany(keys, options = {}) {
+    return this.#reads(options, "at").getMany(toKeys(keys));
+  }
+
+  /**
+   * Yields the entries of a range in order, all from one version.
+   * @param {Keys} keys @param {ScanOptions & ReadOptions} options
+   */
+  scan(keys, options = {}) {
+    return this.#reads(options, "limit reverse keysOnly at").scan(KeyRange.of(keys), options);
+  }
+
+  /**
+   * Yields the JSON objects of a range as rows, which the nodes filter, group and sort.
+   * @param {Keys} keys @param {QueryOptions & ReadOptions} options
+   */
+  query(keys, options) {
+    return this.#reads(options, `${QUERY_NAMES} at`).query(KeyRange.of(keys), options);
+  }
+
+  /**
+   * Writes a value, and returns its version. It expires after `ttl` seconds, or never.
+   * @param {Key} key @param {Value} value
+   * @param {{ttl?: number, ifVersion?: Version, ifAbsent?: boolean} & WriteOptions} options
+   */
+  async put(key, value, options = {}) {
+    const [own, rest] = divide(options, "ttl ifVersion ifAbsent");
+    const body = toBody(toFields({ key, value, ...own }));
+    return this.#writeEntry({ method: "PUT", body }, rest);
+  }
+
+  /**
+   * Deletes a key if it has a value, and returns the version.
+   * @param {Key} key @param {{ifVersion?: Version} & WriteOptions} options
+   */
+  async delete(key, options = {}) {
+    const [own, rest] = divide(options, "ifVersion");
+    return this.#writeEntry({ method: "DELETE", query: toFields({ key, ...own }) }, rest);
+  }
+
+  /**
+   * Stores a value under a new key, which is greater than those of earlier inserts.
+   * @param {string} prefix It ends with a slash.
+   * @param {Value} value @param {{ttl?: number} & WriteOptions} options
+   * @returns {Promise<{key: string, version: string}>}
+   */
+  async insert(prefix, value, options = {}) {
+    const [own, rest] = divide(options, "ttl");
+    return this.#txn({ then: [{ op: "insert", prefix, value, ...own }] }, rest,
+      ({ results: [key], version }) => ({ key, version }));
+  }
+
+  /**
+   * Sets members of a JSON value, and removes those that are null (RFC 7396).
+   * @param {Key} key @param {object} members
+   * @param {PatchOptions & {ifVersion?: Version} & WriteOptions} options
+   */
+  async merge(key, members, options = {}) {
+    return this.#patch({ op: "merge", key, value: members }, options);
+  }
+
+  /**
+   * Applies all steps to a JSON value, or none (RFC 6902).
+   * @param {Key} key @param {readonly PatchStep[]} steps
+   * @param {PatchOptions & {ifVersion?: Version} & WriteOptions} options
+   */
+  async patch(key, steps, options = {}) {
+    return this.#patch({ op: "patch", key, value: steps }, options);
+  }
+
+  /**
+   * Adds to an integer, and returns the sum. A missing key counts as 0, and gets `ttl`.
+   * @param {Key} key @param {number | bigint} delta @param {{ttl?: number} & WriteOptions} options
+   * @returns {Promise<number | bigint>}
+   */
+  async increment(key, delta = 1, options = {}) {
+    const [own, rest] = divide(options, "ttl");
+    return this.#txn({ then: [{ op: "increment", key, delta, ...own }] }, rest,
+      ({ results }) => results[0]);
+  }
+
+  /**
+   * Runs `then` if all of `compare` holds, or else `otherwise`, in one atomic request.
+   * @param {Txn} txn @param {WriteOptions} options
+   */
+  async txn(txn, options = {}) {
+    checkNames(txn, "compare then otherwise");
+    checkNames(options, WRITE_NAMES);
+    need(Object.values(txn).every(Array.isArray), "compare, then and otherwise must be arrays.");
+    return this.#txn(txn, options, (result) => result);
+  }
+
+  /**
+   * Calls `work` with a serializable transaction, commits it, and returns its result. After a
+   * conflict it calls `work` again. The writes of at most one call take effect.
+   * @template T @param {(tx: Transaction) => T | Promise<T>} work @param {CallOptions} options
+   */
+  async transact(work, options = {}) {
+    checkNames(options, CALL_NAMES);
+    need(/^(Async)?Function$/.test(kindOf(work)), "transact needs a function, and no generator.");
+    return new Attempts(this.#transport, options).run(work);
+  }
+
+  /**
+   * Yields the transactions after `since`, in order, each once and whole. After an error, a new
+   * loop over the same watch continues where it was.
+   * @param {Keys | {key: Key} | Key[]} keys An array has several prefixes.
+   * @param {{since?: Version, previous?: boolean, keysOnly?: boolean} & CallOptions} options
+   * @returns {Watch}
+   */
+  watch(keys, options = {}) {
+    checkNames(options, `since previous keysOnly ${CALL_NAMES}`);
+    const query = { ...watchedFields(keys), previous: options.previous };
+    return new Follower(this.#transport, { ...query, keys_only: options.keysOnly }, options);
+  }
+
+  /**
+   * Sends the write of an `outcome_unknown` again, with its first token. It takes effect once, and
+   * this returns or throws what its method would have.
+   * @param {MartletError} error @param {CallOptions} options
+   */
+  async repeat(error, options = {}) {
+    checkNames(options, CALL_NAMES);
+    return this.#transport.repeat(error, options);
+  }
+
+  /**
+   * Sends a request to any route. Only a GET, or a write with an `idempotencyKey`, is repeated
+   * after a lost response. With `retry: false` there is one attempt.
+   * @param {string} method @param {string} path Such as "/v1/status".
+   * @param {{query?: Fields, body?: Value, headers?: Record<string, string>, retry?: boolean,
+   *   as?: "json" | "text" | "bytes"} & WriteOptions} options
+   */
+  async request(method, path, options = {}) {
+    const [{ body, retry, ...own }, rest] = divide(options, "query body headers retry as");
+    need(/^(GET|PUT|POST|PATCH|DELETE)$/.test(method), "Use GET, PUT, POST, PATCH or DELETE.");
+    need(/^\//.test(path), "The path must begin with a slash, as in /v1/status.");
+    need(/^(json|text|bytes)$/.test(own.as ?? "json"), "as must be json, text or bytes.");
+    need(method !== "GET" || body === undefined, "A GET has no body. Use query.");
+    // The copy keeps all attempts equal if the caller reuses its buffer.
+    const content = isData(body) ? toBytes(toBinary(body, "body"))
+      : body === undefined ? undefined : toBody(body);
+    const call = { method, path, body: content, ...own };
+    // It may be a long poll, or a step for whose locks other requests wait.
+    const sending = { ...rest, retry, skipsQueue: true };
+    if (method === "GET") return this.#transport.send(call, sending);
+    const idempotencyKey = rest.idempotencyKey ?? false;
+    return this.#transport.write(call, { ...sending, idempotencyKey });
+  }
+
+  /** @param {ReadOptions} options @param {string} names */
+  #reads(options, names) {
+    checkNames(options, `${names} ${CALL_NAMES}`);
+    return new Reads(this.#transport, options);
+  }
+
+  /** @param {Omit<Call, "path">} call @param {WriteOptions} options @returns {Promise<string>} */
+  #writeEntry(call, options) {
+    return this.#transport.write(
+      { ...call, path: "/v1/entry", finish: ({ version }) => version }, options);
+  }
+
+  /** @param {Operation & {key: Key}} patch @param {Fields} options @returns {Promise<Patched>} */
+  #patch(patch, options) {
+    const [{ ifVersion, ...own }, rest] = divide(options, `${PATCH_NAMES} ifVersion`);
+    const compare = "ifVersion" in options
+      ? [{ key: patch.key, version: toVersion(ifVersion, "ifVersion") }] : [];
+    return this.#txn({ compare, then: [{ ...patch, ...own }] }, rest, (outcome) => {
+      if (outcome.succeeded) return { version: outcome.version, entry: outcome.results[0] };
+      const detail = `The key does not have the version ${ifVersion}. Read it again.`;
+      throw new MartletError({ code: "precondition_failed", status: 412, detail });
+    });
+  }
+
+  /**
+   * @template T @param {Txn} txn @param {WriteOptions} options
+   * @param {(result: TxnResult) => T} convert @returns {Promise<T>}
+   */
+  #txn({ compare = [], then = [], otherwise = [] }, options, convert) {
+    const body = toBody({
+      compare: compare.map(comparisonFields),
+      then: then.map(operationFields),
+      otherwise: otherwise.map(operationFields),
+    });
+    const branches = [then, otherwise].map((list) => list.map(({ op }) => OPERATIONS[op]));
+    /** @param {Fields} response */
+    const finish = ({ succeeded, results, version, failed_compare: failedCompare }) => convert({
+      succeeded,
+      version,
+      failedCompare,
+      results: branches[succeeded ? 0 : 1].map(({ result }, index) => result?.(results[index])),
+    });
+    const call = { method: "POST", path: "/v1/txn", body, finish };
+    const isRead = branches.flat().every((operation) => operation.isRead);
+    return isRead ? this.#transport.send(call, options) : this.#transport.write(call, options);
+  }
+}

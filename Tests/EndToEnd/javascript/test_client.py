@@ -1,0 +1,65 @@
+"""The cases of this folder in both engines, and a count while nodes are killed."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from harness import SMALL, WAIT_SECONDS, Cluster, refusing_address
+
+TIMEOUT = min(WAIT_SECONDS, 600)
+
+
+@pytest.fixture(scope="module")
+def settings(site, tmp_path_factory):
+    options, folder = [*SMALL, "--allow-origin", site.url], tmp_path_factory.mktemp("secured")
+    cluster = Cluster(1, tokens=True, options=options, folder=folder)
+    with cluster, refusing_address() as refusing:
+        rights = [
+            {"space": "kv", "prefix": "in", "read": True},
+            {"space": "kv", "prefix": "out", "read": True, "write": True},
+        ]
+        yield {
+            "url": cluster[0].url,
+            "refusing": refusing,
+            "timeout": TIMEOUT,
+            "token": cluster.secret,
+            "limited": cluster.succeed("PUT", "/v1/tokens/limited", {"rights": rights})["secret"],
+        }
+
+
+@pytest.mark.parametrize("engine", ["in_node", "in_chromium"])
+@pytest.mark.parametrize("topic", ["values", "documents", "failures", "transactions", "watches"])
+def test_cases(request, settings, topic, engine):
+    call = request.getfixturevalue(engine)
+    outcomes = call("support.js", "runCases", file=f"{topic}.js", **settings)
+    failed = [f"{name}: {text}" for name, text in outcomes.items() if text != "passed"]
+    assert outcomes and not failed, "\n".join(failed)
+
+
+@pytest.mark.parametrize("total", [150, pytest.param(1000, marks=pytest.mark.long)])
+def test_both_engines_count_exactly_while_leaders_are_killed(
+    new_cluster, site, in_node, in_chromium, total
+):
+    cluster = new_cluster(3, options=[*SMALL, "--allow-origin", site.url])
+    cluster.succeed("PUT", "/v1/kv/kills", b"0")
+    common = {"urls": [node.url for node in cluster], "timeout": TIMEOUT, "kills": 2}
+    with ThreadPoolExecutor() as pool:
+        counts = {
+            key: pool.submit(call, "counting.js", "count", key=key, total=total, **common)
+            for key, call in {"node": in_node, "chromium": in_chromium}.items()
+        }
+
+        def wait_for(key, count):
+            def has_counted():
+                assert not counts[key].done(), counts[key].result()
+                response = cluster[0].send("GET", f"/v1/kv/{key}")
+                return response.status == 200 and int(response.text) >= count
+
+            cluster.until(has_counted, f"{key} counts to {count}", pause=0.02)
+
+        for kills, (key, share) in enumerate([("node", 0.1), ("chromium", 0.4)], 1):
+            wait_for(key, share * total)
+            leader = cluster.leader()
+            leader.kill()
+            cluster.start([leader])
+            cluster.command("kv", "put", "kills", kills)
+        assert [count.result() for count in counts.values()] == [total, total]

@@ -1,0 +1,72 @@
+"""The package as users install it, and the programs of the manual."""
+
+import json
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import martlet
+from harness import ROOT, WAIT_SECONDS, clean_environment
+from harness.pages import blocks
+from harness.tracked import tracked
+
+ADDRESS = "http://127.0.0.1:7171"
+
+
+def test_the_packed_client_has_types_and_runs_the_examples(node, tmp_path):
+    offline = {"offline": "true", "audit": "false", "update_notifier": "false", "cache": tmp_path}
+    variables = clean_environment() | {f"npm_config_{name}": v for name, v in offline.items()}
+
+    def run(*words):
+        done = subprocess.run(
+            words, cwd=tmp_path, env=variables, capture_output=True, text=True, timeout=WAIT_SECONDS
+        )
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    def output_of(program):
+        (tmp_path / "example.mjs").write_text(program.replace(ADDRESS, node.url))
+        return run("node", "example.mjs")
+
+    for file in tracked("Sources/JavaScript/*"):
+        copy = tmp_path / file.relative_to(ROOT)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(file, copy)
+    (tmp_path / "package.json").write_text('{"type": "module"}')
+    run("sh", "-ec", blocks("javascript.md", "sh")[0])
+    shutil.rmtree(tmp_path / "Sources")
+    (installed,) = (tmp_path / "node_modules").glob("[!.]*")
+    assert json.loads((installed / "package.json").read_text())["version"] == martlet.__version__
+    assert (installed / "LICENSE").read_text() == (ROOT / "LICENSE").read_text()
+
+    program, output = ("".join(blocks("javascript.md", kind)) for kind in ("js", "text"))
+    assert output_of(program) == output
+    example = re.search(r"(?s)```js(.*?)```", (installed / "README.md").read_text())[1]
+    assert output_of(example) == "London\n"
+    shutil.copy(Path(__file__).with_name("typed.ts"), tmp_path)
+    options = "--strict --noEmit --skipDefaultLibCheck --target es2022 --module node16"
+    run("tsc", *options.split(), "typed.ts")
+
+
+def test_the_web_application(start, site, chromium):
+    node = start("--allow-origin", site.url)
+    (source,) = blocks("web-application.md", "html")
+    (site.folder / "questions.html").write_text(source.replace(ADDRESS, node.url))
+    chromium.open(f"{site.url}/questions.html")
+    chromium.wait("#status", ["Live"])
+    questions = ["Why Swift?", "Is <b>this</b> text?"]
+    for count, question in enumerate(questions, 1):
+        chromium.type("input", question)
+        chromium.click("form button")
+        chromium.wait("li span", questions[:count])
+    chromium.click("li:last-child button")
+    chromium.wait("li span", questions[::-1])
+    assert chromium.texts("li button") == ["▲ 1", "▲ 0"]
+
+    node.kill()
+    node.start()
+    with martlet.Client(node.url, timeout=WAIT_SECONDS) as visitor:
+        visitor.insert("questions/", {"text": "Still there?", "votes": 2})
+    chromium.wait("li span", ["Still there?", *questions[::-1]])
+    assert chromium.errors() == []

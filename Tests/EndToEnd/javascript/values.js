@@ -1,0 +1,93 @@
+// Keys, values, ranges and the checks of arguments.
+import { Client, Decimal, all, equal, fails, intercept, keysOf, times } from "./support.js";
+
+export async function everyKeyAndValueKeepsItsBytes(db) {
+  for (const text of ["..", "a/../b", "%2F?&#+ ", "\ufeffmark", "\0\n", "😀", "k".repeat(4096)]) {
+    const version = await db.put(text, text);
+    const entry = await db.get(text);
+    equal([entry.key, entry.text, entry.version], [text, text, version]);
+    await db.delete(text);
+    equal(await db.get(text), undefined);
+  }
+  const bytes = new Uint8Array(times(20000, (index) => 255 - index));
+  await db.put(bytes.subarray(0, 256), bytes, { ttl: 3600 });
+  const [entry] = await all(db.scan(new Uint8Array([255])));
+  equal([entry.keyBytes, entry.value], [bytes.subarray(0, 256), bytes]);
+  equal(entry.expiresAt > new Date(), true);
+  await fails("TypeError", () => entry.key);
+  await fails("SyntaxError", () => entry.json());
+}
+
+export async function numbersKeepTheirDigits(db) {
+  const decimals = ["0.10000000000000000001", "1e400", "-1E-400", "9007199254740993.0"];
+  const text = `{"a":[9007199254740993,-9007199254740991,0.1,1e+21,${decimals}],` +
+    '"__proto__":123456789012345678901234567890,"b\\\\":"\\":1e5\\u0001"}';
+  await db.put("exact", text);
+  const value = (await db.get("exact")).json();
+  const exact = decimals.map((each) => new Decimal(each));
+  equal(value.a, [BigInt("9007199254740993"), -9007199254740991, 0.1, 1e21, ...exact]);
+  await db.put("exact", value);
+  equal((await db.get("exact")).text, text);
+  await fails("TypeError", () => exact[0] + 1);
+  equal(await db.increment("sum"), 1);
+  equal(await db.increment("sum", value.a[0]), BigInt("9007199254740994"));
+}
+
+export async function conditionsDecideAWrite(db) {
+  const version = await db.put("a", { at: new Date(0), none: undefined }, { ifAbsent: true });
+  equal((await fails("precondition_failed", () => db.put("a", 2, { ifAbsent: true }))).status, 412);
+  await db.put("a", 2, { ifVersion: version });
+  await fails("precondition_failed", () => db.delete("a", { ifVersion: version }));
+  equal((await db.get("a", { at: version })).json(), { at: "1970-01-01T00:00:00.000Z" });
+  const txn = {
+    compare: [{ key: "a", notEqual: "x" }, { key: "a", atLeast: 2 }],
+    then: [{ op: "increment", key: "a", delta: -2 }, { op: "touch", key: "b", ttl: 9 }],
+    otherwise: [{ op: "scan", prefix: "a" }, { op: "deleteRange", prefix: "a" }, { op: "count" }],
+  };
+  equal((await db.txn(txn)).results, [0, false]);
+  const { succeeded, failedCompare, results: [page, ...counts] } = await db.txn(txn);
+  equal([succeeded, failedCompare, page.entries[0].text, counts], [false, 1, "0", [1, 0]]);
+}
+
+export async function allPagesShowOneVersion(db) {
+  const keys = times(1003, (index) => `p/${1000 + index}`);
+  await db.txn({ then: keys.map((key) => ({ op: "put", key, value: {} })) });
+  equal((await db.getMany(["none", ...keys])).map((entry) => entry?.key), [undefined, ...keys]);
+  const rows = db.query("p/", { select: ["_key"], limit: 1002 });
+  equal(await all(rows, (row) => row._key), keys.slice(0, 1002));
+  const scan = db.scan("p/", { keysOnly: true });
+  await scan.next();
+  await db.delete("p/2002");
+  equal(await keysOf(scan), keys.slice(1));
+  equal(await keysOf(db.scan({ end: "p/1005" }, { reverse: true, limit: 1 })), ["p/1004"]);
+}
+
+export async function aMistakeSendsNothing(db, { url }) {
+  const [seen, cycle] = [intercept(/./), []];
+  cycle.push(cycle);
+  const values = [undefined, NaN, [undefined], new Map(), new ArrayBuffer(1), cycle, "\ud800"];
+  for (const mistake of [
+    ...[...values, Promise.resolve()].map((value) => () => db.put("a", value)),
+    () => db.put("a", 1, { if_version: "1" }),
+    () => db.put("a", 1, { ifVersion: undefined }),
+    () => db.put("a", 1, { ttl: NaN }),
+    () => db.merge("a", {}, { ifVersion: undefined }),
+    () => db.merge("a", []),
+    () => db.patch("a", {}),
+    () => db.get("a", { at: 4e17 }),
+    () => db.get(7),
+    () => db.getMany("abc"),
+    () => db.scan(undefined),
+    () => db.watch({ key: undefined }),
+    () => db.txn({ then: [{ op: "deleteRange", start: "a", end: "" }] }),
+    () => db.txn({ compare: undefined, then: [] }),
+    () => all(db.query("a", { where: ["ab", "eq", "cd"] })),
+    () => db.transact(async function* () {}),
+    () => db.request("PUT", "/v1/entry", { headers: { a: "\n\0" } }),
+    () => db.repeat(new Error()),
+    () => new Client(url, { timeout: 5000 }),
+    () => new Client(url.replace("//", "//user:secret@")),
+    () => new Decimal('1,"admin":true'),
+  ]) await fails("TypeError", mistake);
+  equal(seen, []);
+}
