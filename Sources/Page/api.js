@@ -1,15 +1,14 @@
 // Requests to the public API of the node that served the page. Addresses are relative, so that the
 // page also works behind a path prefix.
-import { field } from "./bytes.js";
+import { Client, MartletError } from "./martlet.js";
 
 /** @typedef {Record<string, string | number | boolean | undefined>} Query */
 /** @typedef {"kv" | "raw"} Space */
 
 /** The node gives up on a read after this time, for example while the key is locked. */
 export const READ_TIMEOUT_MS = 5000;
-/** The page gives up later than the node, whose error says more. A POST has 30 seconds there. */
-const READ_ABORT_MS = 10000;
-const WRITE_ABORT_MS = 35000;
+/** The page gives up later than the node, whose error says more. */
+const [READ_SECONDS, WRITE_SECONDS] = [10, 35];
 
 /** The name of the token in the tab's storage. Several nodes may be behind one proxy. */
 const TOKEN_ITEM = `token ${location.pathname}`;
@@ -37,15 +36,7 @@ export function setToken(secret) {
   return before;
 }
 
-/** An error response, or the lack of a response. */
-export class Problem extends Error {
-  /** @param {string} code @param {string} detail @param {string} key The key at fault, if any. */
-  constructor(code, detail, key = "") {
-    super(detail);
-    this.code = code;
-    this.key = key;
-  }
-}
+const client = new Client("../", { token: storedToken });
 
 /** @param {unknown} error */
 export function messageOf(error) {
@@ -54,51 +45,30 @@ export function messageOf(error) {
 
 /** @param {unknown} error @param {string} code */
 export function hasCode(error, code) {
-  return error instanceof Problem && error.code === code;
-}
-
-/** @param {Response} response @param {string} text */
-function problemOf(response, text) {
-  if (response.headers.get("Content-Type") === "application/problem+json") {
-    const problem = JSON.parse(text);
-    return new Problem(problem.code, problem.detail, field(problem, "key"));
-  }
-  const detail = `The response has status ${response.status}. Check the proxy before the node.`;
-  return new Problem("not_from_node", detail);
+  return error instanceof MartletError && error.code === code;
 }
 
 /**
+ * Makes one attempt, because the page has to show a failure instead of hiding it.
  * @param {string} method @param {string} path @param {Query} query @param {object} [body]
- * @param {Record<string, string>} fields
+ * @param {Record<string, string>} headers @returns {Promise<string>}
  */
-export async function requestText(method, path, query = {}, body = undefined, fields = {}) {
-  const url = new URL(`../${path}`, location.href);
-  for (const [name, value] of Object.entries(query)) {
-    if (value !== undefined) url.searchParams.set(name, String(value));
-  }
+export async function requestText(method, path, query = {}, body = undefined, headers = {}) {
   const isRead = method === "GET";
-  const abort = new AbortController();
-  const timer = setTimeout(() => abort.abort(), isRead ? READ_ABORT_MS : WRITE_ABORT_MS);
-  const headers = new Headers(fields);
-  if (body) headers.set("Content-Type", "application/json");
-  if (hasToken()) headers.set("Authorization", `Bearer ${storedToken()}`);
-  let response, text;
+  const timeout = isRead ? READ_SECONDS : WRITE_SECONDS;
   try {
-    response = await fetch(url, {
-      method, headers, body: body && JSON.stringify(body), signal: abort.signal,
-    });
-    text = await response.text();
-  } catch {
+    return await client.request(method, `/${path}`,
+      { query, body, headers, timeout, retry: false, as: "text" });
+  } catch (error) {
+    if (!(error instanceof MartletError)) throw error;
+    // The client's advice for an unknown outcome is meant for programs.
+    const cause = error.cause instanceof MartletError ? error.cause : error;
+    if (cause.code === "unauthenticated") window.dispatchEvent(new Event("unauthenticated"));
+    if (cause.code !== "no_response") throw cause;
     const next = isRead || path === "v1/query" ? "Check that it runs."
       : "The change may have happened: read it again.";
-    throw new Problem("no_response", `The node does not respond. ${next}`);
-  } finally {
-    clearTimeout(timer);
+    throw new MartletError({ code: cause.code, detail: `The node does not respond. ${next}` });
   }
-  if (response.ok) return text;
-  const problem = problemOf(response, text);
-  if (problem.code === "unauthenticated") window.dispatchEvent(new Event("unauthenticated"));
-  throw problem;
 }
 
 /**

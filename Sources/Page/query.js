@@ -11,6 +11,8 @@ import { bracketOf, isDocument, membersOf } from "./json.js";
  */
 
 export const ROWS_PER_PAGE = 100;
+/** A sorted query has no cursor, so it fetches this many rows at once. */
+const SORTED_ROWS_MAX = 1000;
 const COLUMNS_MAX = 50;
 /** A lenient query does not report a number with too many places, so its types leave room. */
 const LENIENT_PLACES = 18;
@@ -32,6 +34,11 @@ function typeOf({ kinds, digits, places }, placesWanted) {
   return scale || digits > INT64_DIGITS_MAX ? `decimal(${DECIMAL_DIGITS_MAX},${scale})` : "int64";
 }
 
+/** @param {string | undefined} type */
+export function isSortable(type) {
+  return type !== undefined && type !== "json" && type !== "decimal";
+}
+
 export class Query {
   /** @type {Clause[]} */
   where = [];
@@ -39,6 +46,10 @@ export class Query {
   groups = [];
   /** @type {Clause[]} */
   aggregates = [];
+  /** @type {{column: string, descending: boolean} | undefined} */
+  order;
+  /** It shrinks if the rows are too large for one response. */
+  sortedRows = SORTED_ROWS_MAX;
   /**
    * The columns whose types the user has set.
    * @type {[string, string][]}
@@ -102,9 +113,30 @@ export class Query {
     return this.groups.length + this.aggregates.length > 0;
   }
 
+  /** Whether all rows arrive in one response. */
+  get isWhole() {
+    return this.isGrouped || this.order !== undefined;
+  }
+
+  /**
+   * Sorts by a column of the result: first ascending, then descending, then no longer.
+   * @param {string} column
+   */
+  toggleOrder(column) {
+    this.sortedRows = SORTED_ROWS_MAX;
+    const descending = this.order?.column === column;
+    this.order = descending && this.order?.descending ? undefined : { column, descending };
+  }
+
+  /** Drops the order if another clause has removed its column, or has changed its type. */
+  checkOrder() {
+    const { heads } = this.request(undefined);
+    if (this.order && !isSortable(heads.get(this.order.column))) this.order = undefined;
+  }
+
   /** @param {string} name */
   #isUsed(name) {
-    return this.groups.includes(name) ||
+    return this.groups.includes(name) || (!this.isGrouped && this.order?.column === name) ||
       [...this.where, ...this.aggregates].some(({ column }) => column === name);
   }
 
@@ -127,11 +159,12 @@ export class Query {
       ...(prefix === null ? { prefix_base64: toBase64(this.prefix) } : { prefix }),
       columns,
       where: this.where.length ? this.where : undefined,
+      order_by: this.order && [this.order],
       invalid: this.isLenient ? "null" : undefined,
     };
     if (!isGrouped) {
-      const body = { ...common, select: [...types.keys()], limit: ROWS_PER_PAGE, cursor };
-      return { body, heads: types };
+      const limit = this.order ? this.sortedRows : ROWS_PER_PAGE;
+      return { body: { ...common, select: [...types.keys()], limit, cursor }, heads: types };
     }
     const heads = new Map(groups.map((name) => [name, types.get(name) ?? ""]));
     const aggregates = [{ op: "count", column: undefined }, ...this.aggregates].map((each) => {

@@ -1,14 +1,15 @@
-// A folder of JSON objects as a table. The nodes filter, group and sum it. A cell stays the text of
-// its JSON, so that no digit is lost.
+// A folder of JSON objects as a table. The nodes filter, group, sum and sort it. A cell stays the
+// text of its JSON, so that no digit is lost.
 import { addressOf } from "./address.js";
-import { Problem, hasToken, messageOf, read, requestText } from "./api.js";
+import { hasCode, hasToken, messageOf, read, requestText } from "./api.js";
 import { field, fromText, shown, toBase64 } from "./bytes.js";
 import { labelled, openDialog } from "./dialog.js";
 import { html, redraw, reload } from "./dom.js";
 import { clock, counted } from "./format.js";
 import { membersOf, partsOf } from "./json.js";
+import { MartletError } from "./martlet.js";
 import { button, card, empty, note, notice } from "./parts.js";
-import { Query, ROWS_PER_PAGE, curlCommand, kindOf } from "./query.js";
+import { Query, ROWS_PER_PAGE, curlCommand, isSortable, kindOf } from "./query.js";
 
 /** @typedef {import("./bytes.js").Bytes} Bytes */
 /**
@@ -26,7 +27,7 @@ const TYPES = [
 ];
 /** @type {Record<string, string>} */
 const COMPARISONS = {
-  eq: "=", ne: "≠", lt: "<", le: "≤", gt: ">", ge: "≥", prefix: "begins with",
+  eq: "=", ne: "≠", lt: "<", le: "≤", gt: ">", ge: "≥", prefix: "begins with", contains: "contains",
   is_null: "is NULL", not_null: "is not NULL",
 };
 /** @type {Record<string, string>} */
@@ -54,7 +55,8 @@ function suggesting(name, values) {
  * @param {unknown} error
  */
 function mismatchedKey(error) {
-  return error instanceof Problem && error.code === "type_mismatch" ? error.key : "";
+  const isMismatch = error instanceof MartletError && error.code === "type_mismatch";
+  return isMismatch ? field(error.problem, "key") : "";
 }
 
 /** @param {string} json @param {string} type */
@@ -72,8 +74,8 @@ export class Table {
   #query;
   #isSampled = false;
   /**
-   * The cursors of the pages after the first, up to the current one. Groups have none, because they
-   * all arrive at once.
+   * The cursors of the pages after the first, up to the current one. Groups and sorted rows have
+   * none, because they all arrive at once.
    * @type {(string | undefined)[]}
    */
   #cursors = [];
@@ -98,7 +100,8 @@ export class Table {
     const number = ++this.#loads;
     const isCurrent = () => number === this.#loads;
     [this.#result, this.#failure] = [undefined, undefined];
-    if (this.#query.isGrouped) this.#cursors = [];
+    if (this.#query.isWhole) this.#cursors = [];
+    this.#query.checkOrder();
     try {
       if (!this.#isSampled) await this.#sample();
       await this.#run(isCurrent);
@@ -126,7 +129,11 @@ export class Table {
         text = await requestText("POST", "v1/query", {}, body);
       } catch (error) {
         if (count < QUERIES_MAX && await this.#widen(mismatchedKey(error))) continue;
-        throw error;
+        const { order, isGrouped, sortedRows } = this.#query;
+        const canShrink = order && !isGrouped && sortedRows > 1;
+        if (!canShrink || !hasCode(error, "answer_too_large")) throw error;
+        this.#query.sortedRows = Math.ceil(sortedRows / 10);
+        continue;
       }
       const page = JSON.parse(text);
       [cursor, scanned] = [page.next_cursor, scanned + page.scanned];
@@ -159,7 +166,7 @@ export class Table {
   /** @param {(string | undefined)[]} cursors */
   #turn(cursors) {
     this.#cursors = cursors;
-    if (this.#query.isGrouped) redraw();
+    if (this.#query.isWhole) redraw();
     else reload();
   }
 
@@ -232,6 +239,7 @@ export class Table {
       all(query.where, ({ column, op, value = "" }) => `${column} ${COMPARISONS[op]} ${value}`),
       all(query.groups, (name) => `group by ${name}`),
       all(query.aggregates, ({ op, column }) => `${AGGREGATES[op]} of ${column}`),
+      query.order && clause(`sorted by ${query.order.column}`, () => (query.order = undefined)),
       query.isLenient &&
         clause("values that do not fit their type are NULL", () => (query.isLenient = false)));
   }
@@ -251,6 +259,8 @@ export class Table {
         this.#clauses(),
         result ? this.#rows(result) : this.#failure ? this.#problem() : empty("Loading…"),
         this.#pager(),
+        query.order && !query.isGrouped && result?.rows.length === query.sortedRows &&
+          note(`Sorting shows the first ${counted(query.sortedRows, "row")}. Filter for others.`),
         result && !query.isGrouped && note(this.#isSampled
           ? `The columns are the members of the first ${SAMPLE_VALUES} values.`
           : "The first values have no members. A table needs JSON objects.",
@@ -280,16 +290,25 @@ export class Table {
     return this.#link(key, html("code", {}, shown(key)));
   }
 
+  /** @param {string} name @param {string} type @param {import("./dom.js").Props} props */
+  #title(name, type, props) {
+    const [query, content] = [this.#query, [html("code", {}, name), type]];
+    const direction = query.order?.column === name &&
+      (query.order.descending ? "descending" : "ascending");
+    const onclick = () => this.#restart(() => query.toggleOrder(name));
+    return html("th", { scope: "col", "aria-sort": direction, ...props }, isSortable(type)
+      ? html("button", { type: "button", title: `Sort by ${name}`, onclick }, content) : content);
+  }
+
   /** @param {Result} result */
   #rows({ heads, rows, next }) {
     if (!rows.length) {
       return empty(next ? "No row matches so far. Next reads further." : "There are no rows.");
     }
-    const first = this.#query.isGrouped ? this.#cursors.length * ROWS_PER_PAGE : 0;
+    const first = this.#query.isWhole ? this.#cursors.length * ROWS_PER_PAGE : 0;
     /** @param {string} type */
     const aligned = (type) => ({ class: NUMERIC.test(type) && "number" });
-    const titles = [...heads].map(([name, type]) =>
-      html("th", { scope: "col", ...aligned(type) }, html("code", {}, name), type));
+    const titles = [...heads].map(([name, type]) => this.#title(name, type, aligned(type)));
     const lines = rows.slice(first, first + ROWS_PER_PAGE).map(membersOf).map((row) =>
       html("tr", {}, [...heads].map(([name, type]) =>
         html("td", aligned(type), this.#cell(name, type, row.get(name))))));

@@ -97,3 +97,35 @@ def test_a_filter_passes_regions_without_a_match_and_finds_a_binary_key(page, ne
     apply(page, "Column…", column="late", type="date")
     apply(page, "Filter…", column="late", op="not_null")
     page.wait(CELLS, ["far/\\xff", "NULL", "2026-01-02"])
+
+
+def test_a_title_sorts_the_whole_folder_or_its_groups(page, node):
+    values = [json.dumps({"n": n, "odd": f"is {n % 2}", "tags": [n]}) for n in range(102)]
+    fill(node, "sorted/", [*values, '{"n":0.5,"odd":"is 1"}'])
+    numbers = f"{CELLS}:nth-child(2)"
+    page.open(f"{node.url}/ui/#/keys?prefix=sorted/&as=table")
+    page.wait("#table th button code", ["_key", "n", "odd"])
+    page.click("th button code", "n")
+    page.wait(numbers, lambda texts: texts[:3] == ["0.0", "0.5", "1.0"])
+    page.click("th[aria-sort=ascending] button")
+    page.wait(numbers, [f"{n}.0" for n in range(101, 1, -1)])
+    page.click("#table button", "Next")
+    page.wait(numbers, ["1.0", "0.5", "0.0"])
+    assert rows_from_curl(page)[0]["_key"] == "sorted/101"
+
+    apply(page, "Group…", column="odd")
+    page.wait(".clause", ["group by odd"])
+    page.click("th button code", "count")
+    page.click("th[aria-sort=ascending] button")
+    page.wait(CELLS, ["is 1", "52", "is 0", "51"])
+    page.click(".clause", "group by odd")
+    apply(page, "Filter…", column="tags", op="contains", value="7")
+    page.wait(KEYS, ["sorted/007"])
+
+
+def test_large_rows_are_sorted_in_a_smaller_number(page, node):
+    fill(node, "large/", [json.dumps({"n": -n, "text": "x" * 10_000}) for n in range(900)])
+    page.open(f"{node.url}/ui/#/keys?prefix=large/&as=table")
+    page.click("th button code", "n")
+    page.wait("#table .note", "Sorting shows the first 100 rows")
+    assert page.texts(KEYS)[0] == "large/899"
