@@ -64,7 +64,10 @@ func tests(of name: String, _ dependencies: [Target.Dependency] = []) -> Target 
 
 let package = Package(
     name: "martlet",
-    products: [.executable(name: "martlet", targets: ["martlet"])],
+    products: [
+        .executable(name: "martlet", targets: ["martlet"]),
+        .library(name: "MartletClient", targets: ["MartletClient"]),
+    ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
@@ -117,6 +120,12 @@ let package = Package(
         library("Storage", ["Base", collections], settings: strict + inlined),
         library("Settings", ["Base", "Failpoints"]),
         library("Terminal", ["Base", "CArguments", log]),
+        // The HTTP client, and what the server shares with it: TLS and the output of sockets.
+        library(
+            "HTTPCore",
+            ["Base", "CNghttp2", "COpenSSL", collections, nio("NIOCore"), nio("NIOPosix")]),
+        // The library for Swift programs, through which the commands send their requests too.
+        library("MartletClient", ["Base", "Rows", "HTTPCore", collections]),
         // 7: rules, pure.
         library("Raft", ["Base"], settings: mutable + inlined),
         library("Raw", ["Base", "Storage"], settings: strict + inlined),
@@ -150,7 +159,7 @@ let package = Package(
             ], settings: strict + inlined),
         // The failpoints of a node with threads.
         library("Injection", ["Base", "Failpoints"]),
-        // 3: the node as values, RocksDB, HTTP and TLS.
+        // 3: the node as values, RocksDB and the HTTP server.
         library(
             "Messages",
             [
@@ -195,7 +204,8 @@ let package = Package(
         library(
             "HTTP",
             [
-                "Base", "Failpoints", "Injection", "API", "CNghttp2", "COpenSSL", "CZlib",
+                "Base", "Failpoints", "Injection", "API", "HTTPCore", "CNghttp2", "COpenSSL",
+                "CZlib",
                 collections, log, nio("NIOCore"), nio("NIOPosix"),
             ]),
         // 2: the hosts that execute effects.
@@ -210,7 +220,7 @@ let package = Package(
         // `martlet bench` without its command line.
         library(
             "LoadGenerator",
-            ["Base", "HTTP", collections, nio("NIOCore"), nio("NIOPosix"), histogram]),
+            ["Base", "HTTPCore", collections, nio("NIOCore"), nio("NIOPosix"), histogram]),
         library(
             "Simulation",
             [
@@ -219,16 +229,21 @@ let package = Package(
                 "Commands", "API", "Node", "Peers", collections,
             ],
             settings: mutable),
-        // The client of the commands, and all their work per row or byte.
+        // The options and messages of the commands, and all their work per row or byte.
         library(
             "ClientCore",
-            ["Base", "Settings", "Terminal", "API", "Replication", "Rows", "HTTP", arguments]),
+            [
+                "Base", "Settings", "Terminal", "API", "Replication", "Rows", "HTTP", "HTTPCore",
+                "MartletClient", arguments,
+            ]),
         // The commands that only talk to a node. They compile beside Node.
         library(
             "ClientCommands",
             [
                 "Base", "Placement", "Settings", "Terminal", "API", "Replication", "RocksStorage",
-                "Rows", "HTTP", "ClientCore", "LoadGenerator", "CReaper", arguments, histogram,
+                "Rows", "HTTP", "HTTPCore", "MartletClient", "ClientCore", "LoadGenerator",
+                "CReaper",
+                arguments, histogram,
             ], settings: strict + [.unsafeFlags(["-Onone"])]),
         // 1: the programs.
         .executableTarget(
@@ -356,6 +371,7 @@ let package = Package(
                 "Telemetry", "Transactions",
             ],
             exclude: ["Scenarios"], swiftSettings: testing),
+        tests(of: "MartletClient", ["ProcessSupport"]),
         tests(of: "SQLSession", ["Base"]),
         tests(of: "LoadGenerator", ["Base", "HTTP", nio("NIOCore"), nio("NIOPosix"), histogram]),
     ],
@@ -368,6 +384,7 @@ if Context.environment["MARTLET_ALL_TESTS"] != "1" {
     let staged = [
         "ProcessTests", "ClusterTests", "DurabilityTests", "HTTPTests", "RuntimeTests",
         "RocksStorageTests", "InjectionTests", "LoadGeneratorTests", "SimulationTests", "TidyTests",
+        "MartletClientTests",
     ]
     package.targets.removeAll { staged.contains($0.name) }
 }

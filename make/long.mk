@@ -3,7 +3,7 @@
 .PHONY: build-sim sim sim-fixed mutants fuzz endurance test-scaling test-watch-long \
     test-access-long test-backup-long test-engines test-python-engines test-postgres-engines \
     test-dist test-postgres-versions test-postgres-version test-transactions-long \
-    test-operations-long
+    test-operations-long test-swift-package
 
 SIM := .build/release/martlet-sim
 # Runs a script of the Python suites.
@@ -47,6 +47,9 @@ test-watch-long: setup-tools $(BUILT_PROGRAM) ## watches with Chromium, failures
 
 test-access-long: setup-tools $(BUILT_PROGRAM) ## tokens with the page, Prometheus and a partition
 	$(call pytest,.venv,access,long)
+
+test-swift-package: setup-test $(BUILT_PROGRAM) ## use the Swift library from another package
+	$(call pytest,.venv,swift,long)
 
 test-dist: setup-test dist ## as root: run the archive in a minimal Debian 12 and 13
 	@make/packages debootstrap

@@ -1,6 +1,6 @@
 /// A connection of a run. It assigns responses to slots and reconnects after a loss.
 internal import Base
-internal import HTTP
+internal import HTTPCore
 internal import NIOCore
 
 final class LoadLane: ClientReceiver {

@@ -1,5 +1,5 @@
 /// The configuration of a run, and its results.
-package import HTTP
+package import HTTPCore
 package import Histogram
 
 package struct LoadPlan: Sendable {

@@ -7,7 +7,7 @@
 internal import Base
 private import DequeModule
 private import Glibc
-package import HTTP
+package import HTTPCore
 internal import NIOCore
 private import NIOPosix
 

@@ -4,7 +4,7 @@
 /// All requests reuse one object, so that a GET costs no allocation. Keys consist of `bench:` and
 /// ten digits, which need no escaping in a path, in JSON or for Redis.
 package import Base
-package import HTTP
+package import HTTPCore
 
 package enum LoadTarget: String, CaseIterable, Hashable, Sendable {
     case martlet

@@ -24,7 +24,8 @@ package struct JSONObject: Hashable, Sendable {
         addRaw(name, "[" + objects.map(\.text).joined(separator: ",") + "]")
     }
 
-    private mutating func addRaw(_ name: String, _ value: String) {
+    /// Adds a value that is JSON already.
+    package mutating func addRaw(_ name: String, _ value: String) {
         if !members.isEmpty { members += "," }
         members += JSONObject.quoted(name) + ":" + value
     }

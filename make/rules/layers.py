@@ -23,8 +23,8 @@ LAYERS = [
     "Coordination",
     "Commands Placement",
     "Replication",
-    "Raw Transactions Raft SQLSession",
-    "Storage Telemetry Rows Settings Terminal",
+    "Raw Transactions Raft SQLSession MartletClient",
+    "Storage Telemetry Rows Settings Terminal HTTPCore",
     "Failpoints",
     "Base",
     "CRocksDB CNghttp2 COpenSSL CZlib CSimdjson CMalloc CHugePages CArguments CRocksExtras CBuild "

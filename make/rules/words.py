@@ -69,7 +69,9 @@ def unchecked_sharing(file: File) -> list[int]:
 
 
 def wide_access(file: File) -> list[int]:
-    """Use package access instead of public, open and @testable."""
+    """Use package access instead of public, open and @testable, except in the library."""
+    if file.target == "MartletClient":
+        return []
     kinds = "func|struct|class|enum|let|var|init|protocol|import|extension|typealias"
     pattern = rf"(?<![\w.])(?<!@_exported )(?:public|open) +(?:\w+ +)*(?:{kinds})\b|@testable"
     return lines_with(pattern, file.code) if file.is_swift else []

@@ -8,7 +8,8 @@ internal import ArgumentParser
 internal import Base
 internal import ClientCore
 internal import Glibc
-internal import HTTP
+internal import HTTPCore
+internal import MartletClient
 internal import Replication
 internal import Settings
 internal import Terminal

@@ -1,6 +1,6 @@
 /// The output of `martlet bench`: a line per second, and a table or a JSON object at the end.
 internal import ClientCore
-internal import HTTP
+internal import HTTPCore
 internal import Histogram
 internal import LoadGenerator
 internal import Terminal

@@ -2,7 +2,7 @@
 internal import API
 package import Base
 package import ClientCore
-package import HTTP
+package import HTTPCore
 internal import Placement
 package import Replication
 internal import Settings

@@ -4,7 +4,7 @@
 internal import API
 internal import Base
 internal import ClientCore
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 

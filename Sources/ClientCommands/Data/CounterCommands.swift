@@ -3,7 +3,7 @@
 internal import ArgumentParser
 internal import Base
 internal import ClientCore
-internal import HTTP
+internal import HTTPCore
 internal import Terminal
 
 struct TouchCommand<Space: KeySpaceOptions>: AsyncParsableCommand {

@@ -7,7 +7,7 @@ internal import ArgumentParser
 internal import Base
 internal import ClientCore
 internal import Glibc
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 
@@ -88,20 +88,40 @@ struct GetCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         completion: .file())
     var file: String?
 
+    // A range at the end looks like an option.
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp(
+            "Only these bytes, as in 0-99, 100-, or -8 for the last eight.", valueName: "range"))
+    var bytes: String?
+
     @OptionGroup var moment: Space.Moment
     @OptionGroup var form: TextForm
     @Flag(
         help:
             "Print the node's answer as JSON: also the \(Space.Condition.tagName) and expiry time.")
     var json = false
+    @OptionGroup var values: ValueForm
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
+        try values.check(base64: form.base64)
         if json, file != nil { throw ValidationError("--json and --file exclude each other.") }
+        if values.valueJson, !json { throw ValidationError("--value-json needs --json.") }
+        if json, bytes != nil { throw ValidationError("--json and --bytes exclude each other.") }
+        if let bytes, !Self.isRange(bytes) {
+            throw ValidationError("--bytes is FIRST-LAST, FIRST- or -COUNT, as in 0-99.")
+        }
         if file == "" {
             throw ValidationError(
                 "--file has no name; without --file the value goes to standard output.")
         }
+    }
+
+    /// A node would answer a malformed range with the whole value.
+    private static func isRange(_ text: String) -> Bool {
+        guard let ends = text.wholeMatch(of: /([0-9]{0,18})-([0-9]{0,18})/) else { return false }
+        return text != "-" && Int(ends.1) ?? 0 <= Int(ends.2) ?? .max
     }
 
     func run() async throws {
@@ -112,11 +132,12 @@ struct GetCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         if json {
             let name = String(decoding: Base64.encodeForURL(key.bytes), as: UTF8.self)
             let target = server.target(
-                "entry", ["key_base64=\(name)", form.query, moment])
+                "entry", ["key_base64=\(name)", form.query, values.query, moment])
             return emit(try await server.call("GET", target, key: key, json: true).body)
         }
-        let target = server.target(ofKey: key.bytes, [moment])
-        let value = form.text(try await server.call("GET", target, key: key).body)
+        let target = server.target(ofKey: key.bytes, [moment, bytes == nil ? "" : "type=bytes"])
+        let range = bytes.map { [ClientHeader("range", "bytes=\($0)")] } ?? []
+        let value = form.text(try await server.call("GET", target, headers: range, key: key).body)
         if let file {
             let output = OutputFile(path: file)
             guard case .failure(let error) = output.write(value, until: server.deadline) else {
@@ -177,51 +198,14 @@ struct PutCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         let key = try form.key(key)
         var query = [form.query]
         if let ttl { query.append("ttl_seconds=\(try secondsToLive(ttl))") }
-        // A time-out that the user sets also limits the reading of the input. The default one does
-        // not, because a pipe may take any time.
-        let early = connection.rules.hasTimeout ? try connection.connect(to: Space.space) : nil
-        let bytes = try payload(until: early?.deadline)
-        let server = try early ?? connection.connect(to: Space.space)
+        let input = ValueInput(
+            value: value, form: form, command: "\(Space.space.group)put \(shellQuoted(self.key))")
+        let (bytes, server) = try input.read(for: connection, in: Space.space)
         let response = try await server.call(
             "PUT", server.target(ofKey: key.bytes, query),
             headers: condition.headers(ifAbsent: ifAbsent), body: bytes, changes: .key, key: key,
             json: json)
         try server.printWritten(response, json: json)
-    }
-
-    private func payload(
-        until deadline: ContinuousClock.Instant?
-    ) throws(CommandFailure) -> Bytes {
-        if let value, value != "-" { return try form.bytes(value, "the value") }
-        if value == nil, StandardStream.isInteractive(STDIN_FILENO) {
-            writeLine(
-                "Type the value, and Ctrl-D on a line of its own to end it.", to: STDERR_FILENO)
-        }
-        // In base64 and with line ends, a value of the largest size is no more than twice as long.
-        let limit = form.base64 ? Limits.valueBytes * 2 : Limits.valueBytes
-        switch readAll(STDIN_FILENO, limit: limit, until: deadline) {
-        case .success(let bytes):
-            guard form.base64 else { return bytes }
-            let text = bytes.withoutLineEnds
-            return try form.bytes(String(decoding: text, as: UTF8.self), "the value")
-        case .failure(SystemError(number: EFBIG)):
-            throw CommandFailure(
-                Diagnosis(
-                    .error, "value_too_large",
-                    "the value is larger than \(ByteSize(bytes: Limits.valueBytes))",
-                    advice: "split -b \(Limits.valueBytes) FILE   # and put each part"), .dataWrong)
-        case .failure(SystemError(number: ETIMEDOUT)):
-            throw CommandFailure(
-                Diagnosis(
-                    .error, "timeout", "standard input did not end in time; nothing is written",
-                    advice: "--timeout 60s"), .tryAgain)
-        case .failure(let error):
-            throw CommandFailure(
-                Diagnosis(
-                    .error, "input_unreadable", "standard input: \(error.reason)",
-                    advice: "martlet \(Space.space.group)put \(shellQuoted(self.key)) < FILE"),
-                .dataWrong)
-        }
     }
 }
 

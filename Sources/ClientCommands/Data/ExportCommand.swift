@@ -9,7 +9,7 @@ internal import ArgumentParser
 internal import Base
 internal import ClientCore
 internal import Glibc
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 
@@ -50,16 +50,19 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 
     @OptionGroup var moment: Space.Moment
     @OptionGroup var form: TextForm
+    @OptionGroup var values: ValueForm
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
+        try values.check(base64: form.base64)
         if cursor != nil, prefix != nil || after != nil || !moment.isNewest {
             throw ValidationError("--cursor excludes a prefix, --after and --at.")
         }
     }
 
     func run() async throws {
-        let server = try connection.connect(to: Space.space)
+        var server = try connection.connect(to: Space.space)
+        server.embedsValues = values.valueJson
         if let cursor {
             try check(cursor, at: server)
             return try await export(from: cursor, at: server)
@@ -72,6 +75,7 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         }
         let query = [
             "limit=\(Limits.entriesPerPageDefault)", try await moment.parameter(at: server),
+            values.query,
         ]
         let page = try await server.page(
             of: range, query.filter { !$0.isEmpty }.joined(separator: "&"))
@@ -107,7 +111,7 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
                     error.diagnosis?.code == ProblemCode.versionExpired.rawValue
                     ? server.keyCommand("export", because: "starts again with the current entries")
                     : server.keyCommand(
-                        "export --cursor \(cursor)",
+                        "export --cursor \(cursor)" + (values.valueJson ? " --value-json" : ""),
                         because: "prints the rest, to append to what is there")
                 throw failure
             }

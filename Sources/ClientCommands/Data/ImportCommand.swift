@@ -25,7 +25,8 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
                 An entry is {"key":"a","value":"1"}. Bytes that are not text are in
                 "key_base64" and "value_base64". With "expires_at":"2026-12-24T18:00:00Z" or
                 "ttl_seconds":60 it expires. Entries may be on lines or in a JSON array, and
-                the file may be UTF-8 or UTF-16, as it is or packed by gzip.
+                the file may be UTF-8 or UTF-16, as it is or packed by gzip. A value
+                that is JSON may be in "value_json".
 
                 A CSV or TSV file has a header with the columns key and value, unless
                 --key-column, --key-columns or --row-numbers gives each row a key. With

@@ -2,7 +2,7 @@
 internal import ArgumentParser
 internal import Base
 internal import ClientCore
-internal import HTTP
+internal import HTTPCore
 
 struct KeyRangeOptions: ParsableArguments {
     @Argument(help: "Only keys that begin with this text.") var prefix: String?

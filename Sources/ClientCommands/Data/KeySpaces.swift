@@ -6,7 +6,7 @@
 internal import ArgumentParser
 internal import Base
 internal import ClientCore
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 

@@ -17,6 +17,7 @@ struct KvCommand: ParsableCommand {
             """,
         subcommands: [
             GetCommand<VersionedOptions>.self, PutCommand<VersionedOptions>.self,
+            InsertCommand.self, PatchCommand.self,
             DeleteCommand<VersionedOptions>.self, ScanCommand<VersionedOptions>.self,
             CountCommand<VersionedOptions>.self, QueryCommand.self, ColumnsCommand.self,
             HistoryCommand.self, TouchCommand<VersionedOptions>.self,

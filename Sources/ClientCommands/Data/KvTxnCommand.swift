@@ -6,7 +6,7 @@ internal import ArgumentParser
 internal import Base
 internal import ClientCore
 internal import Glibc
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 
@@ -29,13 +29,17 @@ struct KvTxnCommand: AsyncParsableCommand {
     @Flag(help: "Print keys and values in base64.") var base64 = false
     @Flag(help: "Print an error as JSON too.") var json = false
     @OptionGroup var repetition: RepetitionOptions
+    @OptionGroup var values: ValueForm
     @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws { try values.check(base64: base64) }
 
     func run() async throws {
         var server = try connection.connect(to: .versioned)
+        server.embedsValues = values.valueJson
         server.repetition = repetition
         let request = ClientRequest(
-            "POST", server.target("txn", [base64 ? "encoding=base64" : ""]),
+            "POST", server.target("txn", [base64 ? "encoding=base64" : values.query]),
             headers: [ClientHeader("content-type", "application/json")],
             body: try body(at: server), timeout: server.timeout)
         var response = try await RepeatedWrite(request, at: server).send()
@@ -46,7 +50,7 @@ struct KvTxnCommand: AsyncParsableCommand {
             response = try await server.send(request, changes: .key)
         }
         let body = try server.success(response, changes: .key, json: json).body
-        let hasSucceeded = try AnswerObject(body, of: server.origin).flag("succeeded") != false
+        let hasSucceeded = try server.answer(body).flag("succeeded") != false
         emit(body, before: hasSucceeded ? .success : .no)
         guard hasSucceeded else { throw CommandFailure(.no) }
     }

@@ -4,7 +4,7 @@
 internal import API
 internal import Base
 internal import ClientCore
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 
@@ -103,7 +103,7 @@ extension NodeClient {
         bound("start_base64", range.start)
         if let end = range.end { bound("end_base64", end) }
         let response = try await call("GET", target("scan?\(query)"))
-        return try AnswerObject(response.body, of: origin)
+        return try answer(response.body)
     }
 
     /// Returns the response, whatever its status.

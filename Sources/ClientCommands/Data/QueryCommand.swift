@@ -4,7 +4,8 @@
 internal import ArgumentParser
 internal import Base
 internal import ClientCore
-internal import HTTP
+internal import HTTPCore
+internal import MartletClient
 internal import Rows
 internal import Settings
 internal import Terminal
@@ -12,7 +13,7 @@ internal import Terminal
 struct QueryCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "query",
-        abstract: "Filter, group and sum JSON values on the nodes. All are of one moment.",
+        abstract: "Filter, sort and sum JSON values on the nodes. All are of one moment.",
         discussion: """
             Each key is a row, and the members of its JSON object are the columns, beside
             _key and _version. The types are int64, decimal(p,s), decimal, float64, text,
@@ -21,6 +22,8 @@ struct QueryCommand: AsyncParsableCommand {
 
               martlet kv query users/ -c name:text,age:int64 --where age.ge.18
               martlet kv query users/ -c city:text --select _key --where city.is_null
+              martlet kv query posts/ -c likes:int64 --order-by likes.desc --limit 10 \\
+                --select _key,_value
               martlet kv query orders/ -c 'channel:text,amount:decimal(12,2)' \\
                 --group-by channel --aggregates count,sum.amount
             """)
@@ -33,16 +36,31 @@ struct QueryCommand: AsyncParsableCommand {
             "The members and their types, as in id:int64,city:text.", valueName: "list"))
     var columns: [String] = []
 
-    @Option(help: ArgumentHelp("Print only these columns. [all of --columns]", valueName: "list"))
+    @Option(
+        help: ArgumentHelp(
+            "Print only these columns; _value is the whole object. [all of --columns]",
+            valueName: "list"))
     var select: String?
 
     @Option(
         name: .customLong("where"),
         help: ArgumentHelp(
             "Only rows for which COLUMN.OP.CONSTANT is true, with eq, ne, lt, le, gt, ge, prefix, "
-                + "in (with commas), is_null or not_null. It may be repeated.",
+                + "contains, in (with commas), is_null or not_null. It may be repeated.",
             valueName: "condition"))
     var conditions: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            "Only rows for which at least one of these conditions is true. Repeat it for each.",
+            valueName: "condition"))
+    var whereAny: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            "Sort by these columns, as in likes.desc,name. Without groups it needs --limit.",
+            valueName: "list"))
+    var orderBy: [String] = []
 
     @Option(help: ArgumentHelp("Print a row for each value of these columns.", valueName: "list"))
     var groupBy: String?
@@ -64,22 +82,31 @@ struct QueryCommand: AsyncParsableCommand {
 
     func validate() throws {
         if let limit, limit < 1 { throw ValidationError("--limit is 1 or more.") }
-        if try query().isGrouped, limit != nil {
-            throw ValidationError("--limit does not go with --group-by and --aggregates.")
+        let query = try query()
+        if query.isGrouped, limit != nil, orderBy.isEmpty {
+            throw ValidationError(
+                "--limit does not go with --group-by and --aggregates, unless you add --order-by.")
+        }
+        if !query.isGrouped, !orderBy.isEmpty, limit ?? .max > Limits.sortedRowsPerQuery {
+            throw ValidationError(
+                "--order-by needs a --limit of at most \(Limits.sortedRowsPerQuery).")
         }
     }
 
     private func query() throws -> Query {
         var text = QueryText()
+        text.isInvalidNull = invalidNull
         text.selection = select.map { QueryText.names(in: Bytes($0.utf8)) }
         text.groupColumns = QueryText.names(in: Bytes((groupBy ?? "").utf8))
         for list in aggregates { text.add(aggregates: Bytes(list.utf8)) }
         do throws(QueryMistake) {
             for list in columns { try text.add(columns: Bytes(list.utf8)) }
             for condition in conditions { try text.add(condition: Bytes(condition.utf8)) }
+            for condition in whereAny { try text.add(alternative: Bytes(condition.utf8)) }
+            for list in orderBy { text.add(order: Bytes(list.utf8)) }
             return try Query(text)
         } catch {
-            let option = error.part == .groupColumns ? "group-by" : error.part.rawValue
+            let option = error.part.rawValue.replacing("_", with: "-")
             throw ValidationError("--\(option): \(error.detail)")
         }
     }
@@ -92,18 +119,12 @@ struct QueryCommand: AsyncParsableCommand {
         var cursor: Bytes?
         var missing: [Bytes]?
         repeat {
-            var json = JSONWriter()
-            json.beginObject()
-            try writeBounds(to: &json)
-            text.write(to: &json)
-            if invalidNull { json.member("invalid", "null") }
-            if let version { json.member("at", version) }
-            if let rest { json.member("limit", min(rest, Limits.versionsPerQueryStep)) }
-            if let cursor { json.member("cursor", cursor) }
-            json.endObject()
+            let request = try text.body(at: version, rest: rest, cursor: cursor) {
+                try writeBounds(to: &$0)
+            }
             let body = try await server.call(
                 "POST", target, headers: [ClientHeader("content-type", "application/json")],
-                body: json.bytes, json: output.isJSON
+                body: request, json: output.isJSON
             ).body
             guard let page = RowsAnswer(body) else {
                 throw CommandFailure(
@@ -151,48 +172,5 @@ struct QueryCommand: AsyncParsableCommand {
             guard let text = bound.text, !text.isEmpty else { continue }
             json.twin(bound.name, bound.twin, try form.bytes(text, "the \(bound.name)"))
         }
-    }
-}
-
-extension QueryText {
-    /// Writes the members of a request's body.
-    fileprivate func write(to json: inout JSONWriter) {
-        json.list("columns", columns) { json, column in
-            json.beginObject()
-            json.member("name", column.name)
-            json.member("type", column.type)
-            if let path = column.path { json.member("path", path) }
-            json.endObject()
-        }
-        if let selection { json.list("select", selection) { $0.string($1) } }
-        json.list("where", conditions) { json, condition in
-            json.beginObject()
-            json.member("column", condition.column)
-            json.member("op", condition.operation)
-            if condition.operation == "in" {
-                json.list("values", condition.constants) { $0.string($1) }
-            } else if let constant = condition.constants.first {
-                json.member("value", constant)
-            }
-            json.endObject()
-        }
-        json.list("group_by", groupColumns) { $0.string($1) }
-        json.list("aggregates", aggregates) { json, aggregate in
-            json.beginObject()
-            json.member("op", aggregate.operation)
-            if let column = aggregate.column { json.member("column", column) }
-            json.endObject()
-        }
-    }
-}
-
-extension JSONWriter {
-    fileprivate mutating func list<Element>(
-        _ name: StaticString, _ elements: [Element], _ write: (inout JSONWriter, Element) -> Void
-    ) {
-        self.name(name)
-        beginArray()
-        for element in elements { write(&self, element) }
-        endArray()
     }
 }

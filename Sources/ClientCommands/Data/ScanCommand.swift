@@ -9,7 +9,7 @@ internal import ArgumentParser
 internal import Base
 internal import ClientCore
 internal import Glibc
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 
@@ -49,19 +49,25 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
     @OptionGroup var moment: Space.Moment
     @OptionGroup var form: TextForm
     @OptionGroup var output: OutputOptions
+    @OptionGroup var values: ValueForm
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
+        try values.check(base64: form.base64)
+        if values.valueJson, !output.isDocument {
+            throw ValidationError("--value-json needs --json or --output yaml.")
+        }
         if delimiter == "" { throw ValidationError("--delimiter has at least one byte.") }
         if let limit, limit < 1 { throw ValidationError("--limit is 1 or more.") }
     }
 
     func run() async throws {
-        let server = try connection.connect(to: Space.space)
+        var server = try connection.connect(to: Space.space)
+        server.embedsValues = values.valueJson
         var query = try range.parameters(form) + [form.parameter("delimiter", delimiter)]
         if keys { query.append("keys_only=true") }
         if reverse { query.append("reverse=true") }
-        query += [form.query, try await moment.parameter(at: server)]
+        query += [form.query, values.query, try await moment.parameter(at: server)]
         let table = ScanTable(
             hasValues: !keys, isReversed: reverse, isBase64: form.base64,
             isAligned: output.isAligned)
@@ -73,7 +79,7 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             if let cursor { parameters.append("cursor=\(percentEncoded(cursor))") }
             let target = server.target("scan", parameters)
             let body = try await server.call("GET", target, json: output.isJSON).body
-            let answer = try AnswerObject(body, of: server.origin)
+            let answer = try server.answer(body)
             let entries = answer.objects("entries")
             let folders = answer.objects("common_prefixes")
             if output.isDocument {

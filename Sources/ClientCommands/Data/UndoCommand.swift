@@ -7,7 +7,7 @@ internal import ArgumentParser
 internal import Base
 internal import ClientCore
 internal import Glibc
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 

@@ -1,7 +1,7 @@
 /// Reads `/v1/load`, and writes its counts as rates.
 internal import Base
 internal import ClientCore
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 

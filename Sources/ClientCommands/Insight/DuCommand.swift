@@ -4,7 +4,7 @@
 internal import ArgumentParser
 internal import Base
 internal import ClientCore
-internal import HTTP
+internal import HTTPCore
 internal import Placement
 internal import Settings
 internal import Terminal

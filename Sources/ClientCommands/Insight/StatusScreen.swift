@@ -1,7 +1,7 @@
 /// What `martlet status` prints on a terminal: the node, the load and the stores on one screen.
 internal import Base
 internal import ClientCore
-internal import HTTP
+internal import HTTPCore
 internal import Replication
 internal import Settings
 internal import Terminal

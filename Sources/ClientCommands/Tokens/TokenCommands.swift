@@ -3,7 +3,8 @@ internal import ArgumentParser
 internal import Base
 internal import ClientCore
 internal import Glibc
-internal import HTTP
+internal import HTTPCore
+internal import MartletClient
 internal import RocksStorage
 internal import Settings
 internal import Terminal

@@ -8,6 +8,7 @@ internal import Base
 internal import ClientCore
 internal import Glibc
 internal import HTTP
+internal import MartletClient
 internal import Settings
 internal import Terminal
 

@@ -4,7 +4,8 @@
 /// request until the key changes or its value is due to expire.
 internal import Base
 internal import ClientCore
-internal import HTTP
+internal import HTTPCore
+internal import MartletClient
 internal import Settings
 internal import Terminal
 

@@ -6,7 +6,7 @@ internal import ArgumentParser
 internal import Base
 internal import ClientCore
 internal import Glibc
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 
@@ -54,9 +54,11 @@ struct WatchCommand: AsyncParsableCommand {
     @Flag(help: .private) var guarded = false
 
     @OptionGroup var form: TextForm
+    @OptionGroup var values: ValueForm
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
+        try values.check(base64: form.base64)
         if initial, since != nil {
             throw ValidationError("--initial and --since exclude each other.")
         }
@@ -72,10 +74,11 @@ struct WatchCommand: AsyncParsableCommand {
         if exec != nil, !guarded, !keepDaemons { try await runUnderGuard() }
         signal(SIGPIPE, SIG_IGN)
         var server = try connection.connect(to: .versioned)
+        server.embedsValues = values.valueJson
         server.momentOption = "--since"
         if let key { _ = try form.key(key) }
         let bounds = try range.parameters(form) + [form.parameter("key", key)]
-        let query = bounds + [keys ? "keys_only=true" : "", form.query]
+        let query = bounds + [keys ? "keys_only=true" : "", form.query, values.query]
         var version = try await since?.version(at: server)
         if initial {
             var state = InitialState(query, isOneKey: key != nil, hasValues: !keys, at: server)

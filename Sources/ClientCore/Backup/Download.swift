@@ -4,7 +4,8 @@
 /// the rest behind that block, so its output is one valid file, also in a pipe.
 package import API
 internal import Base
-internal import HTTP
+internal import HTTPCore
+internal import MartletClient
 internal import Settings
 internal import Terminal
 
@@ -43,13 +44,18 @@ package struct Download {
     }
 
     private mutating func receiveRest(_ failover: inout Failover) async throws(CommandFailure) {
-        let request = ClientRequest("GET", server.target("backup", query))
-        var response = try await ResponseReader(request, at: server)
-        try await response.requireSuccess()
+        let request = ClientRequest("GET", server.target("backup", query), timeout: server.timeout)
+        var response = try await server.stream(request)
+        let refusal: ClientResponse?
+        do { refusal = try await response.refusal() } catch { throw await server.explain(error) }
+        if let refusal { throw ServerProblem(refusal).failure(of: server, json: false) }
         var unwritten = Bytes()
         while !reader.checked.isComplete {
             let before = reader.checked.byteCount
-            let bytes = try await response.nextBytes()
+            let bytes: Bytes?
+            do { bytes = try await response.nextBytes() } catch {
+                throw await server.explain(error)
+            }
             unwritten += bytes ?? []
             let damage = take(bytes)
             let count = reader.checked.byteCount - before

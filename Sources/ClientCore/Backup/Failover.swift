@@ -3,7 +3,8 @@
 /// A command that has never reached its cluster fails as soon as it has asked each node. One that
 /// has made progress outlasts a restart or an election.
 internal import Glibc
-internal import HTTP
+internal import HTTPCore
+internal import MartletClient
 internal import Settings
 internal import Terminal
 

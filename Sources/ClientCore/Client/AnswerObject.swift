@@ -1,7 +1,7 @@
 /// A parsed JSON response. Its members keep the server's order, in which commands print them.
 package import API
 package import Base
-package import HTTP
+package import HTTPCore
 internal import Settings
 package import Terminal
 
@@ -104,6 +104,8 @@ package struct AnswerObject {
         var object = JSONObject()
         for member in members {
             switch member.value {
+            case .text(let bytes) where member.name == QuotedValues.name:
+                object.addRaw(member.name, String(decoding: bytes, as: UTF8.self))
             case .text(let bytes): object.add(member.name, String(decoding: bytes, as: UTF8.self))
             case .boolean(let flag): object.add(member.name, flag)
             case .number, .list, .object, .other: break

@@ -1,7 +1,7 @@
 /// The options that say which nodes a command asks, and how.
 package import ArgumentParser
 internal import Base
-package import HTTP
+package import HTTPCore
 internal import Settings
 internal import Terminal
 

@@ -1,6 +1,6 @@
 /// What a client does and suggests in its key space, and its hints about the other one.
-internal import Base
-package import HTTP
+package import Base
+package import HTTPCore
 internal import Settings
 internal import Terminal
 
@@ -20,8 +20,15 @@ extension NodeClient {
         async throws(CommandFailure) -> AnswerObject
     {
         let place = String(decoding: PercentCoding.encode(Bytes(cursor.utf8)), as: UTF8.self)
-        let response = try await call("GET", target("scan?cursor=\(place)&limit=\(limit)"))
-        return try AnswerObject(response.body, of: origin)
+        let query = ["cursor=\(place)", "limit=\(limit)", embedsValues ? "encoding=json" : ""]
+        return try answer(try await call("GET", target("scan", query)).body)
+    }
+
+    /// Parses a response with entries. A `value_json` in the result is a string with its text.
+    package func answer(_ body: Bytes) throws(CommandFailure) -> AnswerObject {
+        let levels = QuotedValues.responseLevels
+        return try AnswerObject(
+            embedsValues ? QuotedValues.quoted(in: body, levels: levels) : body, of: origin)
     }
 
     /// Prints the answer of a write: in the versioned space also without `json`, because a later

@@ -5,7 +5,8 @@
 internal import API
 package import Base
 internal import Glibc
-package import HTTP
+package import HTTPCore
+package import MartletClient
 package import Replication
 internal import Settings
 internal import Terminal
@@ -24,6 +25,8 @@ package struct NodeClient {
     package var space = KeyRoutes.raw
     /// The version that a read asks for; nil for the newest state.
     package var readVersion: String?
+    /// Whether the command requests its entries with `encoding=json`.
+    package var embedsValues = false
     /// The option that takes an earlier time, for advice.
     package var momentOption = "--at"
     /// A store that could take over the leadership, if one is known.
@@ -47,13 +50,13 @@ package struct NodeClient {
         try rules.trusted.check()
         asked = url
         self.rules = rules
-        let text = url ?? ClientFile.value(of: .url) ?? "http://127.0.0.1:7171"
+        let text = url ?? ClientFile.value(of: .url) ?? NodeAddresses.urlDefault
         var options = ClientOptions()
         options.connectTimeout = min(timeout, NodeClient.connectTimeoutMax)
         options.trust = rules.trusted.trust
         options.authorization = try rules.token.authorization()
         do throws(ClientError) {
-            let origins = try Self.origins(text)
+            let origins = try NodeAddresses.origins(in: text)
             nodes = NodeAddresses(
                 origins.prefix(isAboutOneNode ? 1 : origins.count).map {
                     HTTPClient($0, options: options)
@@ -65,19 +68,6 @@ package struct NodeClient {
                 url == nil ? .configuration : .usage)
         }
         deadline = .now + timeout
-    }
-
-    /// The addresses in a list with commas. Spaces and a comma at the end do not matter.
-    private static func origins(_ list: String) throws(ClientError) -> [Origin] {
-        // A password may contain a comma, and its first part would then be shown as a port.
-        if list.contains("@") { _ = try Origin.parse(list) }
-        var texts = list.split(separator: ",").map { item in
-            String(item.drop { $0 == " " }.prefix { $0 != " " })
-        }.filter { !$0.isEmpty }
-        if texts.isEmpty { texts = [""] }
-        var origins: [Origin] = []
-        for text in texts { origins.append(try Origin.parse(base: text)) }
-        return origins
     }
 
     /// The node that answered last, or the one to be asked first.
@@ -94,8 +84,7 @@ package struct NodeClient {
 
     /// A route with a query, whose parameters may be empty.
     package func target(_ route: String, _ query: [String]) -> Bytes {
-        let parameters = query.filter { !$0.isEmpty }.joined(separator: "&")
-        return target(parameters.isEmpty ? route : "\(route)?\(parameters)")
+        requestTarget("\(space.path)/\(route)", query)
     }
 
     /// The route of one key.
@@ -127,9 +116,35 @@ package struct NodeClient {
     package func send(
         _ request: ClientRequest, changes: Change
     ) async throws(CommandFailure) -> ClientResponse {
-        try await nodes.send(withTimeout(request), isWrite: changes != .nothing) {
-            await explain($0, changes: changes)
+        var failures: [CommandFailure] = []
+        do throws(ClientError) {
+            return try await nodes.send(withTimeout(request), isWrite: changes != .nothing) {
+                failures.append(await explain($0, changes: changes))
+            }
+        } catch {
+            throw Self.summary(failures)
         }
+    }
+
+    /// Sends a request that changes nothing, and whose response is read while it arrives.
+    func stream(_ request: ClientRequest) async throws(CommandFailure) -> ResponseReader {
+        var failures: [CommandFailure] = []
+        do throws(ClientError) {
+            return try await nodes.stream(withTimeout(request)) {
+                failures.append(await explain($0))
+            }
+        } catch {
+            throw Self.summary(failures)
+        }
+    }
+
+    /// The last failure, with the facts of all.
+    private static func summary(_ failures: [CommandFailure]) -> CommandFailure {
+        var failure = failures[failures.count - 1]
+        guard failures.count > 1 else { return failure }
+        let facts = failures.compactMap { $0.diagnosis?.fact }
+        failure.diagnosis?.fact = "none of the nodes answers: " + facts.joined(separator: "; ")
+        return failure
     }
 
     /// Tells the node to work on a request for as long as the user waits, if that is longer than
@@ -207,7 +222,7 @@ package struct NodeClient {
             return CommandFailure(Diagnosis(.error, code, fact, advice: advice), status)
         }
         switch error {
-        case .invalidURL: return ended("invalid_url", .configuration, ReverseProxy.pathAdvice)
+        case .invalidURL: return ended("invalid_url", .configuration, Self.pathAdvice)
         case .peerSpeaksTLS:
             return ended(
                 "unreachable", .unreachable, "--url https://\(authority)\(origin.basePath)")
@@ -247,6 +262,10 @@ package struct NodeClient {
             : "martlet doctor   # says what martlet serve would serve here; or --url, if a node "
                 + "listens elsewhere"
     }
+
+    private static let pathAdvice =
+        "--url of the node itself; or let the proxy pass paths on unchanged, "
+        + "in nginx from $request_uri"
 
     /// A read that shows the old value does not prove that the write has failed.
     static let lateWriteAdvice =

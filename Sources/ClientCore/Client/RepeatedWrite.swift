@@ -1,13 +1,8 @@
-/// A write of versioned keys with an `Idempotency-Key`, which is repeated until its outcome is
-/// known. It takes effect once, whichever nodes receive it.
-///
-/// A refused repetition proves nothing. History: (1) a write committed and its response was lost,
-/// (2) the repetition got 503 during the election, (3) the command reported "try again", and the
-/// user's second increment counted twice.
-internal import API
+/// A command's write of versioned keys, which is repeated until its outcome is known.
 package import ArgumentParser
 internal import Base
-package import HTTP
+package import HTTPCore
+internal import MartletClient
 internal import Settings
 
 /// The option of the commands whose second run would change the data again.
@@ -29,41 +24,29 @@ package struct RepetitionOptions: ParsableArguments {
 }
 
 package struct RepeatedWrite {
-    private let name: String
     private let server: NodeClient
-    private var request: ClientRequest
+    private let write: KeyedWrite
 
     package init(_ request: ClientRequest, at server: NodeClient) {
         self.server = server
-        self.request = request
-        let random = (0..<16).map { _ in UInt8.random(in: .min ... .max) }
-        let text = String(decoding: Base64.encodeForURL(random), as: UTF8.self)
-        name = server.repetition?.idempotencyKey ?? "martlet-\(text)"
-        self.request.headers.append(ClientHeader("idempotency-key", name))
+        write = KeyedWrite(server.withTimeout(request), name: server.repetition?.idempotencyKey)
     }
 
     /// Returns the response, whatever its status. The repetitions get one more timeout in total.
     package func send() async throws(CommandFailure) -> ClientResponse {
-        var unknown = await attempt(request)
-        guard Self.isUnknown(unknown) else { return try unknown.get() }
-        var pauses = RetryPauses(within: server.timeout)
-        var repetition = request
-        while await pauses.wait() {
-            server.nodes.moveOn()
-            // A node that hangs leaves time for the others.
-            repetition.timeout = min(pauses.remaining, server.timeout / server.nodes.count)
-            guard case .success(let response) = await attempt(repetition) else { continue }
-            if Self.isOutcome(response) { return response }
-            // This response contains the id under which the outcome can be asked for later.
-            if Self.isUnknown(.success(response)) { unknown = .success(response) }
-        }
-        if server.repetition != nil, case .failure(var failure) = unknown {
+        let first = await attempt(write.request)
+        guard Self.isUnknown(first) else { return try first.get() }
+        let (nodes, limit) = (server.nodes, server.timeout)
+        let settled = await write.settle(
+            at: nodes, within: limit, attemptLimit: limit / nodes.count)
+        if let settled { return settled }
+        if server.repetition != nil, case .failure(var failure) = first {
             failure.diagnosis?.advice =
-                "--idempotency-key \(shellQuoted(name))   "
+                "--idempotency-key \(shellQuoted(write.name))   "
                 + "# with this, a second run cannot write twice"
             throw failure
         }
-        return try unknown.get()
+        return try first.get()
     }
 
     private func attempt(_ request: ClientRequest) async -> Result<ClientResponse, CommandFailure> {
@@ -79,34 +62,5 @@ package struct RepeatedWrite {
         case .success(let response): ServerProblem(response).exitStatus == .outcomeUnknown
         case .failure(let failure): failure.status == .outcomeUnknown
         }
-    }
-
-    /// Whether the transaction was decided: it has committed, or its failure is recorded.
-    private static func isOutcome(_ response: ClientResponse) -> Bool {
-        let recorded: [ProblemCode] = [
-            .preconditionFailed, .keyNotFound, .notANumber, .numberOverflow,
-        ]
-        return (200..<300).contains(response.status) || response["martlet-replayed"] != nil
-            || recorded.map(\.rawValue).contains(ServerProblem(response).code ?? "")
-    }
-}
-
-/// The growing pauses between the attempts of one request.
-package struct RetryPauses {
-    private let end: ContinuousClock.Instant
-    private var pause = Duration.milliseconds(100)
-
-    private static let pauseMax = Duration.seconds(1)
-
-    package init(within limit: Duration) { end = .now + limit }
-
-    var remaining: Duration { max(end - .now, .milliseconds(1)) }
-
-    /// Waits before the next attempt. Returns false if there is no time for one.
-    package mutating func wait() async -> Bool {
-        guard pause < remaining else { return false }
-        do { try await Task.sleep(for: pause) } catch { return false }
-        pause = min(pause * 2, Self.pauseMax)
-        return true
     }
 }

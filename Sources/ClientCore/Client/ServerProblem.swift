@@ -1,7 +1,7 @@
 /// Converts an error response to a message, a suggested command and an exit status.
 internal import API
 internal import Base
-package import HTTP
+package import HTTPCore
 package import Settings
 internal import Terminal
 
@@ -144,7 +144,7 @@ package struct ServerProblem {
     /// - Parameter status: the HTTP status, which also classifies codes of newer nodes.
     static func exitStatus(of code: String, status: Int) -> ExitStatus {
         switch ProblemCode(rawValue: code) {
-        case .keyNotFound, .tokenNotFound, .preconditionFailed: .no
+        case .keyNotFound, .tokenNotFound, .preconditionFailed, .patchFailed: .no
         case .diskFull: .disk
         case .outcomeUnknown: .outcomeUnknown
         case .changeInProgress, .notLeader: .tryAgain

@@ -15,7 +15,8 @@ struct ImportDocuments {
     private var pages = ImportedPages()
 
     private static let names = [
-        "key", "key_base64", "value", "value_base64", "expires_at", "ttl_seconds",
+        "key", "key_base64", "value", "value_base64", QuotedValues.name, "expires_at",
+        "ttl_seconds",
     ]
     /// Further members that `martlet get --json` prints.
     private static let ignoredNames = ["etag", "version", "staleness_ms"]
@@ -74,6 +75,7 @@ struct ImportDocuments {
         if let object = try? AnswerObject(text), object.hasText("key"), object.hasText("value") {
             return object
         }
+        let text = QuotedValues.quoted(in: text, levels: 1)
         let members = JSONText.members(of: text)?.map { name, value in
             let isValue = name.elementsEqual("value".utf8) && !"\"n".utf8.contains(value.bytes[0])
             let isKey = name.elementsEqual("key".utf8) && value.isNumber
@@ -96,7 +98,11 @@ struct ImportDocuments {
             guard let bytes = object.bytes(name) else { throw mistake.missing(name, in: object) }
             return bytes
         }
-        let (key, value) = (try bytes("key"), try bytes("value"))
+        let isEmbedded = object[QuotedValues.name] != nil
+        guard !isEmbedded || object["value"] ?? object["value_base64"] == nil else {
+            throw mistake.refused("it has both \"value_json\" and another value")
+        }
+        let (key, value) = (try bytes("key"), try bytes(isEmbedded ? QuotedValues.name : "value"))
         do throws(TimeMistake) {
             return ImportEntry(
                 key: key, value: value, expiry: try expiry(object), line: mistake.document.line)

@@ -4,7 +4,8 @@
 /// computed for each attempt and by the cluster's clock, so that a slow input, a retry or the clock
 /// of this machine does not move the expiry.
 internal import Base
-internal import HTTP
+internal import HTTPCore
+internal import MartletClient
 internal import Settings
 internal import Terminal
 

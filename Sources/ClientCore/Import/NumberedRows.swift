@@ -3,7 +3,7 @@
 /// Every file has a first row, so equal numbers do not mean the same row as equal keys do. A
 /// repeated import finds its own values, and continues.
 internal import Base
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 

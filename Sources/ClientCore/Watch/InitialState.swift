@@ -5,7 +5,7 @@
 /// is deleted, (3) a new snapshot lacks that key, and no event reports its deletion.
 internal import API
 package import Base
-internal import HTTP
+internal import HTTPCore
 internal import Settings
 internal import Terminal
 
@@ -52,7 +52,7 @@ package struct InitialState {
     private mutating func readPage() async throws(CommandFailure) -> [AnswerObject] {
         let position = cursor.map { "cursor=\(percentEncoded($0))" } ?? ""
         let response = try await server.call("GET", server.target("scan", query + [position]))
-        let page = try AnswerObject(response.body, of: server.origin)
+        let page = try server.answer(response.body)
         (version, cursor) = (page.text("version"), page.text("next_cursor"))
         return page.objects("entries")
     }
@@ -64,7 +64,7 @@ package struct InitialState {
         let response = try await server.exchange("GET", server.target("entry", parameters))
         if ServerProblem(response).code == ProblemCode.keyNotFound.rawValue { return [] }
         let body = try server.success(response, changes: .nothing).body
-        let members = try AnswerObject(body, of: server.origin).members
+        let members = try server.answer(body).members
         return [AnswerObject(members.filter { hasValues || !$0.name.hasPrefix("value") })]
     }
 }

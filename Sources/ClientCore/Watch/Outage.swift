@@ -2,6 +2,7 @@
 ///
 /// Before the first success each address gets one attempt, so that a wrong address is reported
 /// immediately. Later, failures that may pass are retried for ever, with one warning per outage.
+internal import MartletClient
 internal import Settings
 
 package struct Outage {

@@ -223,3 +223,15 @@ final class Connection: ChannelDuplexHandler {
         ExchangeID(slot: slot, generation: generation, stream: stream)
     }
 }
+
+extension TLSPeerCertificate {
+    /// The value that a request contains.
+    fileprivate var shown: ShownCertificate {
+        switch self {
+        case .unasked: .clear
+        case .absent: .none
+        case .rejected: .rejected
+        case .verified: .verified
+        }
+    }
+}

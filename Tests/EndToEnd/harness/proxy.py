@@ -55,7 +55,7 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(answer)
 
-    do_GET = do_PUT = do_POST = do_DELETE = forward
+    do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = forward
 
     def log_message(self, *_):
         """The requests would only lengthen the report of a failed test."""

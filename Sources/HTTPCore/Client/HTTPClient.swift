@@ -1,4 +1,4 @@
-/// Sends a request with one `async` call, for commands and tests.
+/// Sends a request with one `async` call, for the library, commands and tests.
 ///
 /// A client belongs to one origin and keeps its connections on one event loop: one for HTTP/2, and
 /// for HTTP/1.1 one per concurrent request, a few of which are kept for reuse. If the server closes
@@ -13,9 +13,11 @@ package final class HTTPClient: Sendable {
     package let origin: Origin
     private let loop: any EventLoop
     private let pool: NIOLoopBoundBox<ClientPool>
+    private let isCancellable: Bool
 
     package init(_ origin: Origin, options: ClientOptions = ClientOptions()) {
         self.origin = origin
+        isCancellable = options.isCancellable
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         self.loop = loop
         pool = .makeBoxSendingValue(
@@ -44,7 +46,15 @@ package final class HTTPClient: Sendable {
         of work: @escaping @Sendable () -> EventLoopFuture<Value>
     ) async throws(ClientError) -> Value {
         do {
-            return try await loop.flatSubmit(work).get()
+            guard isCancellable else { return try await loop.flatSubmit(work).get() }
+            if Task.isCancelled { throw ClientError.notProcessed(address: origin.authority) }
+            let promise = loop.makePromise(of: Value.self)
+            loop.flatSubmit(work).cascade(to: promise)
+            return try await withTaskCancellationHandler {
+                try await promise.futureResult.get()
+            } onCancel: {
+                promise.fail(ClientError.closed(address: origin.authority))
+            }
         } catch let error as ClientError {
             throw error
         } catch {
@@ -79,9 +89,6 @@ private final class ClientPool {
     private var opening: EventLoopFuture<NIOLoopBound<PooledConnection>>?
 
     private var tls: TLSContext?
-
-    /// Maximum number of idle HTTP/1.1 connections.
-    private static let idleConnections = 8
 
     init(origin: Origin, options: ClientOptions, loop: any EventLoop) {
         self.origin = origin
@@ -170,7 +177,7 @@ private final class ClientPool {
 
     private func finished(with connection: PooledConnection) {
         guard connection.isIdle, connection !== multiplexed else { return }
-        if !connection.isHTTP2, connection.isOpen, idle.count < Self.idleConnections {
+        if !connection.isHTTP2, connection.isOpen, idle.count < options.idleConnections {
             idle.append(connection)
         } else {
             connection.close()

@@ -4,15 +4,15 @@
 /// because the kernel takes them at once. Bytes that the kernel does not take go to the channel,
 /// and so do all later ones until its queue is empty.
 internal import Glibc
-internal import NIOCore
+package import NIOCore
 
-struct SocketOutput {
+package struct SocketOutput {
     /// nil if the channel has no socket, as in tests.
     private let socket: NIOBSDSocket.Handle?
     /// The channel has received bytes and may still have some queued.
-    private(set) var isBackedUp = false
+    package private(set) var isBackedUp = false
 
-    init(of channel: any Channel) {
+    package init(of channel: any Channel) {
         do {
             socket = try channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
                 of: NIOBSDSocket.Handle.self
@@ -23,7 +23,7 @@ struct SocketOutput {
     }
 
     /// - Returns: the number of bytes sent. The caller writes the others to the channel.
-    mutating func send(_ bytes: UnsafeRawBufferPointer, _ channel: any Channel) -> Int {
+    package mutating func send(_ bytes: UnsafeRawBufferPointer, _ channel: any Channel) -> Int {
         // After a socket is closed, a new connection may have its descriptor.
         guard !bytes.isEmpty else { return 0 }
         guard let socket, channel.isActive else {
@@ -40,7 +40,7 @@ struct SocketOutput {
     }
 
     /// Chooses whether closing the socket resets the connection, also if the process is killed.
-    func setResetsAtEnd(_ resets: Bool, _ channel: any Channel) {
+    package func setResetsAtEnd(_ resets: Bool, _ channel: any Channel) {
         guard let socket, channel.isActive else { return }
         var option = linger(l_onoff: resets ? 1 : 0, l_linger: 0)
         let size = socklen_t(MemoryLayout<linger>.size)
@@ -51,7 +51,7 @@ struct SocketOutput {
     private static let flags = CInt(MSG_NOSIGNAL)
 
     /// Bytes in the channel that the kernel has not taken.
-    static func bytesHeld(by channel: any Channel) -> Int {
+    package static func bytesHeld(by channel: any Channel) -> Int {
         do {
             return try channel.syncOptions?.getOption(.bufferedWritableBytes) ?? 0
         } catch {

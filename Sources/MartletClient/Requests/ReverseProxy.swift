@@ -1,13 +1,8 @@
-/// The two ways in which a reverse proxy between a command and its node could cause a wrong write.
-internal import API
+/// The two ways in which a reverse proxy between a client and its node could cause a wrong write.
 internal import Base
-internal import HTTP
+internal import HTTPCore
 
 enum ReverseProxy {
-    static let pathAdvice =
-        "--url of the node itself; or let the proxy pass paths on unchanged, "
-        + "in nginx from $request_uri"
-
     /// Refuses a key that the proxy would change. A proxy that removes its own part of the path
     /// usually normalises the rest, so that a write of `a//b` or `a/c/../b` would replace `a/b`.
     static func checkPath(of request: ClientRequest, at node: HTTPClient) async throws(ClientError)
@@ -40,7 +35,7 @@ enum ReverseProxy {
     /// user's second increment counted twice.
     static func checkOutcome(ofWrite response: ClientResponse) throws(ClientError) {
         guard response.status >= 500, response.status != 501,
-            response["content-type"] != ContentType.problem.rawValue
+            response["content-type"] != ClientResponse.problemType
         else { return }
         throw .malformedResponse(reason: "a proxy has sent status \(response.status) in its place")
     }

@@ -5,7 +5,6 @@
 /// after a large response (measured: 57 kB instead of 142 kB with memory BIOs). The BIO accepts
 /// every write, so OpenSSL never has to repeat one. This is a class because OpenSSL keeps a pointer
 /// to it.
-internal import API
 private import Base
 internal import COpenSSL
 package import NIOCore
@@ -59,7 +58,7 @@ package enum TLSFailure: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// Whether the other side rejected the certificate with an alert (RFC 8446 §6.2), recognised by
     /// OpenSSL's text.
-    var isRefusalOfCertificate: Bool {
+    package var isRefusalOfCertificate: Bool {
         guard case .protocolError(let reason) = self, reason.contains(" alert ") else {
             return false
         }
@@ -75,16 +74,6 @@ package enum TLSPeerCertificate: Hashable, Sendable {
     /// The certificate has an unknown authority, is expired, is for another purpose, or similar.
     case rejected(String)
     case verified
-
-    /// The value that a request contains.
-    var shown: ShownCertificate {
-        switch self {
-        case .unasked: .clear
-        case .absent: .none
-        case .rejected: .rejected
-        case .verified: .verified
-        }
-    }
 }
 
 package final class TLSSession {

@@ -5,10 +5,10 @@
 /// sockets, it would occupy the port while it runs or hangs: the node could not restart, and
 /// clients and peers would wait for responses that never come.
 internal import Glibc
-internal import NIOCore
+package import NIOCore
 
 extension Channel {
-    func closeOnExec() throws {
+    package func closeOnExec() throws {
         try pipeline.syncOperations.withUnsafeTransportIfAvailable {
             (descriptor: NIOBSDSocket.Handle) in
             guard fcntl(descriptor, F_SETFD, FD_CLOEXEC) == 0 else {

@@ -1,5 +1,5 @@
 /// Whether an address belongs to this machine.
-internal import NIOCore
+package import NIOCore
 
 extension SocketAddress {
     /// True for 127.0.0.0/8, ::1, IPv4-mapped loopback addresses and Unix domain sockets.

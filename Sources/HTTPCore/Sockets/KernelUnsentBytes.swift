@@ -4,10 +4,10 @@
 /// Mbit/s between stores, megabytes of entries waited in the kernel, (2) a heartbeat behind them
 /// arrived seconds later, (3) the followers started an election at each large write.
 internal import Glibc
-internal import NIOCore
+package import NIOCore
 
 extension ChannelOption where Self == ChannelOptions.Types.SocketOption {
-    static var kernelUnsentBytes: Self {
+    package static var kernelUnsentBytes: Self {
         Self(level: .tcp, name: NIOBSDSocket.Option(rawValue: TCP_NOTSENT_LOWAT))
     }
 }

@@ -92,6 +92,11 @@ package struct ClientOptions: Sendable {
     package var responseTimeout = Duration.seconds(30)
     /// Maximum size of a response body. A larger one fails the exchange.
     package var responseBytesMax = 64 << 20
+    /// Maximum number of HTTP/1.1 connections that are kept for reuse.
+    package var idleConnections = 8
+    /// Whether a cancelled task stops waiting for its response. The request itself continues until
+    /// its timeout, so that its connection can be used again.
+    package var isCancellable = false
 
     package init(version: Version = .automatic, trust: TLSContext.Trust = .system) {
         self.version = version

@@ -1,0 +1,101 @@
+/// The reads of keys and ranges. With `at` they see the state of that version.
+internal import Base
+internal import HTTPCore
+
+extension Client {
+    /// The current version. All reads with it as `at` see the same state.
+    public func version() async throws -> Version {
+        try required(try await pool.read("/v1/version").number("version"))
+    }
+
+    /// Returns the entry of a key, or nil if it has no value.
+    public func get(_ key: any MartletKey, at version: Version? = nil) async throws -> Entry? {
+        do {
+            let query = [parameter("key", bytes: key.keyBytes), parameter("at", version)]
+            return try Entry(try await pool.read("/v1/entry", query))
+        } catch let error as MartletError where error.code == "key_not_found" {
+            return nil
+        }
+    }
+
+    /// Returns the entry of each key or nil, in the order of the keys and from one version.
+    public func getMany(_ keys: [any MartletKey], at version: Version? = nil) async throws
+        -> [Entry?]
+    {
+        if keys.isEmpty { return [] }
+        if keys.count == 1 { return [try await get(keys[0], at: version)] }
+        let version = if let version { version } else { try await self.version() }
+        var found: [Entry?] = []
+        while found.count < keys.count {
+            let gets = keys[found.count...].prefix(Limits.entriesPerPageDefault)
+            let body = SentObject().with("ops", list: gets.map { Operation.get($0).fields })
+            let request = ClientRequest(post: "/v1/batch", [parameter("at", version)], body.json)
+            let results = try await pool.read(request).objects("results")
+            for result in results.prefix(gets.count).prefix(while: { $0.flag("ok") == true }) {
+                found.append(try result.object("entry").map { try Entry($0) })
+            }
+            // The response was full, or a region has failed. A single read is repeated, and reports
+            // its error, like any other request.
+            if found.count < gets.endIndex {
+                found.append(try await get(keys[found.count], at: version))
+            }
+        }
+        return found
+    }
+
+    /// The entries of a range in the order of their keys, all from one version.
+    public func scan(
+        _ keys: Keys = .all, limit: Int? = nil, reverse: Bool = false, keysOnly: Bool = false,
+        at version: Version? = nil
+    ) -> Pages<Entry> {
+        let query =
+            keys.parameters + [
+                "reverse=\(reverse)", "keys_only=\(keysOnly)", parameter("at", version),
+            ]
+        return Pages(limit: limit) { [pool] cursor, rest in
+            let limit = min(rest ?? .max, Limits.entriesPerPageDefault)
+            let page = try await pool.read(
+                "/v1/scan", query + ["limit=\(limit)", parameter("cursor", cursor)])
+            return (try page.objects("entries").map { try Entry($0) }, page.text("next_cursor"))
+        }
+    }
+
+    /// The elements of a scan or a query. Each iteration requests them anew, one page at a time.
+    public struct Pages<Element: Sendable>: AsyncSequence, Sendable {
+        let limit: Int?
+        /// Returns a page of at most `rest` elements, and the cursor of the next one.
+        let fetch: @Sendable (_ cursor: String?, _ rest: Int?) async throws -> ([Element], String?)
+
+        public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(self) }
+
+        /// Reads all elements into an array.
+        public func collect() async throws -> [Element] {
+            var elements: [Element] = []
+            for try await element in self { elements.append(element) }
+            return elements
+        }
+
+        public struct AsyncIterator: AsyncIteratorProtocol {
+            private let pages: Pages
+            private var fetched: ArraySlice<Element> = []
+            private var cursor: String?
+            /// The number of elements that may still be fetched; nil for all.
+            private var rest: Int?
+
+            init(_ pages: Pages) {
+                self.pages = pages
+                rest = pages.limit
+            }
+
+            @concurrent public mutating func next() async throws -> Element? {
+                // Only a missing cursor marks the last page, and not an empty one.
+                while fetched.isEmpty, rest != 0 {
+                    let (elements, next) = try await pages.fetch(cursor, rest)
+                    (fetched, cursor) = (elements[...], next)
+                    rest = next == nil ? 0 : rest.map { $0 - elements.count }
+                }
+                return fetched.popFirst()
+            }
+        }
+    }
+}

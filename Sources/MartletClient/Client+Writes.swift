@@ -1,0 +1,137 @@
+/// The writes. Each is one transaction with an `Idempotency-Key`, so it takes effect once, and no
+/// key is in a path, where a proxy could change it.
+internal import Base
+internal import HTTPCore
+
+extension Client {
+    /// Stores a value, and returns its version. Without `ttl` it never expires.
+    @discardableResult
+    public func put(
+        _ key: any MartletKey, _ value: any Encodable, ttl: Duration? = nil,
+        ifVersion: Version? = nil, ifAbsent: Bool = false
+    ) async throws -> Version {
+        let conditions = Self.conditions(key, ifVersion) + (ifAbsent ? [.absent(key)] : [])
+        return try await write(.put(key, value, ttl: ttl), if: conditions).version
+    }
+
+    /// Deletes a key, if it has a value.
+    @discardableResult
+    public func delete(_ key: any MartletKey, ifVersion: Version? = nil) async throws -> Version {
+        try await write(.delete(key), if: Self.conditions(key, ifVersion)).version
+    }
+
+    /// Stores a value under a new key. The prefix ends with `/`, and later keys are greater.
+    @discardableResult
+    public func insert(_ prefix: String, _ value: any Encodable, ttl: Duration? = nil) async throws
+        -> (key: String, version: Version)
+    {
+        let outcome = try await write(.insert(prefix, value, ttl: ttl))
+        let key = try required(outcome.results.first?.key)
+        return (String(decoding: key, as: UTF8.self), outcome.version)
+    }
+
+    /// Changes members of a JSON value; see `Operation.merge`.
+    @discardableResult
+    public func merge(
+        _ key: any MartletKey, _ patch: any Encodable, create: Bool = false, ttl: Duration? = nil,
+        ifVersion: Version? = nil
+    ) async throws -> Version {
+        let operation = try Operation.merge(key, patch, create: create, ttl: ttl)
+        return try await write(operation, if: Self.conditions(key, ifVersion)).version
+    }
+
+    /// Applies all steps to a JSON value, or none; see `Operation.patch`.
+    @discardableResult
+    public func patch(
+        _ key: any MartletKey, _ steps: [Step], create: Bool = false, ttl: Duration? = nil,
+        ifVersion: Version? = nil
+    ) async throws -> Version {
+        let operation = Operation.patch(key, steps, create: create, ttl: ttl)
+        return try await write(operation, if: Self.conditions(key, ifVersion)).version
+    }
+
+    /// Adds to a number, and returns the sum. A missing key counts as 0, and gets the `ttl`.
+    @discardableResult
+    public func increment(_ key: any MartletKey, by delta: Int = 1, ttl: Duration? = nil)
+        async throws -> Int
+    {
+        try required(try await write(.increment(key, by: delta, ttl: ttl)).results.first?.number)
+    }
+
+    /// Runs `then` if all comparisons hold, and `otherwise` if not, as one transaction.
+    /// - Parameter idempotencyKey: equal calls with this name take effect once within 24 hours,
+    ///   also from different processes.
+    @discardableResult
+    public func txn(
+        if comparisons: [Comparison] = [], then: [Operation] = [], otherwise: [Operation] = [],
+        idempotencyKey: String? = nil
+    ) async throws -> Outcome {
+        guard idempotencyKey?.isOneWord != false else {
+            throw MartletError(argument: "An idempotencyKey is ASCII without spaces, like a UUID.")
+        }
+        let request = Self.request(comparisons, then, otherwise)
+        guard (then + otherwise).contains(where: \.isWrite) else {
+            return try Outcome(try await pool.read(request))
+        }
+        return try await send(Write(pool.withTimeout(request), name: idempotencyKey))
+    }
+
+    /// Sends the write of an `outcome_unknown` again, so that it takes effect once. That needs the
+    /// same token, and works for 23 hours. Any other error is thrown again.
+    @discardableResult
+    public func `repeat`(_ error: MartletError) async throws -> Outcome {
+        guard let write = error.pending else { throw error }
+        do { return try await send(write, wasSent: true) } catch is CancellationError {
+            throw error
+        }
+    }
+
+    /// A transaction with all that its repetition needs.
+    final class Write: Sendable {
+        let keyed: KeyedWrite
+        /// Whether a false comparison is an error.
+        let mustSucceed: Bool
+
+        init(_ request: ClientRequest, name: String? = nil, mustSucceed: Bool = false) {
+            keyed = KeyedWrite(request, name: name)
+            self.mustSucceed = mustSucceed
+        }
+    }
+
+    func send(_ write: Write, wasSent: Bool = false) async throws -> Outcome {
+        do {
+            let body = try await pool.send(
+                write.keyed.request, .keyed(write.keyed, wasSent: wasSent)
+            ).body
+            // A success that cannot be read may still have come from a node.
+            guard let outcome = try? Outcome(required(ReceivedObject(body))) else {
+                throw MartletError.unknownOutcome(after: .foreignResponse, isRepeatable: true)
+            }
+            guard write.mustSucceed, !outcome.succeeded else { return outcome }
+            throw MartletError(
+                "precondition_failed", "The key has another version. Read it again.", status: 412)
+        } catch var error as MartletError where error.code == "outcome_unknown" {
+            error.pending = write
+            throw error
+        }
+    }
+
+    private func write(_ operation: Operation, if conditions: [Comparison] = []) async throws
+        -> Outcome
+    {
+        let request = pool.withTimeout(Self.request(conditions, [operation], []))
+        return try await send(Write(request, mustSucceed: true))
+    }
+
+    private static func conditions(_ key: any MartletKey, _ version: Version?) -> [Comparison] {
+        version.map { [.version(key, $0)] } ?? []
+    }
+
+    private static func request(
+        _ comparisons: [Comparison], _ then: [Operation], _ otherwise: [Operation]
+    ) -> ClientRequest {
+        let body = SentObject().with("compare", list: comparisons.map(\.fields))
+            .with("then", list: then.map(\.fields)).with("otherwise", list: otherwise.map(\.fields))
+        return ClientRequest(post: "/v1/txn", [], body.json)
+    }
+}

@@ -1,0 +1,82 @@
+/// The entry point of the library. The other public types are nested in `Client`, because programs
+/// have their own types with names such as `Entry` and `Transaction`.
+internal import Base
+private import FoundationEssentials
+internal import HTTPCore
+
+/// A client for the versioned keys of a cluster. All tasks of a program may share one.
+public struct Client: Sendable {
+    /// The number of a state of the cluster. Later states have greater ones.
+    public typealias Version = UInt64
+
+    let pool: NodePool
+
+    /// Checks the arguments. The first call connects.
+    /// - Parameters:
+    ///   - urls: the addresses of the nodes; by default `MARTLET_URL`, or `http://127.0.0.1:7171`.
+    ///   - token: the secret of a token; by default the content of `MARTLET_TOKEN_FILE`.
+    ///   - tlsCA: a PEM file of trusted authorities; by default `MARTLET_TLS_CA`, or the system's.
+    ///   - timeout: the time for a request with all its attempts.
+    public init(
+        _ urls: [String]? = nil, token: String? = nil, tlsCA: String? = nil,
+        timeout: Duration = .seconds(30)
+    ) throws {
+        guard timeout > .zero, timeout <= Limits.requestTimeoutMax else {
+            throw MartletError(
+                argument: "The timeout must be positive, and at most \(Limits.requestTimeoutMax).")
+        }
+        let environment = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
+        var options = ClientOptions()
+        if let token = try token ?? environment["MARTLET_TOKEN_FILE"].map(Self.secret(inFile:)) {
+            let words = token.split(whereSeparator: \.isWhitespace)
+            guard words.count == 1, String(words[0]).isOneWord else {
+                throw MartletError(argument: "The token must be one word of ASCII: its secret.")
+            }
+            options.authorization = "Bearer \(words[0])"
+        }
+        if let path = tlsCA ?? environment["MARTLET_TLS_CA"] {
+            options.trust = .authorities(path: path)
+            do { _ = try options.makeTLSContext() } catch {
+                throw MartletError(argument: "\(error). tlsCA must name a file in PEM form.")
+            }
+        }
+        let list = urls?.joined(separator: ",") ?? environment["MARTLET_URL"]
+        do {
+            let origins = try NodeAddresses.origins(in: list ?? NodeAddresses.urlDefault)
+            pool = NodePool(origins, options: options, timeout: timeout)
+        } catch {
+            throw MartletError(error)
+        }
+    }
+
+    private static func secret(inFile path: String) throws -> String {
+        do { return try String(contentsOfFile: path, encoding: .utf8) } catch {
+            // The variable may contain the secret by mistake, so the message does not repeat it.
+            throw MartletError(argument: "MARTLET_TOKEN_FILE must name a readable file.")
+        }
+    }
+
+    /// Sends a request to any route, and returns the body of its response.
+    ///
+    /// Methods other than GET and HEAD are not repeated after a lost response.
+    /// - Parameters:
+    ///   - path: a percent-encoded path, such as `/v1/stores`.
+    ///   - body: encoded like a value, and sent as `application/json`.
+    @discardableResult
+    public func request(
+        _ method: String, _ path: String, query: KeyValuePairs<String, String> = [:],
+        body: (any Encodable)? = nil
+    ) async throws -> Document {
+        guard method.isOneWord, path.isOneWord, path.hasPrefix("/"), !path.contains("?") else {
+            throw MartletError(
+                argument: "Give a method such as GET, and a percent-encoded path such as "
+                    + "/v1/stores. Parameters belong into query.")
+        }
+        let request = ClientRequest(
+            method, requestTarget(path, query.map { parameter($0, $1) }),
+            headers: body == nil ? [] : [ClientHeader("content-type", "application/json")],
+            body: try body.map(ValueCoding.stored))
+        let kind: NodePool.Kind = ["GET", "HEAD"].contains(method) ? .read : .plainWrite
+        return Document(bytes: try await pool.send(pool.withTimeout(request), kind).body)
+    }
+}

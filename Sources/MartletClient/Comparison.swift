@@ -1,0 +1,59 @@
+/// The conditions of `Client.txn`.
+internal import Base
+
+extension Client {
+    /// How a stored value relates to a constant. The names are those of the HTTP API.
+    public enum Relation: String, Sendable {
+        case eq, ne, lt, le, gt, ge, contains
+    }
+
+    public struct Comparison: Sendable {
+        let fields: SentObject
+
+        private init(_ key: any MartletKey, _ condition: SentObject) {
+            fields = condition.with("key", bytes: key.keyBytes)
+        }
+
+        public static func exists(_ key: any MartletKey) -> Comparison {
+            Comparison(key, SentObject().with("exists", flag: true))
+        }
+
+        public static func absent(_ key: any MartletKey) -> Comparison { version(key, 0) }
+
+        /// The value has this version. That of a missing key is 0.
+        public static func version(_ key: any MartletKey, _ version: Version) -> Comparison {
+            Comparison(key, SentObject().with("version", text: "\(version)"))
+        }
+
+        /// The key has the bytes that a `put` of this value stores.
+        public static func value(_ key: any MartletKey, _ value: any Encodable) throws -> Comparison
+        {
+            Comparison(key, SentObject().with("value", bytes: try ValueCoding.stored(value)))
+        }
+
+        /// The value is a whole number within the limit. A missing key counts as 0.
+        public static func number(_ key: any MartletKey, atLeast limit: Int) -> Comparison {
+            Comparison(key, SentObject().with("at_least", number: limit))
+        }
+
+        /// The value is a whole number within the limit. A missing key counts as 0.
+        public static func number(_ key: any MartletKey, atMost limit: Int) -> Comparison {
+            Comparison(key, SentObject().with("at_most", number: limit))
+        }
+
+        /// Compares the member at a JSON Pointer, such as `/left`. It is false for a missing one.
+        public static func member(
+            _ key: any MartletKey, _ path: String, _ relation: Relation, _ value: any Encodable
+        ) throws -> Comparison {
+            let test = SentObject().with("path", text: path).with("op", text: relation.rawValue)
+            return Comparison(key, test.with("value", bytes: try ValueCoding.json(value)))
+        }
+
+        /// A missing member or key counts as null.
+        public static func member(_ key: any MartletKey, _ path: String, isNull: Bool) -> Comparison
+        {
+            let name = isNull ? "is_null" : "not_null"
+            return Comparison(key, SentObject().with("path", text: path).with("op", text: name))
+        }
+    }
+}

@@ -1,0 +1,106 @@
+/// The one error of the library's calls, and what it means for further attempts.
+internal import Base
+internal import HTTPCore
+
+/// A failed call. A write had no effect, unless the code is `outcome_unknown`.
+public struct MartletError: Error, CustomStringConvertible {
+    /// What a failure applies to.
+    enum Scope {
+        /// No node would accept the request.
+        case request
+        /// Another node may accept it.
+        case node
+        /// The same node may accept it later.
+        case moment
+    }
+
+    /// A stable name: a problem code of the node, `unreachable`, `certificate_rejected` or
+    /// `not_martlet`.
+    public let code: String
+    /// What is wrong, and what to do next.
+    public let detail: String
+    /// The HTTP status; nil if the error is not a response.
+    public private(set) var status: Int?
+    /// The key that has caused the failure, if the node names one.
+    public private(set) var key: [UInt8]?
+    /// With `patch_failed`, the index of the step.
+    public private(set) var step: Int?
+    /// The write that `Client.repeat` sends again.
+    var pending: Client.Write?
+    private(set) var scope = Scope.request
+    private(set) var mayHaveHappened = false
+    private(set) var retryAfter = Duration.zero
+
+    static let foreignResponse = MartletError(
+        "not_martlet",
+        "The response is not that of a node. Check the address, and the proxy if there is one.")
+
+    public var description: String { "\(code): \(detail)" }
+
+    init(_ code: String, _ detail: String, status: Int? = nil) {
+        self.code = code
+        self.detail = detail
+        self.status = status
+    }
+
+    init(argument detail: String) { self.init("invalid_argument", detail) }
+
+    init(_ error: ClientError) {
+        switch error {
+        case .invalidURL:
+            self.init(argument: "\(error). Use the address of a node, as in http://127.0.0.1:7171.")
+        case .responseTooLarge:
+            self.init("answer_too_large", "\(error). Request less at a time.")
+        case .certificateRejected:
+            self.init("certificate_rejected", "\(error). Check the host name and tlsCA.")
+            scope = .node
+        case .peerSpeaksTLS, .peerSpeaksCleartext:
+            self.init("unreachable", "\(error). Correct the scheme.")
+            scope = .node
+        default:
+            self.init("unreachable", "\(error). Check that the node runs, and its address.")
+            scope = .moment
+        }
+        mayHaveHappened = error.mayHaveHappened
+    }
+
+    init(_ response: ClientResponse, from origin: Origin) {
+        let (problem, status) = (response.problem, response.status)
+        let foreign =
+            "\(origin) has responded with status \(status), but not as a node does. Check the "
+            + "address, and the proxy if there is one."
+        self.init(
+            problem?.text("code") ?? "not_martlet", problem?.text("detail") ?? foreign,
+            status: status)
+        key = problem?.bytes("key")
+        step = problem?.number("step")
+        retryAfter = .seconds(problem?.number("retry_after") ?? UInt16(0))
+        mayHaveHappened = status == 500 || code == "outcome_unknown"
+        switch status {
+        // Waiting helps neither a removed store nor an outdated one.
+        case 503 where problem?.text("retry") == "no": scope = .node
+        case 408, 429, 502, 503, 504: scope = .moment
+        case _ where code == "change_in_progress": scope = .moment
+        // A new token may not have reached every node.
+        case 401, 403, 421, 500: scope = .node
+        default: scope = problem == nil ? .node : .request
+        }
+    }
+
+    /// It leaves out the advice of the node, which knows nothing of other attempts.
+    static func unknownOutcome(after cause: MartletError?, isRepeatable: Bool) -> MartletError {
+        let advice =
+            isRepeatable
+            ? "Do not send a new one: pass this error to Client.repeat, and it takes effect once."
+            : "It may still arrive, so send it again only if it may take effect twice."
+        let reason = cause.map { " (\($0.code))" } ?? ""
+        return MartletError(
+            "outcome_unknown", "The write may or may not have taken effect\(reason). \(advice)")
+    }
+}
+
+/// Returns a part that every response of a node has.
+func required<Part>(_ part: Part?) throws -> Part {
+    if let part { return part }
+    throw MartletError.foreignResponse
+}

@@ -1,0 +1,125 @@
+/// The operations of `Client.txn`, and their results.
+internal import Base
+
+extension Client {
+    public struct Operation: Sendable {
+        let fields: SentObject
+        let isWrite: Bool
+
+        private init(_ name: String, _ fields: SentObject, isWrite: Bool = true) {
+            self.fields = fields.with("op", text: name)
+            self.isWrite = isWrite
+        }
+
+        public static func get(_ key: any MartletKey) -> Operation {
+            Operation("get", SentObject(key: key), isWrite: false)
+        }
+
+        public static func count(_ keys: Keys) -> Operation {
+            Operation("count", keys.fields, isWrite: false)
+        }
+
+        /// Strings, arrays of bytes and `Data` are stored unchanged, and other values as JSON.
+        public static func put(_ key: any MartletKey, _ value: any Encodable, ttl: Duration? = nil)
+            throws -> Operation
+        {
+            let value = try ValueCoding.stored(value)
+            return Operation("put", SentObject(key: key).with(ttl: ttl).with("value", bytes: value))
+        }
+
+        /// Stores a value under a new key. The prefix ends with `/`.
+        public static func insert(
+            _ prefix: any MartletKey, _ value: any Encodable, ttl: Duration? = nil
+        ) throws -> Operation {
+            let fields = SentObject().with("prefix", bytes: prefix.keyBytes).with(ttl: ttl)
+            return Operation("insert", fields.with("value", bytes: try ValueCoding.stored(value)))
+        }
+
+        public static func delete(_ key: any MartletKey) -> Operation {
+            Operation("delete", SentObject(key: key))
+        }
+
+        /// A node refuses the range of all keys, which an empty prefix may name by mistake.
+        public static func deleteRange(_ keys: Keys) -> Operation {
+            Operation("delete_range", keys.fields)
+        }
+
+        public static func increment(_ key: any MartletKey, by delta: Int = 1, ttl: Duration? = nil)
+            -> Operation
+        {
+            Operation("increment", SentObject(key: key).with("delta", number: delta).with(ttl: ttl))
+        }
+
+        /// Sets the expiry of a value. nil removes it.
+        public static func touch(_ key: any MartletKey, ttl: Duration?) -> Operation {
+            Operation(
+                "touch", SentObject(key: key).with(ttl: ttl).with("persist", flag: ttl == nil))
+        }
+
+        /// Sets the members of the patch, and removes those that are null in it (RFC 7396). A
+        /// string is the JSON text of a patch.
+        /// - Parameter create: a missing key starts as `{}`, and gets the `ttl`.
+        public static func merge(
+            _ key: any MartletKey, _ patch: any Encodable, create: Bool = false,
+            ttl: Duration? = nil, returnEntry: Bool = false
+        ) throws -> Operation {
+            change("merge", key, try ValueCoding.stored(patch), create, ttl, returnEntry)
+        }
+
+        /// Applies the steps of a JSON Patch (RFC 6902).
+        /// - Parameter create: a missing key starts as `{}`, and gets the `ttl`.
+        public static func patch(
+            _ key: any MartletKey, _ steps: [Step], create: Bool = false, ttl: Duration? = nil,
+            returnEntry: Bool = false
+        ) -> Operation {
+            change("patch", key, SentObject.array(steps.map(\.fields)), create, ttl, returnEntry)
+        }
+
+        private static func change(
+            _ name: String, _ key: any MartletKey, _ patch: Bytes, _ create: Bool, _ ttl: Duration?,
+            _ returnEntry: Bool
+        ) -> Operation {
+            let fields = SentObject(key: key).with("create", flag: create).with(ttl: ttl)
+            return Operation(
+                name, fields.with("return_entry", flag: returnEntry).with("value", bytes: patch))
+        }
+    }
+
+    /// What a transaction has done.
+    public struct Outcome: Sendable {
+        public struct Result: Sendable {
+            /// The entry of a `get`, or of a patch with `returnEntry`.
+            public let entry: Entry?
+            /// The new key of an `insert`.
+            public let key: [UInt8]?
+            /// The sum of an `increment`, or the number of keys of a `count` or a `deleteRange`.
+            public let number: Int?
+            /// False if the key of a `get` or a `touch` has no value.
+            public let found: Bool
+        }
+
+        /// Whether all comparisons were true.
+        public let succeeded: Bool
+        /// The version of all reads and writes.
+        public let version: Version
+        /// One result for each operation of the branch that has run.
+        public let results: [Result]
+
+        /// The response of `/v1/commit` has only the version.
+        init(_ response: ReceivedObject) throws {
+            let version: Version = try required(response.number("version"))
+            self.version = version
+            succeeded = response.flag("succeeded") ?? true
+            results = try (response.json("results") == nil ? [] : response.objects("results")).map {
+                Result(
+                    entry: try $0.object("entry").map { try Entry($0, version: version) },
+                    key: $0.bytes("key"), number: $0.number("value") ?? $0.number("count"),
+                    found: $0.flag("found") ?? true)
+            }
+        }
+    }
+}
+
+extension SentObject {
+    init(key: any MartletKey) { self = SentObject().with("key", bytes: key.keyBytes) }
+}

@@ -1,0 +1,103 @@
+/// The addresses that one command or one call may use, with failover to the next if a node does not
+/// answer.
+///
+/// A write with an unknown outcome is never sent to another node, where it could overwrite a later
+/// write, unless an `Idempotency-Key` prevents that (`KeyedWrite`).
+package import HTTPCore
+
+package final class NodeAddresses {
+    private let clients: [HTTPClient]
+    private(set) var index: Int
+    /// A write was sent to this node and its outcome is unknown.
+    private var isBound = false
+
+    package static let urlDefault = "http://127.0.0.1:7171"
+
+    /// - Parameter clients: at least one.
+    package init(_ clients: [HTTPClient], first: Int = 0) {
+        self.clients = clients
+        index = first
+    }
+
+    /// The addresses in a list with commas. Spaces and a comma at the end do not matter.
+    package static func origins(in list: String) throws(ClientError) -> [Origin] {
+        // A password may contain a comma, and its first part would then be shown as a port.
+        if list.contains("@") { _ = try Origin.parse(list) }
+        var texts = list.split(separator: ",").map { item in
+            String(item.drop { $0 == " " }.prefix { $0 != " " })
+        }.filter { !$0.isEmpty }
+        if texts.isEmpty { texts = [""] }
+        var origins: [Origin] = []
+        for text in texts { origins.append(try Origin.parse(base: text)) }
+        return origins
+    }
+
+    /// The node that answered last, or the first one.
+    package var current: HTTPClient { clients[index] }
+
+    package var count: Int { clients.count }
+
+    /// Continues with the next node, for a write that takes effect only once.
+    package func moveOn() {
+        isBound = false
+        index = (index + 1) % clients.count
+    }
+
+    /// Returns the response of the first node that gives one, or throws the last error.
+    /// - Parameter failed: called for each node that gives none, while it is the current one.
+    package func send(
+        _ request: ClientRequest, isWrite: Bool, failed: (ClientError) async -> Void = { _ in }
+    ) async throws(ClientError) -> ClientResponse {
+        let response = try await ask(isWrite: isWrite, failed: failed) { () throws(ClientError) in
+            try await sendOnce(request, isWrite: isWrite)
+        }
+        if isWrite { isBound = response.isOutcomeUnknown }
+        return response
+    }
+
+    /// The same for a request that changes nothing and whose response is read while it arrives. Its
+    /// timeout limits each wait for further bytes.
+    package func stream(
+        _ request: ClientRequest, failed: (ClientError) async -> Void = { _ in }
+    ) async throws(ClientError) -> ResponseReader {
+        try await ask(isWrite: false, failed: failed) { () throws(ClientError) in
+            try await ReverseProxy.checkPath(of: request, at: current)
+            return ResponseReader(try await current.stream(request), from: current.origin)
+        }
+    }
+
+    /// Asks only the current node.
+    func sendOnce(_ request: ClientRequest, isWrite: Bool) async throws(ClientError)
+        -> ClientResponse
+    {
+        try await ReverseProxy.checkPath(of: request, at: current)
+        let response = try await current.send(request)
+        if isWrite { try ReverseProxy.checkOutcome(ofWrite: response) }
+        return response
+    }
+
+    private func ask<Answer>(
+        isWrite: Bool, failed: (ClientError) async -> Void,
+        _ attempt: () async throws(ClientError) -> Answer
+    ) async throws(ClientError) -> Answer {
+        var failures = 0
+        while true {
+            do throws(ClientError) {
+                return try await attempt()
+            } catch {
+                await failed(error)
+                failures += 1
+                if isWrite, error.mayHaveHappened { isBound = true }
+                guard !isBound, failures < clients.count else { throw error }
+                moveOn()
+            }
+        }
+    }
+}
+
+extension ClientError {
+    /// The node may have carried out the request, and only the answer is missing.
+    var mayHaveHappened: Bool {
+        if case .notProcessed = self { false } else { !isConnectFailure }
+    }
+}

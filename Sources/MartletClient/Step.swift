@@ -1,0 +1,59 @@
+/// The steps of a JSON Patch: those of RFC 6902, and Martlet's four.
+internal import Base
+
+extension Client {
+    /// A path is a JSON Pointer, such as `/tags/0`. A value always becomes JSON, also a string.
+    public struct Step: Sendable {
+        let fields: SentObject
+
+        private init(_ name: String, _ path: String, value: Bytes? = nil, from: String? = nil) {
+            fields = SentObject().with("op", text: name).with("path", text: path)
+                .with("from", text: from).with("value", json: value)
+        }
+
+        public static func remove(_ path: String) -> Step { Step("remove", path) }
+
+        public static func move(from: String, to path: String) -> Step {
+            Step("move", path, from: from)
+        }
+
+        public static func copy(from: String, to path: String) -> Step {
+            Step("copy", path, from: from)
+        }
+
+        /// Sets a member, or inserts an element into an array.
+        public static func add(_ path: String, _ value: any Encodable) throws -> Step {
+            Step("add", path, value: try ValueCoding.json(value))
+        }
+
+        /// Sets a member or an element that exists.
+        public static func replace(_ path: String, _ value: any Encodable) throws -> Step {
+            Step("replace", path, value: try ValueCoding.json(value))
+        }
+
+        /// Lets the patch fail unless the member has this value.
+        public static func test(_ path: String, _ value: any Encodable) throws -> Step {
+            Step("test", path, value: try ValueCoding.json(value))
+        }
+
+        /// Adds to a number exactly. A missing one becomes the value.
+        public static func increment(_ path: String, by value: any Encodable = 1) throws -> Step {
+            Step("increment", path, value: try ValueCoding.json(value))
+        }
+
+        /// Keeps the lesser number.
+        public static func min(_ path: String, _ value: any Encodable) throws -> Step {
+            Step("min", path, value: try ValueCoding.json(value))
+        }
+
+        /// Keeps the greater number.
+        public static func max(_ path: String, _ value: any Encodable) throws -> Step {
+            Step("max", path, value: try ValueCoding.json(value))
+        }
+
+        /// Adds an element to the end of an array, which may be missing.
+        public static func append(_ path: String, _ value: any Encodable) throws -> Step {
+            Step("append", path, value: try ValueCoding.json(value))
+        }
+    }
+}
