@@ -57,6 +57,30 @@ import Transactions
         #expect(received == commands)
     }
 
+    /// An earlier leader would skip these fields, and return wrong rows.
+    @Test func sortingAndSearchingNeedTheirLevel() throws {
+        var plain = QueryText()
+        try plain.add(columns: Bytes("a:text,b:int64".utf8))
+        var texts = Array(repeating: plain, count: 6)
+        texts[0].add(order: Bytes("a.desc,b".utf8))
+        try texts[1].add(alternative: Bytes("b.in.1,2".utf8))
+        try texts[2].add(condition: Bytes("a.contains.x".utf8))
+        texts[3].selection = [Bytes("_value".utf8)]
+        texts[4].add(aggregates: Bytes("count._value".utf8))
+        try texts[5].add(condition: Bytes("_value.not_null".utf8))
+        let commands = try texts.map { text in
+            let step = QueryStep(.evaluate(try Query(text), .lines, limit: 5), over: .all)
+            return Command.transaction(Transaction(then: [.query(step)]))
+        }
+        #expect(commands.allSatisfy { $0.level == .zones })
+        var received: [Command] = []
+        let sent = RegionRequest(number: 1, deadline: .origin, commands: commands)
+        if case .request(let request) = try Self.transmit(.request(sent)) {
+            received = request.commands
+        }
+        #expect(received == commands)
+    }
+
     @Test func results() throws {
         var state = Accumulator()
         (state.count, state.number, state.carry, state.bytes) = (2, .min + 5, -1, [0])
@@ -71,9 +95,10 @@ import Transactions
         (column.kinds, column.wholeDigits, column.scale) = (6, 1 << 40, 3)
         (full.columns, full.omitsColumns, full.skippedCount) = ([FoundColumn(), column], true, 1)
         full.missingColumns = [0, 2]
+        full.sortedRows = [SortedRow(), SortedRow(order: [2, 97], content: [123, 125])]
         let failures: [QueryFailure?] = [
             nil, .tooManyGroups, .mismatch(Key([1]), column: 0, shown: [49]),
-            .mismatch(Key([1]), column: nil, shown: []),
+            .mismatch(Key([1]), column: nil, shown: []), .sortedRowsTooLarge,
         ]
         let outcomes = failures.map { failure in
             var failed = QueryResult()

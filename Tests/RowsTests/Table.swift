@@ -5,7 +5,7 @@ import Rows
 func query(
     _ columns: String, select: String? = nil, where conditions: [String] = [],
     by groups: String = "",
-    _ aggregates: String = "", isInvalidNull: Bool = false
+    _ aggregates: String = "", order: String = "", isInvalidNull: Bool = false
 ) throws(QueryMistake) -> Query {
     var text = QueryText()
     try text.add(columns: Bytes(columns.utf8))
@@ -13,6 +13,7 @@ func query(
     for condition in conditions { try text.add(condition: Bytes(condition.utf8)) }
     text.groupColumns = QueryText.names(in: Bytes(groups.utf8))
     text.add(aggregates: Bytes(aggregates.utf8))
+    text.add(order: Bytes(order.utf8))
     text.isInvalidNull = isInvalidNull
     return try Query(text)
 }

@@ -141,7 +141,7 @@ def test_a_late_error_aborts_a_stream_and_an_early_one_has_a_status(long_node):
 
 
 def test_the_examples_of_the_manual(node, programs):
-    (block,) = blocks("queries.md", "console")
+    block = "\n".join(each.strip() for each in blocks("queries.md", "console"))
     lines = block.replace("http://127.0.0.1:7171", node.url).splitlines()
     script = "\n".join(line[2:] for line in lines if line.startswith("$ "))
     programs.variables["no_proxy"] = "*"

@@ -11,6 +11,10 @@ ADDED = {
     "query?columns=t:timestamp_ntz": "03:04:00",
     "query?columns=x:float64&where=x.gt.0": "0.5",
     "query?columns=x:float64&aggregates=sum.x": "0.5",
+    "query?columns=n:int64&order_by=n.desc&limit=1": '{"n":1}',
+    "query?columns=n:int64&where_any=n.eq.2&aggregates=count": '{"count":0}',
+    "query?columns=t:text&where=t.contains.03": "03:04",
+    "query?select=_value": '{"_value":{"n":1,',
     "columns": '"path":"a.b"',
 }
 
