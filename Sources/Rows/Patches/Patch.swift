@@ -1,7 +1,7 @@
 /// A checked patch of a JSON value.
 ///
 /// A patch works on the text of the value and builds no tree. So untouched tokens keep their digits
-/// and escapes, and the number of allocations does not depend on the value.
+/// and escapes, and a patch needs only a few allocations.
 package import Base
 
 package struct Patch: Hashable, Sendable {

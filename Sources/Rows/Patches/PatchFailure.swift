@@ -67,7 +67,7 @@ package struct PatchFailure: Error, Hashable, Sendable {
         case .tooMuchWork:
             "The patches and comparisons scan more than \(Limits.patchWorkBytes) bytes, or "
                 + "\(Limits.openPatchWorkBytes) in an open transaction. Each step scans its whole "
-                + "value, so send fewer steps, or a merge patch."
+                + "value, so send fewer steps, or smaller patches."
         case .commitTooLarge:
             "The patched values are too large for one commit. Patch fewer keys at a time."
         case .unwanted: "The patch was interrupted. Send it again."

@@ -12,8 +12,8 @@ struct SortedMembers {
         let value: Range<Int>
     }
 
-    /// The work of sorting a member, as a number of scanned bytes.
-    private static let workPerMember = 32
+    /// The work of comparing two names, as a number of scanned bytes.
+    private static let workPerComparison = 8
 
     private(set) var all: [Member] = []
     private var names = Bytes()
@@ -24,7 +24,8 @@ struct SortedMembers {
         var members: [Member] = []
         var offset = 1
         while offset < object.count - 1 {
-            try spend(Self.workPerMember)
+            let comparisons = Int.bitWidth - members.count.leadingZeroBitCount + 1
+            try spend(comparisons * Self.workPerComparison)
             let name = JSONScanner.token(at: offset, of: object)
             let value = JSONScanner.token(at: name.end + 1, of: object)
             let start = names.count
