@@ -29,6 +29,9 @@ struct BestRows {
     private let selection: [Int]
     private let format: RowFormat
     private let limit: Int
+    /// If `_key` is the first sorting column, the number of keys so far. It serves as their head,
+    /// because they arrive in their order and usually begin alike.
+    private var keyCount: Int128?
     private var heap: [Candidate] = []
     /// One for each candidate, and a free one for the current row.
     private var slots = [Slot()]
@@ -40,12 +43,14 @@ struct BestRows {
         (order, outputs, selection) = (query.order, query.outputs, query.selection)
         self.format = format
         self.limit = limit
+        if query.columns[order[0].column].source == .key { keyCount = 0 }
     }
 
     // Hot path: every row that passes the conditions.
     mutating func add(_ row: borrowing RowReader) throws(QueryFailure) {
         let first = try row.cell(order[0].column)
-        let head = Self.head(of: first, isDescending: order[0].isDescending)
+        keyCount? += 1
+        let head = head(of: first)
         guard heap.count < limit || head <= heap[0].head else { return }
         try Self.fill(&slots[free], with: row, first: first, by: order)
         let candidate = Candidate(head: head, slot: free)
@@ -64,17 +69,17 @@ struct BestRows {
         guard orderBytes <= Limits.groupBytesPerQuery else { throw .sortedRowsTooLarge }
     }
 
-    private static func head(of cell: Cell, isDescending: Bool) -> Int128 {
+    private func head(of cell: Cell) -> Int128 {
         var head: Int128 = 0
-        switch cell {
-        case .null: return .max
-        case .number(let number): head = number
-        case .float(let number): head = number.rank
-        case .bytes(let text):
-            for byte in text.prefix(headBytes) { head = head &<< 8 | Int128(byte) }
-            head <<= 8 * max(headBytes - text.count, 0)
+        switch (cell, keyCount) {
+        case (.null, _): return .max
+        case (_, let number?), (.number(let number), _): head = number
+        case (.float(let number), _): head = number.rank
+        case (.bytes(let text), _):
+            for byte in text.prefix(Self.headBytes) { head = head &<< 8 | Int128(byte) }
+            head <<= 8 * max(Self.headBytes - text.count, 0)
         }
-        return isDescending ? -head : head
+        return order[0].isDescending ? -head : head
     }
 
     private static func fill(

@@ -1,7 +1,9 @@
 /// One condition of a query, with its constants converted to the type of its column.
+///
+/// It is a class, because a struct would be copied out of its array for every row.
 internal import Base
 
-struct Condition: Hashable, Sendable {
+final class Condition: Sendable {
     enum Operation: String, CaseIterable, Hashable, Sendable {
         case equal = "eq"
         case notEqual = "ne"
@@ -15,19 +17,12 @@ struct Condition: Hashable, Sendable {
         case notNull = "not_null"
     }
 
-    /// How `contains` looks for its constant.
-    private indirect enum Search: Hashable, Sendable {
-        case text(TextSearch)
-        /// A string of an array, and also a number if the constant is one.
-        case element(Bytes, JSONNumber?)
-    }
-
     let column: Int
     private let operation: Operation
     /// The constants in ascending order, for a column whose cells are numbers or bytes.
-    private var numbers: [ExactNumber] = []
-    private var texts: [Bytes] = []
-    private var search: Search?
+    private let numbers: [ExactNumber]
+    private let texts: [Bytes]
+    private let containment: Containment?
 
     /// - Parameters:
     ///   - index: the place of the condition in its part of the query.
@@ -48,6 +43,7 @@ struct Condition: Hashable, Sendable {
             guard text.constants.isEmpty else {
                 throw mistake("\(operation.rawValue) takes no constant. Leave it out.")
             }
+            (numbers, texts, containment) = ([], [], nil)
             return
         }
         guard operation == .among || text.constants.count == 1 else {
@@ -55,8 +51,9 @@ struct Condition: Hashable, Sendable {
         }
         let described = "\(column.name.shown) is \(column.type.name)"
         if operation == .contains {
-            search = Self.search(for: text.constants[0], in: column.type)
-            guard search == nil else { return }
+            (numbers, texts) = ([], [])
+            containment = Containment(of: text.constants[0], in: column.type)
+            guard containment == nil else { return }
             throw mistake(
                 "contains needs text or json, and \(described). Declare an array as json.")
         }
@@ -64,24 +61,31 @@ struct Condition: Hashable, Sendable {
         guard operation != .prefix || column.type == .text || column.type == .bytes else {
             throw mistake("prefix needs text or bytes, and \(described). Use ge and lt.")
         }
+        var (numbers, texts) = ([ExactNumber](), [Bytes]())
         for constant in text.constants {
-            guard constant.withUnsafeBytes({ add($0, as: column.type) }) else {
+            switch constant.withUnsafeBytes({ Self.convert($0, to: column.type) }) {
+            case (let number?, _): numbers.append(number)
+            case (_, let text?): texts.append(text)
+            case (nil, nil):
                 throw mistake("\(described), and \(constant.shown) is not. Correct the constant.")
             }
         }
         if operation == .among { numbers.removeAll { !$0.isExact } }
-        numbers.sort { $0.floor < $1.floor }
-        texts.sort { Key($0) < Key($1) }
+        self.numbers = numbers.sorted { $0.floor < $1.floor }
+        self.texts = texts.sorted { Key($0) < Key($1) }
+        containment = nil
     }
 
-    /// Returns false if the constant has another type. A number need not fit its column: `amount <
-    /// 0.005` has a meaning for whole cents too.
-    private mutating func add(_ constant: UnsafeRawBufferPointer, as type: ColumnType) -> Bool {
+    /// Returns neither if the constant has another type. A number need not fit its column:
+    /// `amount < 0.005` has a meaning for whole cents too.
+    private static func convert(
+        _ constant: UnsafeRawBufferPointer, to type: ColumnType
+    ) -> (number: ExactNumber?, text: Bytes?) {
         var number: ExactNumber?
         var text: Bytes?
         switch type {
         case .int64, .decimal:
-            guard JSONScanner(constant)?.number(at: 0) == constant.count else { return false }
+            guard JSONScanner(constant)?.number(at: 0) == constant.count else { break }
             number = ExactNumber(constant, scale: type.scale ?? 0)
         case .bool where constant.elementsEqual("true".utf8): number = ExactNumber(whole: 1)
         case .bool where constant.elementsEqual("false".utf8): number = ExactNumber(whole: 0)
@@ -98,20 +102,10 @@ struct Condition: Hashable, Sendable {
         case .bytes: text = Base64.decode(canonical: constant)
         case .bool, .digits, .json: break
         }
-        if let number { numbers.append(number) }
-        if let text { texts.append(text) }
-        return number != nil || text != nil
+        return (number, text)
     }
 
-    private static func search(for constant: Bytes, in type: ColumnType) -> Search? {
-        guard type == .json else { return type == .text ? .text(TextSearch(for: constant)) : nil }
-        let number = constant.withUnsafeBytes {
-            JSONScanner($0)?.number(at: 0) == $0.count ? JSONNumber($0) : nil
-        }
-        return .element(constant, number)
-    }
-
-    var isSearch: Bool { search != nil }
+    var isSearch: Bool { operation == .contains }
     var isComparison: Bool { operation != .isNull && operation != .notNull }
 
     /// A comparison with NULL is not true.
@@ -131,7 +125,7 @@ struct Condition: Hashable, Sendable {
             guard case .bytes(let bytes) = cell else { return false }
             let head = UnsafeRawBufferPointer(rebasing: bytes.prefix(texts[0].count))
             return order(of: .bytes(head), to: 0) == 0
-        case .contains: return isFound(in: cell)
+        case .contains: return containment?.holds(for: cell) == true
         case .among:
             var (low, high) = (0, numbers.count + texts.count)
             while low < high {
@@ -141,31 +135,6 @@ struct Condition: Hashable, Sendable {
                 if order < 0 { high = middle } else { low = middle + 1 }
             }
             return false
-        }
-    }
-
-    @inline(never)
-    private func isFound(in cell: Cell) -> Bool {
-        guard case .bytes(let bytes) = cell, let search else { return false }
-        switch search {
-        case .text(let search): return search.isFound(in: bytes)
-        case .element(let constant, let number):
-            var isFound = false
-            _ = JSONScanner(bytes)?.forEachElement { element in
-                guard !isFound else { return }
-                let order: Int? = constant.withUnsafeBytes { constant in
-                    switch JSONKind(bytes[element.start]) {
-                    case .string:
-                        JSONStrings.withContent(of: element, in: bytes) {
-                            compareBytes($0, constant)
-                        }
-                    case .number: number?.order(constant, to: bytes.part(element.range))
-                    default: nil
-                    }
-                }
-                isFound = order == 0
-            }
-            return isFound
         }
     }
 

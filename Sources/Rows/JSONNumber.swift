@@ -3,7 +3,7 @@
 /// Two numbers are equal if `ExactNumber.canonical` gives them the same form.
 internal import Base
 
-struct JSONNumber: Hashable, Sendable {
+struct JSONNumber: Sendable {
     private var sign = 0
     /// The place of the text from its first to its last digit other than 0. It may have the point.
     private var digits = 0..<0

@@ -73,6 +73,10 @@ package struct Query: Hashable, Sendable {
         try sort()
     }
 
+    /// All other properties follow from the text.
+    package static func == (left: Query, right: Query) -> Bool { left.text == right.text }
+    package func hash(into hasher: inout Hasher) { hasher.combine(text) }
+
     package var isSorted: Bool { !order.isEmpty }
 
     /// Whether the result has a row for each group, and not for each key.

@@ -6,6 +6,7 @@ package struct QueryEvaluation {
     private let alternatives: [Condition]
     private let selection: [Int]
     private let isGrouped: Bool
+    private let isSorted: Bool
     private let rowLimit: Int
     private let outputLimit: Int
     private var row: RowReader
@@ -23,12 +24,13 @@ package struct QueryEvaluation {
         alternatives = query.alternatives
         selection = query.selection
         isGrouped = query.isGrouped
+        isSorted = query.isSorted
         rowLimit = limit ?? .max
         self.outputLimit = outputLimit
         row = RowReader(query)
         writer = RowWriter(query.outputs, as: format)
         groups = Groups(query)
-        if query.isSorted, !isGrouped {
+        if isSorted, !isGrouped {
             best = BestRows(query, as: format, limit: min(rowLimit, Limits.sortedRowsPerQuery))
         }
     }
@@ -55,7 +57,7 @@ package struct QueryEvaluation {
             if !alternatives.isEmpty, try !hasTrueAlternative() { return true }
             if isGrouped {
                 try groups.add(row)
-            } else if best != nil {
+            } else if isSorted {
                 try best?.add(row)
             } else {
                 for index in selection.indices {

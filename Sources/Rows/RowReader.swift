@@ -18,12 +18,11 @@ struct RowReader {
     private var paths: PathReader?
     private let usedMembers: [Int]
     private let needsMembers: Bool
+    private let usesWholeValue: Bool
     private let isInvalidNull: Bool
     private let scratch = Scratch()
 
     private var row = 0
-    /// The last row whose value was an object.
-    private var objectRow = 0
     private(set) var key = UnsafeRawBufferPointer(start: nil, count: 0)
     private(set) var value = UnsafeRawBufferPointer(start: nil, count: 0)
     private(set) var version: UInt64 = 0
@@ -36,7 +35,8 @@ struct RowReader {
         paths = PathReader(
             used.compactMap { place in query.columns[place].path.map { ($0, place) } })
         usedMembers = used
-        needsMembers = !used.isEmpty || query.usesWholeValue
+        usesWholeValue = query.usesWholeValue
+        needsMembers = !used.isEmpty || usesWholeValue
         isInvalidNull = query.text.isInvalidNull
     }
 
@@ -59,12 +59,19 @@ struct RowReader {
             note(token, named: content, hasEscapes: name.hasEscapes)
         }
         guard isObject != true else {
-            objectRow = row
             if paths != nil { followPaths() }
+            if usesWholeValue { noteWholeValue() }
             return
         }
         guard isInvalidNull else { throw .mismatch(Key(Bytes(key)), column: nil, shown: []) }
         row += 1
+    }
+
+    /// `_value` is the last column.
+    @inline(never)
+    private mutating func noteWholeValue() {
+        slots[slots.count - 1].token = .init(start: 0, end: value.count, hasEscapes: true)
+        slots[slots.count - 1].row = row
     }
 
     @inline(never)
@@ -100,11 +107,7 @@ struct RowReader {
         switch slot.source {
         case .version: return .number(Int128(version))
         case .key: if slot.type == .bytes || TextScan.isUTF8(key) { return .bytes(key) }
-        case .value:
-            guard objectRow == row else { return .null }
-            text = value
-            if let cell = wholeValue() { return cell }
-        case .member:
+        case .member, .value:
             guard slot.row == row, value[slot.token.start] != UInt8(ascii: "n") else {
                 return .null
             }
@@ -118,13 +121,6 @@ struct RowReader {
                 Key(Bytes(key)), column: column, shown: Bytes(text.prefix(Bytes.shownCountMax)))
         }
         return .null
-    }
-
-    @inline(never)
-    private func wholeValue() -> Cell? {
-        let isPlain =
-            !value.contains(UInt8(ascii: "\\")) && JSONScanner.isValue(value, allowsSpace: false)
-        return convert(value, hasEscapes: !isPlain, to: .json)
     }
 
     /// Returns nil for a value of another type.

@@ -2,7 +2,7 @@
 /// must not be the product of their lengths.
 internal import Base
 
-struct TextSearch: Hashable, Sendable {
+struct TextSearch: Sendable {
     private let pattern: Bytes
     /// For each beginning of the pattern, the length of the longest shorter one that it ends with.
     private var borders: [Int32]
