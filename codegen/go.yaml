@@ -5,10 +5,13 @@ generatorName: go
 # NewStore is also the name of the function that creates a Store.
 modelNameMappings:
   NewStore: StoreToAdd
-# The cells of a query stay JSON, because interface{} would round their numbers to float64.
+# Cells, patches and value_json stay JSON, because interface{} would round their numbers to float64.
 typeMappings:
-  AnyType: json.RawMessage
-languageSpecificPrimitives: [json.RawMessage]
+  AnyType: RawJSON
+languageSpecificPrimitives: [RawJSON]
+templateDir: codegen/go
+files:
+  raw_json.mustache: { templateType: SupportingFiles, destinationFilename: raw_json.go }
 additionalProperties:
   packageName: martlet
   disallowAdditionalPropertiesIfNotPresent: false

@@ -83,6 +83,11 @@ func main() {
 	must(client.RawAPI.RawPutEntry(ctx).RawWrite(write).Execute())
 	same(must(client.RawAPI.RawGetEntry(ctx).Key(key).Execute()).GetValue(), key)
 
+	post := `{"id":123456789012345678901234567890}`
+	must(client.KVAPI.PatchValue(ctx, "post").Create(true).Body(martlet.RawJSON(post)).Execute())
+	patched := must(client.KVAPI.GetEntry(ctx).Key("post").Encoding("json").Execute())
+	same(string(patched.GetValueJson()), post)
+
 	_, _, err := client.RawAPI.RawGetEntry(ctx).Key("missing").Execute()
 	var refusal *martlet.GenericOpenAPIError
 	same(errors.As(err, &refusal), true)
