@@ -85,7 +85,7 @@ import Testing
                     return parameter["in"] as? String == "query"
                         ? parameter["name"] as? String : nil
                 }
-                let target = path.replacing("{key}", with: "k")
+                let target = path.replacing("{key}", with: "k/")
                     .replacing("{code}", with: "internal").replacing("{name}", with: "log.sync")
                     .replacing("{store_id}", with: "3")
                 for field in FieldName.allCases {

@@ -64,7 +64,8 @@ import Transactions
     /// is 404.
     @Test(arguments: Method.allCases) func methodOfARoute(method: Method) {
         for route in Route.allCases {
-            let target = Bytes(route.template.utf8)
+            // Only a prefix takes POST.
+            let target = Bytes((route.template + (route == .value ? "/" : "")).utf8)
             let request = Request(
                 method: method, target: route == .unknown ? [0x2F, 0x78] : target)
             let routed = Router(hasFailpoints: true).route(request, generatedID: [0x69])

@@ -3,6 +3,8 @@ import Base
 import Commands
 import Node
 import Peers
+import ProcessSupport
+import Rows
 import Testing
 import Transactions
 
@@ -103,6 +105,8 @@ import Transactions
     private static let failures: [TransactionOutcome.Failure] = [
         .notIncremented(nil), .notIncremented(0), .notIncremented(.min), .cancelled, .nameReused,
         .notIncremented(nil, key: key), .notIncremented(.max, key: key), .forgotten,
+        .notPatched(PatchFailure(.testFailed, step: 0), key: key), .keyMissing(key), .keyTaken,
+        .notPatched(PatchFailure(.commitTooLarge), key: nil),
     ]
 
     @Test(arguments: failures) func eachFailureComesBack(_ failure: TransactionOutcome.Failure)
@@ -112,6 +116,42 @@ import Transactions
         outcome.failure = failure
         outcome.isReplayed = true
         try eachOutcomeComesBack(outcome)
+    }
+
+    @Test func patchesAndInsertsComeBack() throws {
+        let (key, time) = (Self.key, WallTime(milliseconds: 9))
+        let merge = PatchWrite(key, try Patch(.merge, Bytes("[]".utf8)))
+        var steps = PatchWrite(key, try Patch(.steps, Bytes("[]".utf8)))
+        (steps.creates, steps.timeToLive) = (true, 4)
+        (steps.returnsEntry, steps.returnsPrevious) = (true, true)
+        let tests = [
+            try MemberTest(path: [], operation: "is_null", value: nil),
+            try MemberTest(path: Bytes("/a".utf8), operation: "ge", value: Bytes("1".utf8)),
+        ]
+        var transaction = Transaction(
+            comparisons: tests.map { .init(key, .member($0)) },
+            then: [.patch(merge), .patch(steps), .putExpiring(key, [1], at: time)],
+            otherwise: [.insert(Insert(prefix: key, [1], timeToLive: 4))])
+        var timestamps: Range<UInt64> = 7..<8
+        transaction.drawKeys(from: &timestamps)
+        let request = RegionRequest(
+            number: 1, deadline: Samples.now, commands: [.transaction(transaction)])
+
+        var full = PatchResult(valueBytes: 1, expiry: .at(time))
+        (full.value, full.previous) = ([1], VersionedValue(value: [2], version: Self.versions[0]))
+        let plain = PatchResult(valueBytes: 2, expiry: .after(4))
+        var outcome = TransactionOutcome(
+            version: .newest, results: [.patched(full), .patched(plain), .inserted(key)])
+        outcome.failure = .notPatched(PatchFailure(.testFailed, step: 0), key: key)
+        try eachTransactionComesBack(transaction)
+        try eachOutcomeComesBack(outcome)
+
+        let reply = RegionReply(number: 1, outcomes: [.transaction(outcome)])
+        for body in [PeerEnvelope.Body.request(request), .reply(reply)] {
+            let bytes = PeerEnvelope(core: 0, body: body).encoded()
+            let again = try Schema.peers.rewritten(bytes, as: "PeerEnvelope")
+            #expect(try PeerEnvelope.read(again).encoded() == bytes)
+        }
     }
 
     @Test(arguments: transactions) func eachTransactionComesBack(_ sent: Transaction) throws {

@@ -14,7 +14,8 @@ extension Router {
         throw Problem(
             .methodNotAllowed,
             "\(Route.value.template) takes \(allow). PUT writes a value (curl: -T FILE, or -X PUT "
-                + "-d TEXT). POST makes a new key, and needs a prefix that ends with /.", allow: allow)
+                + "-d TEXT). POST makes a new key, and needs a prefix that ends with /.",
+            allow: allow)
     }
 
     static func insert(

@@ -276,6 +276,17 @@ def combinations(trial):
         trial.hurry("POST", path, {name: ops * max(copies, 1)}, headers)
 
 
+def patches(trial):
+    path, too_large = f"/v1/kv/{trial.new_key()}?create=true", "patch_too_large"
+    step = {"op": "increment", "path": "/n", "value": 1}
+    for count, refusal in trial.around("patch_steps", too_large):
+        trial.expect(refusal, "PATCH", path, [step] * count)
+    for depth, refusal in trial.around("row_depth", too_large):
+        trial.expect(refusal, "PATCH", path, b'{"a":' * depth + b"1" + b"}" * depth, JSON)
+    trial.expect(None, "PATCH", path, {"a": "v" * 400_000})
+    trial.expect(too_large, "PATCH", path, [step] * trial.limits["patch_steps"])
+
+
 CASES = [
     keys,
     values,
@@ -292,4 +303,5 @@ CASES = [
     long_decisions,
     large_entries,
     combinations,
+    patches,
 ]

@@ -39,10 +39,19 @@ def test_a_patch_has_the_options_of_put_and_keeps_the_expiry(cluster):
     assert stored(cluster) == {"k": '{"b":2}'}
 
 
+def test_long_numbers_survive_as_names_and_as_values(cluster):
+    store(cluster, k='{"99999999999999999999":9223372036854775807,"w":1.10}')
+    steps = [{"op": "test", "path": "/w", "value": 1.1}, {**LIKE[0], "path": "/" + "9" * 20}]
+    media = {"Content-Type": "Application/JSON-Patch+json; charset=utf-8"}
+    ok(cluster[0].send("PATCH", "/v1/kv/k", steps, media))
+    assert stored(cluster) == {"k": '{"99999999999999999999":9223372036854775808,"w":1.10}'}
+
+
 def test_a_refused_patch_changes_nothing(cluster):
     values = {"a": "text", "k": '{"n":1}', "z": f'{{"n":{"9" * 38}}}'}
     store(cluster, **values)
-    bomb = [{"op": "copy", "from": "", "path": f"/{n}"} for n in range(40)]
+    bomb = [{"op": "add", "path": "/text", "value": "x" * 10_000}]
+    bomb += [{"op": "copy", "from": "", "path": f"/{n}"} for n in range(40)]
     refusals = [
         ("b", LIKE, 404, "key_not_found", {"key": "b"}),
         ("a", LIKE, 409, "not_json", {"key": "a"}),
@@ -123,7 +132,8 @@ def test_a_short_request_causes_neither_a_huge_commit_nor_endless_work(cluster, 
     txn = Txn(cluster)
     problem(txn.batch(*[then[0]] * 5), 413, "patch_too_large")
     ok(txn.rollback())
-    assert cluster.succeed("POST", "/v1/txn", {"compare": unpatched, "then": then[:4]})["succeeded"]
+    for body in ({"compare": unpatched}, {"then": then[:4]}):
+        assert cluster.succeed("POST", "/v1/txn", body)["succeeded"]
 
 
 def test_an_open_transaction_buffers_patches_with_their_expiry(cluster):

@@ -61,7 +61,7 @@ import Testing
     @Test(arguments: [
         ("/v1/raw/kv/a", "PUT", 204), ("/v1/raw/entry?key=a", "DELETE", 204),
         ("/v1/raw/batch", "POST", 204), ("/v1/status", "GET", 204), ("/v1/stores", "POST", 403),
-        ("/v1/settings", "PATCH", 403),
+        ("/v1/settings", "PATCH", 403), ("/v1/kv/a", "PATCH", 204),
         ("/v1/stores/3", "DELETE", 403), ("/v1/debug/failpoints/log.sync", "PUT", 403),
     ]) func preflights(path: String, method: String, status: Int) throws {
         let text = try ask(
@@ -70,7 +70,8 @@ import Testing
         #expect(text.statuses == [status])
         #expect(text.contains("\r\naccess-control-allow-origin: \(Self.origin)\r\n"))
         guard status == 204 else { return }
-        #expect(text.contains("\r\naccess-control-allow-methods: GET, HEAD, PUT, POST, DELETE\r\n"))
+        let methods = "GET, HEAD, PUT, POST, DELETE, PATCH"
+        #expect(text.contains("\r\naccess-control-allow-methods: \(methods)\r\n"))
         #expect(
             text.contains(
                 "\r\naccess-control-allow-headers: content-type,if-match,x-requested-with\r\n"))

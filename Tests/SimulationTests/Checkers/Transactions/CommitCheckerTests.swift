@@ -38,6 +38,31 @@ private func checkers(_ changes: [VersionedChange], _ calls: VersionedCall...) -
 @Suite struct CommitCheckerTests {
     private let written = VersionedReply.done(version: 20, mismatch: nil, [.written])
 
+    @Test func anInsertMakesOneKeyAfterThoseOfEarlierInserts() {
+        func insert(_ name: String, as key: Key, at version: UInt64) -> VersionedCall {
+            VersionedCall(
+                VersionedRequest(then: [.insert(prefix: Key(utf8: "p/"), Bytes(name.utf8))]),
+                from: at(version), to: at(version + 1),
+                .done(version: version, mismatch: nil, [.inserted(key)]))
+        }
+        func found(_ first: Key, _ second: Key, more: [VersionedChange] = []) -> Set<CheckerName> {
+            checkers(
+                [entry(10, [first], "x"), entry(20, [second], "y")] + more,
+                insert("x", as: first, at: 10), insert("y", as: second, at: 20))
+        }
+        let keys = (1...3).map { Key(utf8: "p/\($0)") }
+        #expect(found(keys[0], keys[1]) == [])
+        #expect(found(keys[1], keys[0]) == [.timestamps])
+        #expect(found(keys[0], keys[1], more: [entry(30, [keys[2]], "y")]) == [.exactlyOnce])
+    }
+
+    @Test(arguments: [5, 3]) func aPatchAddsToTheLatestValue(sum: Int) {
+        let patch = VersionedRequest(then: [.patch(a, 3, seconds: nil)])
+        let changes = [entry(10, [a], #"{"n":2}"#), entry(20, [a], #"{"n":\#(sum)}"#)]
+        let found = checkers(changes, VersionedCall(patch, from: at(0), to: at(1), written))
+        #expect(found == (sum == 5 ? [] : [.serializability]))
+    }
+
     @Test func aLockEndsWithinOneResolutionOfItsTimeToLive() {
         var locks = LockLifetime(timeToLive: .seconds(2))
         locks.apply(.locked(secondary), at: at(0))
