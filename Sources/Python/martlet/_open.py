@@ -25,7 +25,7 @@ from typing import Any, Concatenate, Final, ParamSpec, TypeVar
 
 from ._errors import MartletError, OutcomeUnknown, TooLarge, TransactionAborted, cause_of, error_of
 from ._facade import adapted, awaited, blocking, unchanged
-from ._operations import Delete, Get, Put
+from ._operations import Delete, Get, Merge, Patch, Put
 from ._reads import PAGE_ENTRIES, Reads, keys_of
 from ._request import Request, target_of
 from ._runtime import Stop, iterate, run
@@ -117,6 +117,20 @@ class Steps:
         await self._write(
             {to_bytes(key, "key"): Put(key, value, ttl=ttl).fields for key, value in values.items()}
         )
+
+    async def merge(
+        self, key: Data, members: Json, *, create: bool = False, ttl: Seconds | None = None
+    ) -> None:
+        """Locks a key, and sets members of its JSON value, as `Merge` does."""
+        merge = Merge(key, members, create=create, ttl=ttl)
+        await self._write({to_bytes(key, "key"): merge.fields})
+
+    async def patch(
+        self, key: Data, steps: list[Json], *, create: bool = False, ttl: Seconds | None = None
+    ) -> None:
+        """Locks a key, and applies steps to its JSON value, as `Patch` does."""
+        patch = Patch(key, steps, create=create, ttl=ttl)
+        await self._write({to_bytes(key, "key"): patch.fields})
 
     async def delete(self, key: Data) -> None:
         """Locks a key, and deletes it if it has a value."""
@@ -323,6 +337,8 @@ class OpenTransaction(BaseOpenTransaction):
     count = blocking(Steps.count)
     put = blocking(Steps.put)
     put_many = blocking(Steps.put_many)
+    merge = blocking(Steps.merge)
+    patch = blocking(Steps.patch)
     delete = blocking(Steps.delete)
     keepalive = blocking(Steps.keepalive)
 
@@ -343,6 +359,8 @@ class AsyncOpenTransaction(BaseOpenTransaction):
     count = awaited(Steps.count)
     put = _write(Steps.put)
     put_many = _write(Steps.put_many)
+    merge = _write(Steps.merge)
+    patch = _write(Steps.patch)
     delete = _write(Steps.delete)
     keepalive = awaited(Steps.keepalive)
 

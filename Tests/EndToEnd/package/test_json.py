@@ -84,6 +84,18 @@ def test_a_transaction_compares_members(db):
     assert (nothing, entry.json()["likes"], db.get(key).text) == (None, 2, "b")
 
 
+def test_an_open_transaction_survives_a_failed_patch_but_no_lost_one(proxied, proxy):
+    with proxied.transaction(ttl=600) as tx:
+        with pytest.raises(martlet.KeyNotFound):
+            tx.patch("a", LIKE)
+        tx.merge("a", {"likes": 1}, create=True)
+        tx.patch("a", LIKE)
+    proxy.is_write, proxy.steps = lambda request: "/batch" in request.path, ["lose"]
+    with pytest.raises(martlet.TransactionAborted), proxied.transaction(ttl=600) as tx:
+        tx.patch("a", LIKE)
+    assert proxied.get("a").json() == {"likes": 2}
+
+
 def test_queries_page_filter_group_and_sort(db):
     draw = random.Random(1).randrange
     posts = [
