@@ -121,6 +121,8 @@ extension CommandRequest {
     mutating func notePatchesAndInserts() {
         for command in commands {
             guard let work = command.transaction ?? command.call?.work else { continue }
+            // Hot path: each write of a batch. Patches, inserts and comparisons all read.
+            if work.isBlind { continue }
             if work.scansJSON { scansJSON = true }
             if work.missingKeyCount > 0 { hasInserts = true }
         }

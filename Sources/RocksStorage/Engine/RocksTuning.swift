@@ -183,7 +183,7 @@ struct RocksTuning: ~Copyable {
         if family == .raw {
             crocks_filter_groups(made)
             crocks_speed_up_memtables(made)
-            setDictionary(of: made)
+            setDictionary(of: made, tableBytes: options.tableBytes)
         }
         return made
     }
@@ -191,11 +191,12 @@ struct RocksTuning: ~Copyable {
     /// Each small block would repeat the names of JSON members, and take up to a third more disk.
     /// So a table keeps 8 KiB from its first 2 MiB as a dictionary. That is not trained, because
     /// RocksDB would load the tables of a trained one for each block that it reads.
-    private static func setDictionary(of made: OpaquePointer) {
+    private static func setDictionary(of made: OpaquePointer, tableBytes: Int) {
         let (defaultWindow, defaultLevel): (Int32, Int32) = (-14, 32767)
         rocksdb_options_set_compression_options(made, defaultWindow, defaultLevel, 0, 8 << 10)
-        // The samples count towards the cache meanwhile.
-        rocksdb_options_set_compression_options_max_dict_buffer_bytes(made, 2 << 20)
+        // The samples count towards the cache meanwhile, and not towards the size of the table.
+        rocksdb_options_set_compression_options_max_dict_buffer_bytes(
+            made, UInt64(min(2 << 20, tableBytes / 4)))
     }
 
     private static func setTableOptions(of made: OpaquePointer, cache: OpaquePointer) {

@@ -151,12 +151,16 @@ extension Region {
         if let key = task.heldKey, case .decided = ruling {
             return answer(write, .commitStep(.held(key)), at: now, on: &shard)
         }
+        if case .decided(let decision) = ruling {
+            guard task.command.isUndo else {
+                return commit(decision, of: write, task, at: now, on: &shard)
+            }
+            let whole = range.withRestOfUndo(decision, of: task.command)
+            return commit(whole, of: write, task, at: now, on: &shard)
+        }
         if case .conflicting = ruling { shard.counters.conflicts += 1 }
         switch task.attempt.step(after: ruling, isNamed: task.command.isNamed, isOracle: isOracle) {
         case .askForTime: awaitTimestamp(for: .decide(write), at: now, on: &shard)
-        case .commit(let decision) where task.command.isUndo:
-            let decision = range.withRestOfUndo(decision, of: task.command)
-            commit(decision, of: write, task, at: now, on: &shard)
         case .commit(let decision): commit(decision, of: write, task, at: now, on: &shard)
         case .store(let decision): store(decision, of: write, task, at: now, on: &shard)
         case .answer(let outcome):

@@ -48,7 +48,6 @@ package struct TransactionAttempt: Sendable {
 
     /// - Parameter isNamed: whether the request has an `Idempotency-Key`. Its failures are then
     ///   recorded like a commit.
-    @inline(__always)
     package func step(after ruling: TransactionRuling, isNamed: Bool, isOracle: Bool) -> Step {
         let hasOldTime = hasOldTime(isOracle: isOracle)
         switch ruling {
