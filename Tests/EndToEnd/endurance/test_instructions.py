@@ -20,12 +20,12 @@ from lockstep import send_groups
 # Each limit is about 10 % above the count of a release build. Lower it after an improvement.
 # Commits across regions get 20 %, because their second phases do not run in lockstep.
 LIMITS = {
-    "get": 63_000,
-    "scan-row": 20_800,
-    "put": 164_000,
-    "two-keys": 292_000,
-    "batch-key": 81_000,
-    "two-regions": 1_250_000,
+    "get": 49_000,
+    "scan-row": 11_500,
+    "put": 105_000,
+    "two-keys": 213_000,
+    "batch-key": 49_000,
+    "two-regions": 790_000,
 }
 # First uses and work in the background only add, so the least count is the load's. A load that is
 # above its limit gets further attempts.
