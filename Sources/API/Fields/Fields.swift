@@ -145,12 +145,15 @@ struct Fields {
 
     private typealias FieldError = Problem.FieldError
 
+    @inline(__always)
     private func refuseRepetition(of name: FieldName) throws(Problem) {
-        guard !names.union(nulls).contains(name) else {
-            throw .mistake(
-                .invalidArgument, at: place.pointer(to: name.text),
-                "This \(place.noun) occurs twice. Send it once.")
-        }
+        if names.union(nulls).contains(name) { throw repetition(of: name) }
+    }
+
+    private func repetition(of name: FieldName) -> Problem {
+        .mistake(
+            .invalidArgument, at: place.pointer(to: name.text),
+            "This \(place.noun) occurs twice. Send it once.")
     }
 
     private static func unknown(_ name: Bytes, at place: Place, allowed: FieldNames) -> Problem {

@@ -305,8 +305,8 @@ extension Router {
             try element.read(
                 value, at: .element(name, index), allowed: VersionedOperation.allNames,
                 unnamed: unnamed)
-            let operation = try VersionedOperation.read(element, inTransaction: inTransaction).1
-            try take(operation, element)
+            let read = element
+            try take(VersionedOperation.read(read, inTransaction: inTransaction).1, read)
         }
     }
 

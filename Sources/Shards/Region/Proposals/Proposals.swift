@@ -29,7 +29,13 @@ package struct Proposals: Sendable {
         fileprivate let byteCount: Int
     }
 
+    /// Bytes of the largest batch whose size is expected again. A wrong guess wastes that much
+    /// until its entry is applied.
+    private static let expectedBytesMax = 512 << 10
+
     private var batch = WriteBatch()
+    /// The size of the last batch with writes. Growing to it step by step would copy the next.
+    private var expected = (count: 0, byteCount: 0)
     private var writes: [WriteTask.Handle] = []
     private var beganAt = Instant.origin
     private var inFlight = Slab<Entry>()
@@ -61,7 +67,9 @@ package struct Proposals: Sendable {
 
     @inline(__always)
     package mutating func add<Value>(_ change: (inout WriteBatch) -> Value) -> Value {
-        change(&batch)
+        // The second write reserves, so that a lone one takes little memory.
+        if writes.count == 1 { batch.reserve(count: expected.count, byteCount: expected.byteCount) }
+        return change(&batch)
     }
 
     package mutating func put(_ key: Key, _ value: Bytes) { batch.put(.raw, key, value) }
@@ -83,6 +91,9 @@ package struct Proposals: Sendable {
             byteCount: batch.byteCount)
         bytesInFlight += entry.byteCount
         writesInFlight += writes.count
+        if !writes.isEmpty, batch.byteCount <= Self.expectedBytesMax {
+            expected = (batch.count + batch.count / 8, batch.byteCount + batch.byteCount / 8)
+        }
         defer { (batch, writes) = (WriteBatch(), []) }
         return (ProposalID(inFlight.insert(entry).number), entry, batch)
     }
