@@ -95,12 +95,18 @@ let package = Package(
         .target(
             name: "CSimdjson", path: "Sources/C/CSimdjson",
             linkerSettings: [.linkedLibrary("simdjson")]),
+        // Signed requests to S3. It loads libcurl only when one is sent.
+        .target(name: "CCurl", path: "Sources/C/CCurl", linkerSettings: [.linkedLibrary("crypto")]),
         .target(name: "CHugePages", path: "Sources/C/CHugePages"),
         .target(name: "CArguments", path: "Sources/C/CArguments"),
-        // What RocksDB's C interface lacks.
+        .target(name: "CProfiler", path: "Sources/C/CProfiler"),
+        .target(
+            name: "CSealing", path: "Sources/C/CSealing",
+            linkerSettings: [.linkedLibrary("crypto")]),
+        // What RocksDB's C interface lacks. It calls CSealing, which RocksStorage links too.
         .target(
             name: "CRocksExtras", path: "Sources/C/CRocksExtras",
-            linkerSettings: [.linkedLibrary("rocksdb")]),
+            linkerSettings: [.linkedLibrary("rocksdb"), .linkedLibrary("crypto")]),
 
         .target(name: "CPage", path: "Sources/C/CPage"),
         .target(name: "COpenAPI", path: "Sources/C/COpenAPI", exclude: ["openapi.json"]),
@@ -119,6 +125,7 @@ let package = Package(
         library("Rows", ["Base"]),
         library("Storage", ["Base", collections], settings: strict + inlined),
         library("Settings", ["Base", "Failpoints"]),
+        library("Sealing", ["Base", "CSealing"]),
         library("Terminal", ["Base", "CArguments", log]),
         // The HTTP client, and what the server shares with it: TLS and the output of sockets.
         library(
@@ -154,8 +161,7 @@ let package = Package(
             "API",
             [
                 "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw",
-                "Replication",
-                "Commands", "Rows", "CSimdjson", "COpenAPI", "CPage", "CZlib",
+                "Replication", "Commands", "Rows", "CSimdjson", "COpenAPI", "CPage", "CZlib",
             ], settings: strict + inlined),
         // The failpoints of a node with threads.
         library("Injection", ["Base", "Failpoints"]),
@@ -199,23 +205,22 @@ let package = Package(
             "RocksStorage",
             [
                 "Base", "Failpoints", "Injection", "Storage", "Raft", "Raw", "Replication",
-                "CHugePages", "CRocksDB", "CRocksExtras",
+                "Sealing", "CHugePages", "CRocksDB", "CRocksExtras",
             ]),
         library(
             "HTTP",
             [
                 "Base", "Failpoints", "Injection", "API", "HTTPCore", "CNghttp2", "COpenSSL",
-                "CZlib",
-                collections, log, nio("NIOCore"), nio("NIOPosix"),
+                "CZlib", collections, log, nio("NIOCore"), nio("NIOPosix"),
             ]),
         // 2: the hosts that execute effects.
         library(
             "Runtime",
             [
                 "Base", "Placement", "Failpoints", "Injection", "Telemetry", "Storage", "Settings",
-                "Raft",
-                "Raw", "Replication", "Commands", "API", "Node", "Peers", "RocksStorage", "HTTP",
-                "CMalloc", log, collections, nio("NIOCore"), nio("NIOPosix"),
+                "Raft", "Raw", "Replication", "Commands", "API", "Node", "Peers", "RocksStorage",
+                "HTTP", "Sealing", "Terminal", "CProfiler", "CMalloc", log, collections,
+                nio("NIOCore"), nio("NIOPosix"),
             ]),
         // `martlet bench` without its command line.
         library(
@@ -225,8 +230,7 @@ let package = Package(
             "Simulation",
             [
                 "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw",
-                "Replication",
-                "Commands", "API", "Node", "Peers", collections,
+                "Replication", "Commands", "API", "Node", "Peers", collections,
             ],
             settings: mutable),
         // The options and messages of the commands, and all their work per row or byte.
@@ -234,7 +238,8 @@ let package = Package(
             "ClientCore",
             [
                 "Base", "Settings", "Terminal", "API", "Replication", "Rows", "HTTP", "HTTPCore",
-                "MartletClient", arguments,
+                "MartletClient", "Transactions", "Storage", "RocksStorage", "Sealing", "CCurl",
+                arguments,
             ]),
         // The commands that only talk to a node. They compile beside Node.
         library(
@@ -242,8 +247,7 @@ let package = Package(
             [
                 "Base", "Placement", "Settings", "Terminal", "API", "Replication", "RocksStorage",
                 "Rows", "HTTP", "HTTPCore", "MartletClient", "ClientCore", "LoadGenerator",
-                "CReaper",
-                arguments, histogram,
+                "Sealing", "CReaper", arguments, histogram,
             ], settings: strict + [.unsafeFlags(["-Onone"])]),
         // 1: the programs.
         .executableTarget(
@@ -251,7 +255,7 @@ let package = Package(
             dependencies: [
                 "Base", "Placement", "Failpoints", "Injection", "Settings", "Terminal", "Storage",
                 "API", "Raft", "Replication", "RocksStorage", "HTTP", "Runtime", "ClientCommands",
-                "ClientCore", "CBuild", log, nio("NIOCore"), arguments,
+                "ClientCore", "Sealing", "CBuild", log, nio("NIOCore"), arguments,
             ], swiftSettings: strict + unoptimised, linkerSettings: [.unsafeFlags(selfContained)]),
         .executableTarget(
             name: "martlet-sim",
@@ -279,9 +283,10 @@ let package = Package(
             of: "RocksStorage",
             [
                 "ProcessSupport", "Base", "Failpoints", "Injection", "Storage", "Raft", "Raw",
-                "Replication", "Commands", "EngineSuite", "LogSuite", "CRocksDB",
+                "Replication", "Commands", "EngineSuite", "LogSuite", "Sealing", "CRocksDB",
             ]),
         tests(of: "Base"),
+        tests(of: "Sealing", ["Base"]),
         tests(of: "Rows", ["Base"]),
         tests(of: "Failpoints", ["Base"]),
         tests(of: "Injection", ["ProcessSupport", "Base", "Failpoints"]),
@@ -293,28 +298,24 @@ let package = Package(
         .testTarget(
             name: "ProcessTests",
             dependencies: ["ProcessSupport", "Base", "Failpoints"],
-            exclude: ["Released"],
-            swiftSettings: testing),
+            exclude: ["Released"], swiftSettings: testing),
         // Clusters of real processes.
         .testTarget(
             name: "ClusterTests",
             dependencies: [
                 "ProcessSupport", "Base", "Placement", "HTTP", "Peers", "Raw", "Replication",
-                "Commands",
-                "Simulation",
+                "Commands", "Simulation",
             ],
             swiftSettings: testing),
         // The program killed, stopped, starved of disk space and attacked.
         .testTarget(
             name: "DurabilityTests",
-            dependencies: ["ProcessSupport", "Base", "HTTP"],
-            swiftSettings: testing),
+            dependencies: ["ProcessSupport", "Base", "HTTP"], swiftSettings: testing),
         .testTarget(
             name: "SimulationTests",
             dependencies: [
                 "ProcessSupport", "Simulation", "Base", "Placement", "Failpoints", "Storage",
-                "Raft", "Raw",
-                "Replication", "Commands", "Node", "Peers", "API",
+                "Raft", "Raw", "Replication", "Commands", "Node", "Peers", "API",
             ],
             exclude: ["Scenarios"], swiftSettings: mutable + unoptimised),
         tests(
@@ -336,16 +337,13 @@ let package = Package(
             of: "Node",
             [
                 "ProcessSupport", "API", "Base", "Placement", "Failpoints", "Raw", "Replication",
-                "Commands",
-                "Coordination", "Storage", "Telemetry", "Transactions", collections,
+                "Commands", "Coordination", "Storage", "Telemetry", "Transactions", collections,
             ]),
         tests(
             of: "Runtime",
             [
                 "ProcessSupport", "Settings", "Base", "Placement", "Failpoints", "HTTP",
-                "Injection", "Raw",
-                "Replication",
-                "RocksStorage", "Storage", log, nio("NIOCore"),
+                "Injection", "Raw", "Replication", "RocksStorage", "Storage", log, nio("NIOCore"),
             ]),
         tests(
             of: "Peers",
@@ -367,8 +365,7 @@ let package = Package(
             name: "APITests",
             dependencies: [
                 "ProcessSupport", "API", "Base", "Placement", "Raw", "Replication", "Commands",
-                "Storage",
-                "Telemetry", "Transactions",
+                "Storage", "Telemetry", "Transactions",
             ],
             exclude: ["Scenarios"], swiftSettings: testing),
         tests(of: "MartletClient", ["ProcessSupport"]),
@@ -387,4 +384,15 @@ if Context.environment["MARTLET_ALL_TESTS"] != "1" {
         "MartletClientTests",
     ]
     package.targets.removeAll { staged.contains($0.name) }
+}
+
+// SwiftPM compiles a target again only if a direct dependency has changed, but the code also relies
+// on the layout of types from indirect ones. Without this, an incremental build could crash.
+var below: [String: Set<String>] = [:]
+for target in package.targets {
+    var direct: Set<String> = []
+    for case .byNameItem(let name, _) in target.dependencies { direct.insert(name) }
+    let indirect = Set(direct.flatMap { below[$0] ?? [] }).subtracting(direct)
+    target.dependencies += indirect.sorted().map { .target(name: $0) }
+    below[target.name] = direct.union(indirect)
 }

@@ -34,6 +34,9 @@ info:
     does. JSON is compact unless the request has `pretty=true`. Range is ignored, except by a GET of
     a value with `type`.
 
+    With `Martlet-Timing: true`, the response has `Server-Timing` with the phases and the work of the
+    request. A request that an operator cancels gets 409 `request_cancelled`.
+
     `value_json` is a third form of `value` and `value_base64`: any JSON except `null`, which is
     stored without white space between its tokens. Digits, escapes and the order of members never
     change. Responses have it with `encoding=json`.
@@ -1816,7 +1819,7 @@ paths:
       summary: Save keys as lines of JSON, the versioned ones at one version
       description: |
         The versioned keys are the state at one version, with every transaction that was acknowledged
-        before the request. Raw keys are no snapshot. docs/backup-format.md describes the lines.
+        before the request. Raw keys are no snapshot. docs/reference/backup-format.md describes the lines.
 
         Only the last line, with `complete`, makes the response a backup. If a node fails or stops, the
         transfer is aborted: drop what follows the last line with `checkpoint`, and append the response
@@ -1833,6 +1836,7 @@ paths:
         - { $ref: '#/components/parameters/BackupSince' }
         - { $ref: '#/components/parameters/BackupWithTokens' }
         - { $ref: '#/components/parameters/BackupCursor' }
+        - { $ref: '#/components/parameters/ArchiveAfter' }
       responses:
         '200':
           description: The file.
@@ -1841,6 +1845,32 @@ paths:
               schema: { type: string, format: binary }
         '400': { $ref: '#/components/responses/Problem' }
         '410': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/backup/changes:
+    get:
+      operationId: listBackupChanges
+      tags: [Backups]
+      summary: Read the next commits of all versioned keys, for a continuous backup
+      description: |
+        Returns the first transactions after the cursor, each as a whole, without waiting for new ones.
+        Without `after` it begins now. With `more`, ask again at once.
+
+        During a restore the response is 503 `restoring`. It is 410 `history_lost` after one, when the
+        changes are no longer retained, and for a cursor of another history. Then, and after 413
+        `answer_too_large`, begin again without `after` and take a new backup.
+      parameters:
+        - { $ref: '#/components/parameters/ArchiveAfter' }
+        - { $ref: '#/components/parameters/ArchiveStored' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: The commits, which may be none.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/ChangeSegment' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '410': { $ref: '#/components/responses/Problem' }
+        '413': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/restore:
     put:
@@ -1952,6 +1982,171 @@ paths:
               schema: { $ref: '#/components/schemas/Load' }
         '400': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
+  /v1/events:
+    get:
+      operationId: listEvents
+      tags: [Cluster]
+      summary: The history of failures, elections, moves and changes
+      description: |
+        Each store keeps its own events on disk. The node asks all stores, so it also responds without a
+        majority. Events contain no keys.
+      parameters:
+        - { $ref: '#/components/parameters/AskedStore' }
+        - { $ref: '#/components/parameters/FindingLimit' }
+        - { $ref: '#/components/parameters/SinceTime' }
+        - { $ref: '#/components/parameters/UntilTime' }
+        - { $ref: '#/components/parameters/EventName' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: The events, newest first.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/ClusterEventList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/debug/log:
+    get:
+      operationId: getLogSettings
+      tags: [Cluster]
+      summary: The log level of each store
+      parameters:
+        - { $ref: '#/components/parameters/AskedStore' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: The settings of the stores that have answered.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/StoreLogList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+    put:
+      operationId: changeLogSettings
+      tags: [Cluster]
+      summary: Change the log level for some time
+      description: |
+        Replaces the previous change. A setting that the body omits returns to the node's flag, as all do
+        after `ttl_seconds` or a restart.
+      parameters:
+        - { $ref: '#/components/parameters/AskedStore' }
+        - { $ref: '#/components/parameters/Pretty' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/LogChange' }
+      responses:
+        '200':
+          description: The new settings. The missing stores may have kept theirs.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/StoreLogList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/debug/report:
+    get:
+      operationId: getStoreReport
+      tags: [Cluster]
+      summary: The state of one store for a bug report
+      description: |
+        Describes this node's store, or the one that `store` names, also without a majority. The report has
+        no keys, values or secrets. `martlet bundle` saves the reports of all stores.
+      parameters:
+        - { $ref: '#/components/parameters/AskedStore' }
+      responses:
+        '200':
+          description: The report.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/StoreReport' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/debug/profile:
+    get:
+      operationId: takeProfile
+      tags: [Cluster]
+      summary: The CPU profile of this node
+      description: |
+        Samples all threads for `seconds`. A second request meanwhile gets 429. Without the library of
+        gperftools, the response is 501 `profiler_missing`.
+      parameters:
+        - { $ref: '#/components/parameters/ProfileSeconds' }
+      responses:
+        '200':
+          description: A gzipped profile with function names, for `go tool pprof`.
+          content:
+            application/octet-stream:
+              schema: { type: string, format: binary }
+        '400': { $ref: '#/components/responses/Problem' }
+        '429': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/requests:
+    get:
+      operationId: listRequests
+      tags: [Cluster]
+      summary: The running requests of all stores
+      description: A call that has no reply yet counts as `other`, unless the node knows what it waits for.
+      parameters:
+        - { $ref: '#/components/parameters/AskedStore' }
+        - { $ref: '#/components/parameters/FindingLimit' }
+        - { $ref: '#/components/parameters/SinceTime' }
+        - { $ref: '#/components/parameters/UntilTime' }
+        - { $ref: '#/components/parameters/CallerName' }
+        - { $ref: '#/components/parameters/WithWatches' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: The oldest first.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/RequestList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/requests/{id}:
+    delete:
+      operationId: cancelRequest
+      tags: [Cluster]
+      summary: Cancel a running request
+      description: Its client gets 409 `request_cancelled`. A write that may still commit gets its real outcome or `outcome_unknown` instead.
+      parameters:
+        - { $ref: '#/components/parameters/RunningRequestId' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '202':
+          description: The request is being ended.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/CancelledRequest' }
+        '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/slow-requests:
+    get:
+      operationId: listSlowRequests
+      tags: [Cluster]
+      summary: The slow requests of all stores
+      description: Each node keeps the last 1,000 that took longer than its `--slow-request`, until it restarts.
+      parameters:
+        - { $ref: '#/components/parameters/AskedStore' }
+        - { $ref: '#/components/parameters/FindingLimit' }
+        - { $ref: '#/components/parameters/SinceTime' }
+        - { $ref: '#/components/parameters/UntilTime' }
+        - { $ref: '#/components/parameters/CallerName' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: The newest first.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/RequestList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/sizes:
     post:
       operationId: estimateSizes
@@ -1975,6 +2170,68 @@ paths:
             application/json:
               schema: { $ref: '#/components/schemas/SizeList' }
         '400': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/quotas:
+    get:
+      operationId: listQuotas
+      tags: [Cluster]
+      summary: The storage quotas and their usage
+      description: Needs the role `operator`, and a leader of region 1.
+      parameters:
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: All quotas, ordered by name.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/QuotaList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/quotas/{name}:
+    put:
+      operationId: putQuota
+      tags: [Cluster]
+      summary: Create or replace a storage quota
+      description: |
+        While the keys with the prefix take more than `bytes`, every write that stores a value there
+        gets 507 `quota_exceeded`. Reads, deletes and expiries continue. The usage is that of
+        `/v1/sizes`, and is measured about every two seconds. A cluster has at most 200 quotas, which
+        may nest. Needs the role `admin`, and this version on all nodes (503 `store_outdated`).
+      parameters:
+        - { $ref: '#/components/parameters/QuotaName' }
+        - { $ref: '#/components/parameters/Pretty' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/QuotaSetting' }
+      responses:
+        '200':
+          description: All quotas, ordered by name.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/QuotaList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+    delete:
+      operationId: removeQuota
+      tags: [Cluster]
+      summary: Remove a storage quota
+      description: Needs the role `admin`. An unknown name is 404 `quota_not_found`.
+      parameters:
+        - { $ref: '#/components/parameters/QuotaName' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: All quotas, ordered by name.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/QuotaList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/regions:
     get:
@@ -2594,7 +2851,8 @@ components:
       in: query
       description: |
         With `txn`, locks the key and reads its newest value; in a batch, that of each `get`. A key
-        without a value is locked too. It needs the rights to read and to write.
+        without a value is locked too. It needs the rights to read and to write. A node also takes
+        the name of a mode here; generated clients name it in the `lock_mode` of KvOp.
       schema: { type: boolean }
     LockWaitSeconds:
       name: wait_seconds
@@ -2681,6 +2939,16 @@ components:
       in: query
       description: Also save the digests and rights of the tokens. It needs the role `admin`.
       schema: { type: boolean }
+    ArchiveAfter:
+      name: after
+      in: query
+      description: A `cursor` of listBackupChanges. If the response would not follow it in the same history, it is 410 `history_lost`.
+      schema: { type: string }
+    ArchiveStored:
+      name: stored
+      in: query
+      description: The newest version that the client can restore, for the metric martlet_archive_stored_timestamp_seconds.
+      schema: { type: string, pattern: '^[0-9]{1,20}$' }
     BackupCursor:
       name: cursor
       in: query
@@ -2728,6 +2996,58 @@ components:
       description: The id from listRestores.
       schema: { type: string, pattern: '^[0-9]{1,20}$' }
       example: '464200000000000007'
+    AskedStore:
+      name: store
+      in: query
+      description: Asks only this store. If it does not answer, the response is 503.
+      schema: { type: integer, format: int64, minimum: 1, maximum: 4294967295 }
+      example: 1
+    FindingLimit:
+      name: limit
+      in: query
+      description: The most entries to list; 100 by default.
+      schema: { type: integer, format: int32, minimum: 1, maximum: 1000 }
+    SinceTime:
+      name: since
+      in: query
+      description: The earliest time to list, as in `2026-12-24T18:00:00Z` (RFC 3339).
+      schema: { type: string }
+    UntilTime:
+      name: until
+      in: query
+      description: The latest time to list.
+      schema: { type: string }
+    EventName:
+      name: event
+      in: query
+      description: Lists only the events of this name.
+      schema: { type: string }
+      example: unclean_start
+    ProfileSeconds:
+      name: seconds
+      in: query
+      description: How long the node takes samples; 10 by default.
+      schema: { type: integer, format: int32, minimum: 1, maximum: 60 }
+      example: 10
+    CallerName:
+      name: token
+      in: query
+      description: Only the requests of the token with this name.
+      schema: { type: string }
+      example: shop
+    WithWatches:
+      name: watches
+      in: query
+      description: Also list watches.
+      schema: { type: boolean }
+      example: true
+    RunningRequestId:
+      name: id
+      in: path
+      required: true
+      description: The `id` in `/v1/requests`. The problem for any other is `request_not_found`.
+      schema: { type: string }
+      example: 2-mvc3k1ab-0-1z141z7
     BusyKeyLimit:
       name: limit
       in: query
@@ -2752,6 +3072,13 @@ components:
       in: path
       required: true
       description: The name of the token.
+      schema: { type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }
+      example: shop
+    QuotaName:
+      name: name
+      in: path
+      required: true
+      description: The name of the quota, which errors, events and metrics show.
       schema: { type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }
       example: shop
     TokenLimit:
@@ -3192,6 +3519,16 @@ components:
         commits: { type: array, items: { $ref: '#/components/schemas/CommitChanges' } }
         version: { type: string, description: 'No change up to this version is missing. It is the next `since`.' }
       example: { commits: [], version: '9' }
+    ChangeSegment:
+      type: object
+      required: [commits, version, cluster, cursor, more]
+      properties:
+        commits: { type: array, items: { $ref: '#/components/schemas/CommitChanges' } }
+        version: { type: string, description: No change up to this version is missing. }
+        cluster: { type: string, description: The id of the cluster. }
+        cursor: { type: string, description: 'The next `after`.' }
+        more: { type: boolean, description: Whether the response ends before the present. }
+      example: { commits: [], version: '9', cluster: 7f3a, cursor: 9_0_7f3a, more: false }
     WatchEvent:
       type: object
       required: [event]
@@ -3462,8 +3799,24 @@ components:
         balance:
           type: boolean
           description: With false, replicas move only to repair a region or to empty a store, and regions merge only on request.
+        leader_zone:
+          type: string
+          pattern: '^[A-Za-z0-9._/-]{0,63}$'
+          description: The value of the label `zone` whose stores lead while they are healthy; by default empty, for none. A zone without stores gets 400.
+        async_outcomes:
+          type: boolean
+          description: |
+            Lets open transactions and requests with an `Idempotency-Key` commit across regions in one round trip. It is
+            true in new clusters, and cannot be turned off. With several regions, no node can then return to version 0.3.0.
       additionalProperties: false
       example: { history_seconds: 3600 }
+    RoundTrip:
+      type: object
+      required: [store_id, seconds]
+      properties:
+        store_id: { type: string }
+        seconds: { type: number, format: double }
+      example: { store_id: '2', seconds: 0.0301 }
     Settings:
       type: object
       description: |
@@ -3480,6 +3833,8 @@ components:
         merge_after_seconds: { type: integer, format: int64 }
         move_bytes_per_second: { type: integer, format: int64 }
         balance: { type: boolean }
+        leader_zone: { type: string }
+        async_outcomes: { type: boolean }
       example: { history_seconds: 600 }
     KvChange:
       type: object
@@ -3497,7 +3852,8 @@ components:
         countKeys. `delete_range`: as RawRangeDeletion. `touch`: as KvTouch. `increment`: as
         KvIncrement. In a batch `put`, `delete`, `touch` and `increment` also accept if_version and
         if_absent; in a transaction the conditions are in `compare`. `cas` exists only in rawRunBatch.
-        `unlock`: key. It exists only with `txn`, and releases the lock of a key that the transaction
+        `unlock`: key, and keep for a weaker mode that remains.
+        It exists only with `txn`, and releases the lock of a key that the transaction
         has not written. The commit then does not check what was read under that lock.
         `merge` (RFC 7396) and `patch` (RFC 6902): key, the patch as the value, create, return_entry,
         and the other fields of `put`; see patchValue. `insert`: prefix, value, ttl_seconds; see
@@ -3529,7 +3885,10 @@ components:
         delimiter_base64: { type: string, minLength: 1 }
         all: { type: boolean }
         dry_run: { type: boolean }
-        lock: { type: boolean, description: Only for a `get` in an open transaction. It locks the key. }
+        lock: { type: boolean, description: 'Only for a `get` in an open transaction. It locks the key. `lock_mode` does that in another mode than `exclusive`.' }
+        lock_mode: { $ref: '#/components/schemas/LockMode' }
+        keep: { $ref: '#/components/schemas/LockMode' }
+        must_be_absent: { type: boolean, description: Only for a `put` in an open transaction or its commit. That fails with `txn_conflict` if the key has a value. }
         create: { type: boolean }
         return_entry: { type: boolean }
       additionalProperties: false
@@ -3569,6 +3928,11 @@ components:
           minItems: 1
           maxItems: 10000
           items: { $ref: '#/components/schemas/KvOp' }
+        compare:
+          type: array
+          maxItems: 10000
+          description: Only with `txn`. Conditions on the newest state after the step, which the commit does not check. A false one takes the step back, with 412 `precondition_failed`.
+          items: { $ref: '#/components/schemas/KvComparison' }
       additionalProperties: false
       example: { ops: [{ op: put, key: a, value: '1' }, { op: get, key: b }] }
     KvBatchResult:
@@ -3664,6 +4028,14 @@ components:
           description: The oldest first.
           items: { $ref: '#/components/schemas/LockHolder' }
       example: { locks: [], open_transactions: [], truncated: false }
+    LockMode:
+      type: string
+      description: |
+        `exists` waits for `exclusive`, and the commit checks only whether the key exists. `shared`
+        also waits for `update`. `update` waits for all but `exists`, as a put does. `exclusive`
+        waits for all, as a delete does. A node also takes these names in `lock`.
+      enum: [exists, shared, update, exclusive]
+      example: shared
     LockHolder:
       type: object
       description: An open transaction that holds a lock or waits for one.
@@ -3671,17 +4043,20 @@ components:
       properties:
         txn_id: { type: string }
         store_id: { type: string, description: The store on which it began. }
+        token: { type: string, description: The name of the token that began it. }
+        client: { type: string, description: The IP address that began it; absent if that store does not answer. }
         age_seconds: { type: integer, format: int64 }
         key_count: { type: integer, format: int32, description: The number of its locks. }
         first_key: { type: string, description: One of the keys that it has locked. }
         first_key_base64: { type: string }
+        mode: { type: string, description: 'The mode in which it holds that key: `exists`, `shared`, `update` or `exclusive`.' }
         waiter_count: { type: integer, format: int32, description: The requests that wait for its keys. }
         waits_for: { $ref: '#/components/schemas/TxnKey' }
       example: { txn_id: CGFjY3QvYWRhKQIAAAGi, store_id: '1', age_seconds: 4, key_count: 1, first_key: acct/ada, waiter_count: 2 }
     TxnKey:
       type: object
       description: |
-        In `waits_for`, a key and its holder. In `chain`, a transaction and the key that it waits
+        In `waits_for`, a key and one of its holders. In `chain`, a transaction and the key that it waits
         for; there a key that the token may not read is absent, and so is an id that contains one.
       properties:
         txn_id: { type: string }
@@ -3705,6 +4080,11 @@ components:
           maxItems: 10000
           description: 'The first step, as in runBatch with `txn`.'
           items: { $ref: '#/components/schemas/KvOp' }
+        compare:
+          type: array
+          maxItems: 10000
+          description: 'As in runBatch with `txn`.'
+          items: { $ref: '#/components/schemas/KvComparison' }
       additionalProperties: false
       example: { ops: [{ op: get, key: acct/ada, lock: true }] }
     TxnCompletion:
@@ -4083,7 +4463,7 @@ components:
       example: { value: '43', etag: 17e62166fc8586dfa4d1bc0e1742c08b }
     Limits:
       type: object
-      description: docs/limits.md explains each of them.
+      description: docs/reference/limits.md explains each of them.
       required:
         - key_bytes
         - value_bytes
@@ -4197,6 +4577,8 @@ components:
         records_listed: { type: integer, format: int64 }
         conflicts_listed: { type: integer, format: int64 }
         size_ranges: { type: integer, format: int64 }
+        quotas: { type: integer, format: int64 }
+        quota_prefix_bytes: { type: integer, format: int64 }
       example:
         key_bytes: 4096
         value_bytes: 4194304
@@ -4260,7 +4642,7 @@ components:
         store: { $ref: '#/components/schemas/StoreStatus' }
         checks: { type: array, items: { $ref: '#/components/schemas/HealthCheck' } }
       example:
-        version: 0.3.0
+        version: 0.4.0
         revision: 7b2e9151a0c3
         node_id: 9a43c9f57e6b4baf1d6113bf26114ea5-1
         store_id: '1'
@@ -4283,6 +4665,9 @@ components:
           type: integer
           format: int64
           description: The upper limit for the memory of the engine. Absent if there is none.
+        encryption_key_id:
+          type: string
+          description: The id of the master key. Absent if the store is not encrypted.
         disk_free_bytes: { type: integer, format: int64 }
         disk_capacity_bytes: { type: integer, format: int64 }
       example:
@@ -4316,6 +4701,8 @@ components:
             leader that has answered. A copy counts only if it answers its leader and has caught up. Before the
             activation, this field and the next two need `Accept` or `Accept-Encoding` in the request, because they would
             mislead the commands of release 0.2.0.
+        leader_zone: { type: string, description: 'The setting, if it names a zone. Like the round trips, it comes only with `health`.' }
+        leaders_outside_zone: { type: integer, format: int64, description: 'With `leader_zone`: the regions that a store of another zone leads.' }
         tolerated_failures:
           type: integer
           format: int32
@@ -4375,6 +4762,12 @@ components:
             the members of region 1, other stores only for themselves.
         regions_behind: { type: integer, format: int64, description: 'The regions in which its copy does not count; absent if there is none.' }
         cut_off_from: { type: array, items: { type: string }, description: 'The running stores with which it shares a region but no working link; absent if there is none.' }
+        majority_round_trip_seconds: { type: number, format: double, description: 'How long it needs to reach a majority, as the mean over its regions; absent until that is measured.' }
+        slow_links: { type: boolean, description: 'True while it avoids leading, because other voters reach a majority much sooner; otherwise absent.' }
+        round_trips:
+          type: array
+          description: The fastest ping of the last ten seconds on each of its links, or on the 16 slowest; absent until one is measured.
+          items: { $ref: '#/components/schemas/RoundTrip' }
         restart_problem: { type: string, description: 'Why it would not return from a restart, with the next step; otherwise absent.' }
         system_voter: { type: boolean, description: 'True if it votes in region 1, otherwise absent.' }
         state:
@@ -4537,6 +4930,8 @@ components:
         seconds: { type: integer, format: int32, description: The period of the counts. }
         regions: { type: array, items: { $ref: '#/components/schemas/RegionLoad' } }
         keys: { type: array, items: { $ref: '#/components/schemas/KeyLoad' } }
+        tokens: { type: array, description: The 100 tokens with the most work., items: { $ref: '#/components/schemas/CallerLoad' } }
+        clients: { type: array, description: The 100 IP addresses with the most work., items: { $ref: '#/components/schemas/CallerLoad' } }
         missing_stores:
           type: array
           description: The stores whose load is not included, because they are down or run an earlier program.
@@ -4554,8 +4949,78 @@ components:
         region_id: { type: string }
         reads: { type: integer, format: int64 }
         writes: { type: integer, format: int64 }
+        work: { type: integer, format: int64 }
         stays_whole: { type: string, description: Why a region that keeps its core busy is not split. }
       example: { region_id: '2', reads: 6000, writes: 150 }
+    CallerLoad:
+      type: object
+      required: [name, requests, work]
+      properties:
+        name: { type: string, description: '`(other)` stands for all that a node has no room for.' }
+        requests: { type: integer, format: int64 }
+        work: { type: integer, format: int64, description: One unit is about 4 µs of reading from memory. }
+      example: { name: shop, requests: 40, work: 125000 }
+    RequestList:
+      type: object
+      required: [requests, missing_stores]
+      properties:
+        requests: { type: array, items: { $ref: '#/components/schemas/RequestRecord' } }
+        missing_stores: { type: array, description: The stores that did not answer., items: { type: string } }
+      example: { requests: [], missing_stores: [] }
+    RequestRecord:
+      type: object
+      required: [id, request_id, store_id, started_at, method, route, client, duration_ms, phases_ms, work]
+      properties:
+        id: { type: string, description: Identifies it for a cancellation. }
+        request_id: { type: string }
+        store_id: { type: string, description: The store that has received it. }
+        started_at: { type: string, format: date-time }
+        method: { type: string }
+        route: { type: string }
+        token: { type: string }
+        client: { type: string, description: The IP address of its connection. }
+        key: { type: string, description: Up to 128 bytes of its first key. }
+        key_base64: { type: string }
+        duration_ms: { type: number, format: double }
+        phases_ms: { $ref: '#/components/schemas/RequestPhases' }
+        work: { type: integer, format: int64 }
+        region_id: { type: string, description: The region of the slowest or the awaited call. }
+        region_store_id: { type: string, description: The store of that call. }
+        status: { type: integer, format: int32, description: Absent while it runs; 499 if its client has left. }
+      example:
+        id: 2-mvc3k1ab-0-1z141z7
+        request_id: 7QK2M9XA-0000004F
+        store_id: '2'
+        started_at: '2026-12-24T18:00:00.000Z'
+        method: PUT
+        route: /v1/kv/{key}
+        client: 10.0.0.7
+        duration_ms: 812.4
+        phases_ms: { network: 0.6, sync: 811.8 }
+        work: 5
+    RequestPhases:
+      type: object
+      description: Milliseconds that add up to the duration. Empty phases are omitted.
+      properties:
+        throttle: { type: number, format: double }
+        retry: { type: number, format: double }
+        network: { type: number, format: double }
+        queue: { type: number, format: double }
+        lock: { type: number, format: double }
+        timestamp: { type: number, format: double }
+        read: { type: number, format: double }
+        sync: { type: number, format: double }
+        replicate: { type: number, format: double }
+        apply: { type: number, format: double }
+        idle: { type: number, format: double }
+        other: { type: number, format: double }
+      example: { network: 0.6, sync: 811.8 }
+    CancelledRequest:
+      type: object
+      required: [id]
+      properties:
+        id: { type: string }
+      example: { id: 2-mvc3k1ab-0-1z141z7 }
     KeyLoad:
       type: object
       required: [space, region_id, reads, writes]
@@ -4568,6 +5033,67 @@ components:
         reads: { type: integer, format: int64 }
         writes: { type: integer, format: int64 }
       example: { space: kv, key: users/42, region_id: '2', reads: 4096, writes: 8 }
+    ClusterEventList:
+      type: object
+      required: [events, missing_stores]
+      properties:
+        events: { type: array, items: { $ref: '#/components/schemas/ClusterEvent' } }
+        missing_stores:
+          type: array
+          description: The stores that have not answered, because they are down or run an earlier program.
+          items: { type: string }
+      example: { events: [], missing_stores: ['3'] }
+    ClusterEvent:
+      type: object
+      description: A line of the JSON log. Its further fields depend on the event.
+      required: [ts, level, event, msg, store_id]
+      properties:
+        ts: { type: string, format: date-time }
+        level: { type: string, description: '`notice`, `warning` or `error`.' }
+        event: { type: string }
+        msg: { type: string }
+        store_id: { type: string, description: The store that has recorded it. }
+      additionalProperties: true
+      example: { ts: '2026-12-24T18:00:00.000Z', level: notice, event: stopped, msg: the node has stopped, store_id: '1' }
+    LogChange:
+      type: object
+      additionalProperties: false
+      properties:
+        level: { type: string, pattern: '^(trace|debug|info|notice|warning|error|critical)$' }
+        slow_ms: { type: integer, format: int64, minimum: 0, maximum: 3600000, description: Longer requests count as slow. }
+        ttl_seconds: { type: integer, format: int64, minimum: 1, maximum: 86400, description: 600 by default. }
+      example: { level: debug, slow_ms: 50, ttl_seconds: 60 }
+    StoreLogList:
+      type: object
+      required: [stores, missing_stores]
+      properties:
+        stores: { type: array, items: { $ref: '#/components/schemas/StoreLog' } }
+        missing_stores:
+          type: array
+          description: The stores that have not answered, because they are down or run an earlier program.
+          items: { type: string }
+      example: { stores: [{ store_id: '1', level: info, slow_ms: 300 }], missing_stores: [] }
+    StoreLog:
+      type: object
+      required: [store_id, level, slow_ms]
+      properties:
+        store_id: { type: string }
+        level: { type: string }
+        slow_ms: { type: integer, format: int64 }
+        expires_at: { type: string, format: date-time, description: The end of a change; absent while the flags apply. }
+      example: { store_id: '1', level: debug, slow_ms: 50, expires_at: '2026-12-24T18:10:00.000Z' }
+    StoreReport:
+      type: object
+      description: |
+        Its further members are the parts `status`, `settings`, `metrics`, `stores`, `regions`, `moves`, `load`,
+        `requests`, `slow_requests` and `events`. They are for people, and may change with any release.
+      required: [store_id, created_at, missing_parts]
+      properties:
+        store_id: { type: string }
+        created_at: { type: string, format: date-time }
+        missing_parts: { type: array, items: { type: string }, description: The parts that the store could not collect. }
+      additionalProperties: true
+      example: { store_id: '1', created_at: '2026-12-24T18:00:00.000Z', missing_parts: [] }
     SizeQuery:
       type: object
       required: [ranges]
@@ -4591,6 +5117,36 @@ components:
       properties:
         bytes: { type: integer, format: int64 }
       example: { bytes: 1048576 }
+    QuotaSetting:
+      type: object
+      description: Needs `prefix` or `prefix_base64`, of at most 1,024 bytes. The empty prefix stands for all keys.
+      required: [space, bytes]
+      properties:
+        space: { type: string, pattern: '^(raw|kv)$' }
+        prefix: { type: string }
+        prefix_base64: { type: string }
+        bytes: { type: integer, format: int64, minimum: 1, maximum: 9007199254740991 }
+      additionalProperties: false
+      example: { space: kv, prefix: shop/, bytes: 1073741824 }
+    Quota:
+      type: object
+      required: [name, space, bytes, used_bytes, exceeded]
+      properties:
+        name: { type: string }
+        space: { type: string }
+        prefix: { type: string }
+        prefix_base64: { type: string }
+        bytes: { type: integer, format: int64 }
+        used_bytes: { type: integer, format: int64, description: 'One copy, with old versions; 0 until it is measured.' }
+        measured_at: { type: string, format: date-time, description: 'The last measurement of all regions; absent before the first.' }
+        exceeded: { type: boolean }
+      example: { name: shop, space: kv, prefix: shop/, bytes: 1073741824, used_bytes: 0, exceeded: false }
+    QuotaList:
+      type: object
+      required: [quotas]
+      properties:
+        quotas: { type: array, items: { $ref: '#/components/schemas/Quota' } }
+      example: { quotas: [] }
     RegionReplica:
       type: object
       required: [store_id, role]
@@ -4727,6 +5283,7 @@ components:
           format: int64
           minimum: 1
           description: The limit on each node, for the bodies of requests and responses together.
+        work_per_second: { type: integer, format: int64, minimum: 1, description: The limit on each node for the work that `/v1/load` shows. }
         streams: { type: integer, format: int64, minimum: 1, description: Open watches and streamed reads on each node. }
         audit: { type: boolean, description: Write a log line for each request. }
         secret_sha256:
@@ -4745,6 +5302,7 @@ components:
         rights: { type: array, items: { $ref: '#/components/schemas/TokenRight' } }
         requests_per_second: { type: integer, format: int64 }
         bytes_per_second: { type: integer, format: int64 }
+        work_per_second: { type: integer, format: int64 }
         streams: { type: integer, format: int64 }
         audit: { type: boolean }
         created_at: { type: string, format: date-time }
@@ -4814,7 +5372,7 @@ components:
         examples: { type: object, additionalProperties: { type: string } }
       example:
         service: martlet
-        version: 0.3.0
+        version: 0.4.0
         api_version: 1.0.0
         links: { status: /v1/status }
         examples: { read: curl HOST/v1/kv/greeting }
@@ -4831,6 +5389,7 @@ components:
         retry_after: { type: integer, format: int32, description: 'Seconds to wait, as in Retry-After.' }
         actual_etag: { type: string, description: 'With `precondition_failed`, the etag of the current value.' }
         actual_version: { type: string, description: 'With `precondition_failed`, the version of the current value.' }
+        failed_compare: { type: integer, format: int32, description: 'With `precondition_failed` in an open transaction, the index in `compare`.' }
         oldest_version: { type: string, description: 'With `snapshot_expired` and `history_lost`, the oldest readable version.' }
         txn_id: { type: string, description: 'With `outcome_unknown` and an Idempotency-Key or an open transaction; see resolveTxn.' }
         id: { type: string, description: 'With `state_lock_conflict`, the holder of the lock.' }

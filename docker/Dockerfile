@@ -16,7 +16,8 @@ COPY . .
 ARG REVISION=unknown
 RUN BUILD_REVISION="${REVISION}" swift build -c release --product martlet \
         --explicit-target-dependency-import-check error \
-    && install -D -s .build/release/martlet /out/usr/bin/martlet \
+    && install -D .build/release/martlet /out/usr/bin/martlet \
+    && strip --strip-debug /out/usr/bin/martlet \
     && install -d -m 0700 -o 65532 -g 65532 /out/data
 
 FROM debian:bookworm-slim
@@ -30,7 +31,8 @@ LABEL org.opencontainers.image.title="Martlet" \
 # hadolint ignore=DL3008
 RUN apt-get update \
     && apt-get install -y --no-install-recommends \
-        ca-certificates librocksdb7.8 libnghttp2-14 libssl3 libsimdjson14 zlib1g \
+        ca-certificates libcurl4 librocksdb7.8 libnghttp2-14 libssl3 libsimdjson14 zlib1g \
+        libgoogle-perftools4 \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=build /out/ /
 # A number instead of a name, so that Kubernetes can verify that it is not root.

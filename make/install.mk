@@ -1,4 +1,4 @@
-# Installation, the archive, the Debian package, the wheel and the container image.
+# Installation, the tarball, the Debian package, the wheel and the container image.
 
 .PHONY: install dist deb wheel man docker version
 
@@ -19,10 +19,11 @@ UNIT = $(DESTDIR)$(PREFIX)/lib/systemd/system/martlet.service
 
 # Installs what `make build` has built, and builds only if there is nothing, so that root needs no
 # Swift for `sudo make install`. Generated files are written directly to their destination, because
-# files in .build would belong to root afterwards.
+# files in .build would belong to root afterwards. The names of functions stay, for CPU profiles.
 install: $(PROGRAM) ## install program, manual page, completions and systemd unit to PREFIX
 	@command -v python3 >/dev/null || make/packages python3
-	install -D -s -m 0755 $(PROGRAM) $(DESTDIR)$(PREFIX)/bin/martlet
+	install -D -m 0755 $(PROGRAM) $(DESTDIR)$(PREFIX)/bin/martlet
+	strip --strip-debug $(DESTDIR)$(PREFIX)/bin/martlet
 	$(CREATE) $(MANUAL) && make/manual-page $(PROGRAM) > $(MANUAL)
 	gzip -9nf $(MANUAL)
 	$(CREATE) $(COMPLETIONS_BASH) && $(PROGRAM) completion bash > $(COMPLETIONS_BASH)
@@ -33,6 +34,9 @@ install: $(PROGRAM) ## install program, manual page, completions and systemd uni
 	$(CREATE) $(UNIT:.service=-backup.service) && sed -e 's|/usr/bin/martlet|$(PREFIX)/bin/martlet|' \
 	    -e 's|/etc/martlet|$(SYSCONFDIR)/martlet|' -e 's|/usr/lib/martlet|$(PREFIX)/lib/martlet|' \
 	    docker/systemd/martlet-backup.service > $(UNIT:.service=-backup.service)
+	$(CREATE) $(UNIT:.service=-archive.service) && sed -e 's|/usr/bin/martlet|$(PREFIX)/bin/martlet|' \
+	    -e 's|/etc/martlet|$(SYSCONFDIR)/martlet|' \
+	    docker/systemd/martlet-archive.service > $(UNIT:.service=-archive.service)
 	install -D -t $(DESTDIR)$(PREFIX)/lib/martlet docker/systemd/nightly-backup
 	$(INSTALL) docker/systemd/martlet-backup.timer $(UNIT:.service=-backup.timer)
 	test -e $(DESTDIR)$(SYSCONFDIR)/martlet/martlet.toml || \
@@ -43,8 +47,8 @@ $(PROGRAM):
 
 ARCHIVE = .build/martlet-$(VERSION)-linux-$(shell uname -m).tar.gz
 
-dist: $(BUILT_PROGRAM) ## make an archive whose program needs only libc and OpenSSL
-	@make/packages patchelf
+dist: $(BUILT_PROGRAM) ## make a tarball whose program needs only libc and OpenSSL
+	@make/packages patchelf libgoogle-perftools4
 	rm -rf .build/dist
 	umask 022 && $(MAKE) install PREFIX=/usr/local DESTDIR=.build/dist \
 	    FISH_COMPLETIONS=/usr/local/share/fish/vendor_completions.d && \

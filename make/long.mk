@@ -1,9 +1,9 @@
 # The simulator and the long suites.
 
-.PHONY: build-sim sim sim-fixed mutants fuzz endurance test-scaling test-watch-long \
+.PHONY: build-sim sim sim-fixed mutants fuzz endurance soak test-scaling test-watch-long \
     test-access-long test-backup-long test-engines test-python-engines test-postgres-engines \
     test-dist test-postgres-versions test-postgres-version test-transactions-long \
-    test-operations-long test-swift-package
+    test-operations-long test-swift-package test-encrypted test-distance
 
 SIM := .build/release/martlet-sim
 # Runs a script of the Python suites.
@@ -30,17 +30,37 @@ endurance: $(BUILT_PROGRAM) ## load three nodes for MINUTES=60 at RATE=1000 requ
 	@make/packages python3
 	$(SCRIPT)/endurance/endurance.py
 
+soak: setup-test $(BUILT_PROGRAM) postgres ## all parts together under faults, for MINUTES=60
+	$(IN_SANDBOX) $(call pytest,.venv,soak,long) --capture=no
+
 test-scaling: setup-test $(BUILT_PROGRAM) ## grow, shrink and break real clusters
 	$(call pytest,.venv,scaling,long) --verbosity 1
 
-test-backup-long: setup-test $(BUILT_PROGRAM) ## back up and restore while nodes die
+test-backup-long: setup-test $(BUILT_PROGRAM) ## backups and archives under faults, and S3
 	$(call pytest,.venv,backup,long)
 
 test-operations-long: setup-test $(BUILT_PROGRAM) ## broken links, and the ways out of lost data
 	$(call pytest,.venv,operations,long)
 
+test-encrypted: build-tests .build/test.key ## crashes, full disks, snapshots, recoveries: encrypted
+	$(call pytest,.venv,encryption,long)
+	$(ENCRYPTED) $(SWIFT_TESTS) --no-parallel --filter '^DurabilityTests\.' \
+	    --filter '^ClusterTests\.\w*(Snapshot|Recovery|FullDisk)' \
+	    --filter '^RocksStorageTests\.\w*(RocksEngine|Install|FailingDisk|Flush)' --skip InfoLog
+	$(ENCRYPTED) $(call pytest,.venv,scaling/test_recovery.py,long)
+	$(ENCRYPTED) $(call pytest,.venv,operations/test_directories.py,not tools)
+
 test-transactions-long: setup-test $(BUILT_PROGRAM) ## the largest commit, and a bank under faults
 	$(call pytest,.venv,transactions,long)
+
+# Other suites contribute their workloads, whose clusters get the delay.
+DISTANT_TESTS := operations/test_zones.py transactions/test_distance.py \
+    transactions/test_faults.py watch/test_clusters.py \
+    scaling/test_failures.py::test_two_stores_die_in_turn_and_are_replaced
+ROUND_TRIP_MS ?= 30
+test-distance: setup-test $(BUILT_PROGRAM) ## workloads and kills with ROUND_TRIP_MS between stores
+	MARTLET_ROUND_TRIP_MS=$(ROUND_TRIP_MS) .venv/bin/pytest --quiet --tb=short -m '' \
+	    $(addprefix $(SUITES)/,$(DISTANT_TESTS)) $(if $(CASE),-k '$(CASE)')
 
 test-watch-long: setup-tools $(BUILT_PROGRAM) ## watches with Chromium, failures and moves
 	$(call pytest,.venv,watch,long)
@@ -51,7 +71,7 @@ test-access-long: setup-tools $(BUILT_PROGRAM) ## tokens with the page, Promethe
 test-swift-package: setup-test $(BUILT_PROGRAM) ## use the Swift library from another package
 	$(call pytest,.venv,swift,long)
 
-test-dist: setup-test dist ## as root: run the archive in a minimal Debian 12 and 13
+test-dist: setup-test dist ## as root: run the tarball in a minimal Debian 12 and 13
 	@make/packages debootstrap
 	MARTLET_ARCHIVE=$(ARCHIVE) $(call pytest,.venv,dist,long)
 

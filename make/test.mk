@@ -4,9 +4,9 @@
 
 # Stages with real processes wait more than they compute, so they run side by side, and the longest
 # begin first. They never run beside the pure tests or the simulator, which keep all cores busy.
-SERVICE_STAGES := test-cluster test-regions test-sockets test-program test-durability \
-    test-operations test-contract test-access test-watch test-placement test-released \
-    test-transactions test-backup test-endurance
+SERVICE_STAGES := test-cluster test-sockets test-program test-operations test-regions \
+    test-durability test-contract test-access test-watch test-placement test-released \
+    test-transactions test-backup test-endurance test-encryption
 # Those of them that `make test` runs: about two minutes of real nodes, with kills and restores.
 QUICK_STAGES := test-watch test-transactions test-backup test-endurance
 TOOL_STAGES := test-python test-postgres test-clients
@@ -32,7 +32,7 @@ ci: setup-tools ## the linters, test-all, and fixed worlds of the simulator
 # Set-up
 
 TEST_PACKAGES := curl nghttp2-client openssl prometheus python3-venv protobuf-compiler nftables \
-    dpkg-dev jq libfaketime nginx-light
+    dpkg-dev jq libfaketime nginx-light libgoogle-perftools4
 # A Node.js from elsewhere includes npm, and conflicts with Debian's package of it.
 TOOL_PACKAGES := default-jdk-headless golang-go nodejs node-typescript eslint shellcheck valgrind \
     chromium chromium-driver fonts-dejavu-core $(POSTGRES_PACKAGES) \
@@ -106,6 +106,16 @@ test-contract test-endurance test-watch test-access test-backup test-released te
     test-transactions: test-%: setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,$*,not long and not tools)
 
+# With this variable, the stores of all tests are encrypted. `make test-encrypted` runs more so.
+ENCRYPTED := MARTLET_TEST_KEY_FILE='$(CURDIR)/.build/test.key'
+
+.build/test.key:
+	mkdir -p $(@D) && printf '%064d\n' 1 > $@
+
+test-encryption: build-tests .build/test.key
+	$(call pytest,.venv,encryption,not long)
+	$(ENCRYPTED) $(SWIFT_TESTS) --no-parallel --filter '^DurabilityTests.*killedAtAnyMoment'
+
 # No request around a limit may cause an election. That needs a machine that does nothing else.
 test-stalls: setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,endurance,long) --ignore $(SUITES)/endurance/test_instructions.py
@@ -118,7 +128,7 @@ test-placement: setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,scaling,not long)
 
 test-clients: setup-tools $(BUILT_PROGRAM)
-	$(call pytest,.venv,contract,tools and not long)
+	$(call pytest,.venv,contract,tools and not long) $(SUITES)/operations/test_profiles.py
 
 test-page: setup-tools $(BUILT_PROGRAM) ## test the page in headless Chromium
 	$(call pytest,.venv,page,not long)

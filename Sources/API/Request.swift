@@ -56,7 +56,9 @@ package enum HeaderName: String, CaseIterable, Hashable, Sendable {
     case requestID = "martlet-request-id"
     case requestTimeout = "request-timeout"
     case secFetchSite = "sec-fetch-site"
+    case timing = "martlet-timing"
     case traceparent
+    case tracestate
     case xForwardedFor = "x-forwarded-for"
     /// The name of `Idempotency-Key` at several payment services.
     case xIdempotencyKey = "x-idempotency-key"

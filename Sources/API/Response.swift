@@ -60,7 +60,9 @@ package enum ResponseHeaderName: String, CaseIterable, Hashable, Sendable {
     case requestID = "martlet-request-id"
     case retryAfter = "retry-after"
     case servedBy = "martlet-served-by"
+    case serverTiming = "server-timing"
     case staleness = "martlet-staleness-ms"
+    case timingAllowOrigin = "timing-allow-origin"
     case vary
 
     /// Whether a property of `Response` determines the field, so that `headers` never contains it.

@@ -181,8 +181,8 @@ package enum Limits {
     /// request bodies, so that a slow disk first pauses the clients by flow control. Only small
     /// requests with large effects, such as range deletions, are refused.
     package static let unsyncedBytes = 320 << 20
-    /// Maximum size of a batch that a core applies on its event loop. This takes about 0.1 ms, less
-    /// than waking another thread and being woken by it.
+    /// Maximum `applyWeight` of a batch that a core applies on its event loop. This takes about 0.1
+    /// ms, less than waking another thread and being woken by it.
     package static let appliedAtOnceBytes = 32 << 10
     /// Maximum number of committed entries that a follower collects for one write to the data.
     /// More would save little.

@@ -8,12 +8,15 @@ package enum CommandList {
         ScanCommand<RawOptions>.self, CountCommand<RawOptions>.self,
         ExportCommand<RawOptions>.self, ImportCommand<RawOptions>.self, KvCommand.self,
         TxnCommand.self, BackupCommand.self, VerifyCommand.self, RestoreCommand.self,
+        ArchiveCommand.self,
     ]
 
     package static let cluster: [any ParsableCommand.Type] = [
-        DuCommand.self, TopCommand.self, StoresCommand.self, RegionCommand.self,
+        DuCommand.self, TopCommand.self, RequestsCommand.self, SlowCommand.self, EventsCommand.self,
+        LogCommand.self, BundleCommand.self,
+        StoresCommand.self, RegionCommand.self,
         TransferLeaderCommand.self, DrainCommand.self, UndrainCommand.self, MovesCommand.self,
-        SettingsCommand.self, TokenSubcommands.self,
+        SettingsCommand.self, TokenSubcommands.self, QuotaCommand.self,
     ]
 
     package static let node: [any ParsableCommand.Type] = [

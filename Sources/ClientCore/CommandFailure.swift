@@ -17,6 +17,11 @@ package struct CommandFailure: Error {
         self.format = format
     }
 
+    /// - Parameter fact: may contain any text, of which control characters are escaped.
+    init(_ status: ExitStatus, _ code: String, _ fact: String, advice: String) {
+        self.init(Diagnosis(.error, code, TextTable.printable(fact), advice: advice), status)
+    }
+
     package init(_ error: StartError, format: LogFormat) {
         self.init(error.diagnosis, error.exitStatus, format: format)
     }

@@ -37,7 +37,8 @@ extension Command {
         case .transaction(let transaction): transaction.level
         case .commitStep(.prewrite(let part)): part.work.level
         case .commitStep, .rangeDeletion: .regions
-        case .feed, .restore: .services
+        case .feed(let step): step.isForArchive ? .zones : .services
+        case .restore: .services
         case .open(let step): step.level
         }
     }
@@ -124,6 +125,8 @@ extension Transaction {
     var level: ProgramLevel {
         var level: ProgramLevel =
             hold != nil ? .health : identity?.subject != nil ? .services : .regions
+        // An earlier program takes every lock as exclusive, which does no harm to writers.
+        if hold?.keys.contains(where: { $0.mode < .update }) == true { level = .zones }
         for operation in then { level = max(level, operation.traits.level) }
         for operation in otherwise { level = max(level, operation.traits.level) }
         for comparison in comparisons {

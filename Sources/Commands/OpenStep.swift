@@ -13,6 +13,8 @@ package enum OpenStep: Hashable, Sendable {
     case renew(KeyRange, [LeaseRenewal])
     /// Releases these locks, or without any all that the region of the range has.
     case release(OpenID, KeyRange, [Key])
+    /// Keeps these locks in at most this mode, and ends the waits for their upgrades.
+    case weaken(OpenID, KeyRange, [Key], to: LockMode)
     /// Makes or renews a reservation, for one lease. If that stops writes, the leader reports
     /// `open` once no other writer is left in the range.
     case reserve(RangeReservation)
@@ -24,7 +26,7 @@ package enum OpenStep: Hashable, Sendable {
         switch self {
         case .call: nil
         case .renew(let range, _): range
-        case .release, .reserve, .unreserve: changedKeys
+        case .release, .weaken, .reserve, .unreserve: changedKeys
         case .findBlocker(let waiter): KeyRange(only: waiter.key)
         }
     }
@@ -32,7 +34,7 @@ package enum OpenStep: Hashable, Sendable {
     /// The range in which it changes locks or reservations.
     package var changedKeys: KeyRange? {
         switch self {
-        case .release(_, let range, _), .unreserve(_, let range): range
+        case .release(_, let range, _), .weaken(_, let range, _, _), .unreserve(_, let range): range
         case .reserve(let reservation): reservation.range
         case .call, .renew, .findBlocker: nil
         }
@@ -42,6 +44,7 @@ package enum OpenStep: Hashable, Sendable {
     package func restricted(to piece: KeyRange) -> OpenStep {
         switch self {
         case .release(let id, _, let keys): .release(id, piece, keys)
+        case .weaken(let id, _, let keys, let mode): .weaken(id, piece, keys, to: mode)
         case .reserve(let whole):
             .reserve(
                 RangeReservation(
@@ -53,9 +56,9 @@ package enum OpenStep: Hashable, Sendable {
 
     var level: ProgramLevel {
         switch self {
-        case .call(let call): call.kind == .search ? .zones : max(.health, call.work.level)
+        case .call(let call): max(call.level, call.work.level)
         case .renew(_, let renewals): renewals.count > 1 ? .zones : .health
-        case .reserve, .unreserve: .zones
+        case .weaken, .reserve, .unreserve: .zones
         case .release, .findBlocker: .health
         }
     }
@@ -76,10 +79,14 @@ package struct OpenCall: Hashable, Sendable {
 
     package var kind: Kind
     package var id: OpenID
-    /// The operations of a step, or the body of a commit.
+    /// The operations and comparisons of a step, or the body of a commit.
     package var work = Transaction(then: [])
     /// The places of the gets that lock their keys.
     package var lockingReads: Set<Int> = []
+    /// By place, the mode of such a get unless it is exclusive, and the mode that an unlock keeps.
+    package var modes: [Int: LockMode] = [:]
+    /// The places of the puts whose keys must be absent.
+    package var creations: Set<Int> = []
     package var wait = Duration.seconds(Limits.keyWaitSeconds)
     /// The options of `begin`, which stays on its core.
     package var idleSeconds = Limits.openIdleSeconds
@@ -87,6 +94,20 @@ package struct OpenCall: Hashable, Sendable {
     package var reserved: [KeyRange] = []
 
     package init(_ kind: Kind, _ id: OpenID) { (self.kind, self.id) = (kind, id) }
+
+    /// The level that all stores need for its options.
+    package var level: ProgramLevel {
+        let compares = (kind == .begin || kind == .step) && !work.comparisons.isEmpty
+        let hasOptions = compares || !modes.isEmpty || !creations.isEmpty || !reserved.isEmpty
+        return hasOptions || kind == .search ? .zones : .health
+    }
+
+    package var newKeys: [Key] { creations.sorted().compactMap { work.then[$0].key } }
+
+    package mutating func lockRead(at place: Int, as mode: LockMode) {
+        lockingReads.insert(place)
+        modes[place] = mode == .exclusive ? nil : mode
+    }
 
     /// An unlock is none. History: (1) it is delayed, (2) the client repeats it, and locks and
     /// reads the key again, (3) the first one arrives, and the commit does not check that read.
@@ -96,7 +117,8 @@ package struct OpenCall: Hashable, Sendable {
 
     /// Identifies the body of a commit. A commit without one repeats any other.
     package var body: Fingerprint? {
-        kind == .commit && work != Transaction(then: []) ? work.fingerprintAsBody : nil
+        kind == .commit && work != Transaction(then: [])
+            ? work.fingerprintAsBody(newKeys: newKeys) : nil
     }
 }
 
@@ -121,6 +143,8 @@ package struct OpenReport: Hashable, Sendable {
     package var conflicts: [Conflict] = []
     /// The cycle of a deadlock, the lock that is in the way, or the answer to a search.
     package var uses: [KeyUse] = []
+    /// The address that has begun it, in the answer to `status`.
+    @Rare package var client: String?
     /// Identifies the body with which it has committed. Only the coordinator knows it.
     package var body: Fingerprint?
 

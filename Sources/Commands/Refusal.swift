@@ -38,6 +38,8 @@ package enum Refusal: Error, Hashable, Sendable {
 
     /// The disk has too little free space for writes. Deletes and reads continue.
     case diskFull(SpaceShortage)
+    /// The write stores a value under this exceeded quota. Earlier programs read it as `diskFull`.
+    case quotaExceeded(String)
     /// A bounded queue is full.
     case overloaded(resource: Resource)
     /// There is no leader here that can accept the command. Nothing was written.
@@ -90,7 +92,8 @@ package enum Refusal: Error, Hashable, Sendable {
     package var letsSendAgain: Bool {
         switch self {
         case .noLeader, .dismissed, .rangeChanging, .timeUnknown, .staleRoute: true
-        case .diskFull, .overloaded, .replicaTooStale, .notFollower, .versionUnknown,
+        case .diskFull, .quotaExceeded, .overloaded, .replicaTooStale, .notFollower,
+            .versionUnknown,
             .versionExpired, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown,
             .storageFailed, .notUnderstood, .rangeClosed, .locked, .keyLocked, .restoring:
             false
@@ -102,7 +105,7 @@ package enum Refusal: Error, Hashable, Sendable {
         switch self {
         case .diskFull, .overloaded, .noLeader, .replicaTooStale, .notFollower, .versionUnknown,
             .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown, .storageFailed,
-            .locked, .keyLocked, .dismissed, .rangeChanging, .timeUnknown:
+            .locked, .keyLocked, .dismissed, .rangeChanging, .timeUnknown, .quotaExceeded:
             .first
         case .notUnderstood, .versionExpired, .staleRoute, .rangeClosed: .regions
         case .restoring: .services

@@ -1,5 +1,7 @@
 /// The progress of a `TwoPhaseCommit` under one start timestamp.
 internal import Base
+internal import Commands
+internal import Replication
 internal import Rows
 internal import Transactions
 
@@ -20,6 +22,13 @@ struct CommitAttempt: Sendable {
     var isAsync = false
     /// What the prewrites of such an attempt name as the keys of the transaction.
     var writes: [KeyRange]?
+    /// What other parts have answered while the part of the name has not; nil otherwise. History
+    /// without this wait: (1) a request is repeated after its commit, (2) a part finds that commit
+    /// as a conflict, (3) the client hears 409 instead of the recorded outcome.
+    var early: [(step: CommitStep, outcome: Outcome)]?
+    /// The results of an async commit that records its outcome, and in the end that record.
+    var results: [PartResults?] = []
+    var record: Bytes = []
     /// The commit timestamp while parts are revised, and the parts that were not sent yet.
     var revision: (version: Timestamp, parts: [Int])?
 
@@ -46,6 +55,8 @@ struct CommitAttempt: Sendable {
         var next = prewrite(nextPart, of: plan, branch)
         (next.isAsync, next.writes) = (isAsync, writes)
         if isAsync, nextPart == 0 { next.secondaries = Array(plan.anchors.dropFirst()) }
+        if isAsync { next.positions = plan.positions(ofPart: nextPart) }
+        if next.positions != nil, nextPart == 0 { early = [] }
         // This branch cannot commit. Only the comparisons are needed, which may choose the other.
         if hasPatchedTooMuch { next.work.then = [] }
         locked.append(nextPart)

@@ -18,6 +18,7 @@ package struct CommitLocks: Sendable {
     static let firstPause = Duration.milliseconds(500)
 
     private let written: KeySet
+    private let deleted: KeySet
     private var roundCount = 0
     /// The keys that the commit has asked for, in addition to the locks of its transaction.
     package private(set) var taken: Set<Key> = []
@@ -28,6 +29,8 @@ package struct CommitLocks: Sendable {
 
     package init(of body: Transaction, in buffer: borrowing OpenBuffer, limits: OpenLimits) {
         written = KeySet(body.writtenFootprint)
+        let deletes = LockDemand(writesOf: body).keys.filter { $0.mode == .exclusive }
+        deleted = KeySet(.init(keys: deletes.map(\.key), ranges: written.ranges))
         var wide = written.ranges
         // Writes beyond the limit have taken no locks, and are too many to take them now.
         if max(buffer.locks.count, buffer.writes.count) >= limits.locks,
@@ -42,10 +45,24 @@ package struct CommitLocks: Sendable {
             : KeySet(.init(ranges: wide)).ranges
     }
 
+    /// The weakest mode in which the commit needs a key.
+    private func mode(of key: Key, in buffer: borrowing OpenBuffer) -> LockMode {
+        let own = buffer.writes[key]
+        if deleted.contains(key) || own != nil && own?.value == nil { return .exclusive }
+        return own != nil || written.contains(key) ? .update : .exists
+    }
+
+    /// The request for a lock that the transaction has in a mode that is too weak for its write.
+    package func upgrade(of key: Key, in buffer: borrowing OpenBuffer) -> LockedKey? {
+        let lock = buffer.lock(of: key)?.upgraded(to: mode(of: key, in: buffer))
+        return lock?.upgradedFrom == nil ? nil : lock
+    }
+
     /// Returns the locks to release, which the buffer forgets, and then the ascending keys to take.
     package mutating func nextRound(after busy: Key, in buffer: inout OpenBuffer) -> (
-        release: [Key], take: [Key]
+        release: [Key], take: [LockedKey]
     ) {
+        if let upgrade = upgrade(of: busy, in: buffer) { return ([], [upgrade]) }
         roundCount += 1
         var wanted: Set = [busy]
         if roundCount > Self.cautiousRounds {
@@ -56,7 +73,7 @@ package struct CommitLocks: Sendable {
         wanted.formUnion(higher)
         taken.formUnion(wanted)
         buffer.forgetLocks(wanted)
-        return (higher.sorted(), wanted.sorted())
+        return (higher.sorted(), wanted.sorted().map { LockedKey($0, mode(of: $0, in: buffer)) })
     }
 
     /// Returns the locks that it has taken, which the buffer forgets.

@@ -26,6 +26,16 @@ package struct CrossRegionRun: Sendable {
         fileprivate var items: [CrossRegionVersionRead.Item] = []
     }
 
+    package struct ReadOptions: Sendable {
+        /// Whether this store leads region 1, so that a version costs no round trip.
+        let hasOracle: Bool
+        /// Both are false only for a known bug.
+        package var checksNamedVersions = true
+        package var joinsInOrder = true
+
+        package init(hasOracle: Bool = true) { self.hasOracle = hasOracle }
+    }
+
     private let commands: [Command]
     private var known: [Outcome?]
     /// Groups of commands that are not sent yet. The last group is next.
@@ -40,17 +50,22 @@ package struct CrossRegionRun: Sendable {
     private var answerBytes = 0
     private var isAbandoned = false
 
-    package init(_ commands: [Command], rule: ReadRule? = nil) {
+    package init(_ commands: [Command], rule: ReadRule? = nil, options: ReadOptions = ReadOptions())
+    {
         self.commands = commands
         known = Array(repeating: nil, count: commands.count)
         waiting = [Array(commands.indices)]
         query = QueryRun(commands[0])
-        if query == nil { versionRead = CrossRegionVersionRead(commands, rule: rule) }
+        if query == nil {
+            versionRead = CrossRegionVersionRead(commands, rule: rule, options: options)
+        }
     }
 
     /// The outcomes in the order of the commands; nil until the run has ended.
     package var outcomes: [Outcome]? {
-        guard partsInFlight == 0, isAbandoned || waiting.isEmpty && read == nil else { return nil }
+        guard partsInFlight == 0 || versionRead?.isDone == true,
+            isAbandoned || waiting.isEmpty && read == nil
+        else { return nil }
         return known.map { $0 ?? .refused(.deadlineExceeded) }
     }
 

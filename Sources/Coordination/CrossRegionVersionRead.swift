@@ -2,7 +2,9 @@
 ///
 /// Region 1 names the version. Each transaction then runs its comparisons, and the operations of
 /// the branch that follows from them. The state at a version never changes, so the regions are read
-/// in parallel, except that a scan reads one after the other until its page is full.
+/// in parallel, and need no timestamp of their own (`Transaction.isIssued`). A scan reads its first
+/// region alone, which usually fills its page, and which names the version if region 1 is led
+/// elsewhere. It continues with `ScanPieces`, or beside other operations one region at a time.
 ///
 /// Replicas need no version from region 1 if the read names one. After no leader was found, each
 /// region is first asked for the highest version that it has, and the least of those is chosen. A
@@ -19,6 +21,8 @@ struct CrossRegionVersionRead: Sendable {
         var range: KeyRange
         /// The keys that a scan reads next, if its page is not full by then.
         var rest = KeyRange.empty
+        /// For one of the `ScanPieces`: the position of its transaction, which may end without it.
+        var owner: Int?
     }
 
     private enum Phase: Sendable {
@@ -43,22 +47,33 @@ struct CrossRegionVersionRead: Sendable {
     private var resultBytes = 0
     private var failure: Outcome?
     private let rule: ReadRule?
+    private let options: CrossRegionRun.ReadOptions
+    /// Whether a leader has issued or accepted `version`. Never with a rule.
+    private var isIssued = false
+    private var pieces: ScanPieces?
+    private var partsAtOnce = Limits.regionsCountedAtOnce
 
     /// Returns nil unless the commands are versioned reads. All of them name the same snapshot.
-    init?(_ commands: [Command], rule: ReadRule? = nil) {
+    init?(_ commands: [Command], rule: ReadRule?, options: CrossRegionRun.ReadOptions) {
         guard case .transaction(let first) = commands[0], !first.isWrite else { return nil }
         transactions = commands.compactMap {
             if case .transaction(let one) = $0 { one } else { nil }
         }
         self.rule = rule
-        guard let rule else { return }
-        if let named, !rule.isLastResort {
-            version = named
+        self.options = options
+        if let named, rule?.isLastResort == false || !options.checksNamedVersions {
+            (version, isIssued) = (named, rule == nil)
             beginTransaction()
-        } else {
+        } else if rule != nil {
             version = .newest
             let probes = transactions.flatMap(\.then).map(\.probe)
             begin(.probing(probes, isCheck: false), probes.map { $0.extent ?? .empty })
+        } else if !options.hasOracle, transactions.count == 1, first.comparisons.isEmpty,
+            first.then.loneScan != nil, first.asOf == .latest || named != nil
+        {
+            beginTransaction()
+        } else {
+            return
         }
         while !isDone, waiting.isEmpty { endPhase() }
     }
@@ -68,11 +83,17 @@ struct CrossRegionVersionRead: Sendable {
 
     /// A transaction for one region that may be sent now.
     mutating func nextPart(by map: RegionMap) -> (command: Command, items: [Item])? {
-        guard !isDone, inFlight < Limits.regionsCountedAtOnce else { return nil }
+        guard !isDone, inFlight < partsAtOnce else { return nil }
         var part = Transaction(then: [], asOf: .version(version), use: current.useOfParts)
+        part.isIssued = isIssued
+        if rule == nil, !isIssued { part.asOf = current.asOf }
+        if let scan = pieces?.next(by: map) {
+            part.then = [.scan(scan)]
+            return (.transaction(part), [Item(index: 0, range: scan.range, owner: outcomes.count)])
+        }
         let items = takeItems(by: map)
         switch phase {
-        case .askingForVersion where inFlight == 0: part.asOf = current.asOf
+        case .askingForVersion where inFlight == 0: break
         case .probing(let probes, let isCheck) where !items.isEmpty:
             part.then = items.map { probes[$0.index].restricted(to: $0.range) }
             if !isCheck { part.asOf = .latest }
@@ -88,17 +109,32 @@ struct CrossRegionVersionRead: Sendable {
 
     /// - Parameter outcome: nil if the region has split, so that the items have to be cut again.
     mutating func receive(_ outcome: Outcome?, of items: [Item]) {
+        if let item = items.first, let owner = item.owner {
+            if owner == outcomes.count { receive(outcome, ofPiece: item.range) }
+            return
+        }
         inFlight -= 1
         if case .transaction(let found)? = outcome, found.failure == nil {
-            take(found, of: items)
+            if failure == nil { take(found, of: items) }
         } else if let outcome {
             failure = failure ?? outcome
         } else {
             waiting += items
             isDisordered = true
         }
-        if failure != nil { waiting = [] }
-        while !isDone, inFlight == 0, waiting.isEmpty { endPhase() }
+        endFinishedPhases()
+    }
+
+    private mutating func receive(_ outcome: Outcome?, ofPiece range: KeyRange) {
+        pieces?.receive(outcome, of: range)
+        guard pieces?.isDone == true, let ended = pieces.take() else { return }
+        (results, failure) = ([ended.joined], ended.failure)
+        endFinishedPhases()
+    }
+
+    private mutating func endFinishedPhases() {
+        if failure != nil { (waiting, pieces) = ([], nil) }
+        while !isDone, inFlight == 0, waiting.isEmpty, pieces == nil { endPhase() }
     }
 
     /// The next items that begin in one region, cut at its borders.
@@ -141,7 +177,7 @@ struct CrossRegionVersionRead: Sendable {
             version = min(version, found.version)
             return
         }
-        version = found.version
+        (version, isIssued) = (found.version, rule == nil)
         if let own = found.mismatch, items[own.index].index < mismatch?.index ?? .max {
             mismatch = .init(index: items[own.index].index, actual: own.actual)
         }
@@ -149,7 +185,12 @@ struct CrossRegionVersionRead: Sendable {
             resultBytes -= results[item.index].result.byteCount
             results[item.index].add(result)
             resultBytes += results[item.index].result.byteCount
-            if let rest = results[item.index].wanted?.intersection(item.rest), !rest.isEmpty {
+            guard let rest = results[item.index].wanted?.intersection(item.rest), !rest.isEmpty
+            else { continue }
+            if case .reading(let operations) = phase, let scan = operations.loneScan {
+                pieces = ScanPieces(
+                    scan, after: results[0], rest: rest, joinsInOrder: options.joinsInOrder)
+            } else {
                 waiting.append(Item(index: item.index, range: rest))
             }
         }
@@ -209,6 +250,8 @@ struct CrossRegionVersionRead: Sendable {
 
     private mutating func begin(_ next: Phase, _ ranges: [KeyRange]) {
         phase = next
+        let areKeys = ranges.allSatisfy { $0 == KeyRange(only: $0.start) }
+        partsAtOnce = areKeys ? Limits.regionsReadAtOnce : Limits.regionsCountedAtOnce
         waiting = ranges.enumerated().map { Item(index: $0, range: $1) }
             .sorted { $0.range.start > $1.range.start }
     }
@@ -221,5 +264,11 @@ extension Transaction.Operation {
         var scan = Transaction.Scan(range: extent ?? .empty)
         (scan.limit, scan.keysOnly) = (1, true)
         return .scan(scan)
+    }
+}
+
+extension [Transaction.Operation] {
+    fileprivate var loneScan: Transaction.Scan? {
+        if count == 1, case .scan(let scan) = self[0] { scan } else { nil }
     }
 }

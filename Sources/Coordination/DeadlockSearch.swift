@@ -1,11 +1,11 @@
 /// Finds out whether a waiting transaction is the youngest of a cycle.
 ///
-/// A transaction waits for one key at most, so the search follows a single chain. It asks a leader
-/// whom a transaction waits for, and then that holder's coordinator where it waits. It ends at a
-/// younger transaction, so only one member of a cycle finds it.
+/// A transaction waits for one key at most, which may have several holders. The search asks a
+/// leader whom a transaction waits for, and then the coordinator of each holder where that waits.
+/// It goes depth first, and not beyond a younger transaction, so one member of a cycle finds it.
 ///
 /// A cycle closes when one of its members begins to wait. That one searches soon, and has the
-/// younger transaction search at which it ends. So long waits need only rare searches, for the
+/// younger transactions search at which it ends. So long waits need only rare searches, for the
 /// case that a message was lost.
 package import Base
 package import Commands
@@ -29,8 +29,11 @@ package struct DeadlockSearch: Sendable {
     private let hasLocks: Bool
     private var chain: [KeyUse] = []
     private var pause = Self.laterPauses.lowerBound
-    /// The younger transaction at which the last search has ended, and which knows of that.
-    private var alerted: OpenID?
+    /// The holders that it has yet to visit, each with the length of the chain that leads to it.
+    private var pending: [(id: OpenID, depth: Int)] = []
+    private var visited: Set<OpenID> = []
+    /// The transactions that the last search has reached. The younger ones know of that.
+    private var alerted: Set<OpenID> = []
     /// Whether another search has ended here since the last one of this transaction began.
     private var isUrgent = false
     /// When the next search begins; in the far future while one runs.
@@ -52,22 +55,25 @@ package struct DeadlockSearch: Sendable {
     }
 
     package mutating func begin() -> OpenStep {
-        if exchange(&isUrgent, with: false) { alerted = nil }
-        (chain, deadline) = ([], .distantFuture)
+        alerted = exchange(&isUrgent, with: false) ? [] : visited
+        (chain, pending, visited, deadline) = ([], [], [], .distantFuture)
         return .findBlocker(origin)
     }
 
-    package mutating func receive(_ found: KeyUse?, after step: OpenStep, at now: Instant) -> Next {
-        if let found, hasLocks || !chain.isEmpty || found.key != origin.key {
-            guard case .findBlocker(let waiter) = step else { return .ask(.findBlocker(found)) }
-            chain.append(KeyUse(waiter.id, found.key))
-            if found.id == origin.id { return .cycle(chain) }
-            if found.id < origin.id, !chain.contains(where: { $0.id == found.id }) {
-                return .ask(.call(OpenCall(.findWait, found.id)))
+    package mutating func receive(_ found: [KeyUse], after step: OpenStep, at now: Instant) -> Next
+    {
+        if let first = found.first, hasLocks || !chain.isEmpty || first.key != origin.key {
+            guard case .findBlocker(let waiter) = step else { return .ask(.findBlocker(first)) }
+            chain.append(KeyUse(waiter.id, first.key))
+            if found.contains(where: { $0.id == origin.id }) { return .cycle(chain) }
+            for id in found.map(\.id).sorted(by: >) where visited.insert(id).inserted {
+                pending.append((id, chain.count))
             }
-            if origin.id < found.id, exchange(&alerted, with: found.id) != found.id {
-                return .ask(.call(OpenCall(.search, found.id)))
-            }
+        }
+        while let (id, depth) = pending.popLast() {
+            chain.removeSubrange(depth...)
+            if id < origin.id { return .ask(.call(OpenCall(.findWait, id))) }
+            if !alerted.contains(id) { return .ask(.call(OpenCall(.search, id))) }
         }
         deadline = now + (isUrgent ? Self.firstPause : pause)
         pause = min(pause * 2, Self.laterPauses.upperBound)

@@ -17,6 +17,8 @@ struct QueryRun: Sendable {
     private var joiner: any StepJoiner
     private var pieces: RangePieces
     private var isAskingForVersion = false
+    /// See `Transaction.isIssued`.
+    private var isIssued = false
     private var failure: Outcome?
 
     /// Returns nil unless the command is a query.
@@ -57,12 +59,14 @@ struct QueryRun: Sendable {
         }
         guard let piece = pieces.next(by: map, limit: joiner.stepsAtOnce) else { return nil }
         let step = QueryStep(joiner.work(for: piece), over: piece)
-        let read = Transaction(then: [.query(step)], asOf: .version(version), use: use)
+        var read = Transaction(then: [.query(step)], asOf: .version(version), use: use)
+        read.isIssued = isIssued
         return (.transaction(read), piece)
     }
 
     /// - Parameter outcome: nil if the region has split, so that the piece has to be cut again.
     mutating func receive(_ outcome: Outcome?, of piece: KeyRange) {
+        if case .transaction? = outcome { isIssued = true }
         if isAskingForVersion {
             isAskingForVersion = false
             if case .transaction(let found)? = outcome {

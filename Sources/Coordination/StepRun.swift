@@ -1,6 +1,6 @@
 /// Carries out the operations of one request in an open transaction.
 ///
-///     lock their keys, in ascending order ─▶ read and write, in the order of the request
+///     lock their keys, ascending ─▶ read and write, in the order of the request ─▶ compare
 ///
 /// A run that fails is taken back as a whole. Without a wait, an operation whose key has another
 /// holder fails by itself.
@@ -41,8 +41,12 @@ package struct StepRun: Sendable {
     private var values: [Key: OperationResult] = [:]
     private var busyKeys: Set<Key> = []
     private var newLocks = KeyList()
-    /// The keys of its unlocks, unless it has read them again.
+    /// The modes that its upgrades have started from.
+    private var formerModes: [Key: LockMode] = [:]
+    /// The keys of its unlocks, unless it has read them again, and the modes that others keep.
     private var unlocked: Set<Key> = []
+    private var keptModes: [Key: LockMode] = [:]
+    private var hasCompared = false
 
     private var outcomes: [Outcome] = []
     private var answerBytes = 0
@@ -56,33 +60,17 @@ package struct StepRun: Sendable {
         until waitEnd: Instant
     ) {
         (self.call, self.limits, self.waitEnd) = (call, limits, waitEnd)
-        var (required, written): (Set<Key>, KeyList) = ([], KeyList())
-        for (place, operation) in call.work.then.enumerated() {
-            if case .patch(let write) = operation, buffer.writes[write.key] == nil,
-                !written.contains(write.key)
-            {
-                if buffer.lock(of: write.key) == nil { required.insert(write.key) }
-                keysToRead.insert(write.key)
-            }
-            if operation.isWrite, let key = operation.key { written.add(key) }
-            guard case .get(let key) = operation,
-                call.lockingReads.contains(place) || buffer.lock(of: key) != nil
-            else { continue }
-            if buffer.lock(of: key) == nil { required.insert(key) }
-            if buffer.writes[key] == nil, !written.contains(key) { keysToRead.insert(key) }
+        guard let locks = StepLocks(call, in: buffer, limit: limits.locks) else {
+            failure = OpenReport(.tooManyLocks)
+            return
         }
-        let room = max(0, limits.locks - buffer.locks.count) - required.count
-        if room < 0 { failure = OpenReport(.tooManyLocks) }
-        let read = required.union(keysToRead)
-        let others = written.keys.filter { !read.contains($0) && buffer.lock(of: $0) == nil }
-        let keys = Array(read) + others.ascending.prefix(max(0, room))
-        wanted = keys.ascending.map { buffer.lock(of: $0) ?? LockedKey($0) }[...]
+        (wanted, keysToRead) = (locks.wanted[...], locks.keysToRead)
     }
 
     /// A run that only takes the locks that have stopped a commit. The keys ascend.
-    package init(locking keys: [Key], for id: OpenID, until waitEnd: Instant) {
+    package init(taking locks: [LockedKey], for id: OpenID, until waitEnd: Instant) {
         (call, limits, self.waitEnd) = (OpenCall(.step, id), OpenLimits(), waitEnd)
-        wanted = keys.map { LockedKey($0) }[...]
+        wanted = locks[...]
     }
 
     package mutating func next(in buffer: inout OpenBuffer, by regions: RegionMap, at now: Instant)
@@ -101,27 +89,74 @@ package struct StepRun: Sendable {
         }
         if let failure { return .end(failure) }
         guard buffer.fits(limits) else { return .end(OpenReport(.tooLarge)) }
+        guard hasCompared || call.work.comparisons.isEmpty else { return .read(comparison) }
         var report = OpenReport(.open)
         report.outcomes = outcomes
         return .end(report)
     }
 
     /// Returns the locks that it has taken, or may have.
-    package func takeBack(in buffer: inout OpenBuffer) -> [LockedKey] {
+    package func takeBack(in buffer: inout OpenBuffer) -> LockReturn {
         for (key, write) in replaced.reversed() { buffer.replace(key, by: write) }
         // The failure of a patch is a read. History without its lock: (1) a patch finds no value,
         // (2) another client creates the key, (3) the first one puts a new value over it.
-        guard !hasFailedPatch else { return [] }
-        buffer.forgetLocks(Set(newLocks.keys))
-        return newLocks.keys.ascending.map { LockedKey($0) }
+        guard !hasFailedPatch else { return LockReturn() }
+        return Self.giveUp(Set(newLocks.keys), keeping: formerModes, in: &buffer)
     }
 
-    /// Returns the locks to release after a success. A written key keeps its lock.
-    package func unlock(in buffer: inout OpenBuffer) -> [LockedKey] {
-        guard !unlocked.isEmpty else { return [] }
-        let keys = unlocked.filter { buffer.writes[$0] == nil }
-        defer { buffer.forgetLocks(keys) }
-        return keys.compactMap { buffer.lock(of: $0) }
+    /// Returns the locks to give up after a success. A written key keeps its lock.
+    package func unlock(in buffer: inout OpenBuffer) -> LockReturn {
+        guard !unlocked.isEmpty || !keptModes.isEmpty else { return LockReturn() }
+        let keys = unlocked.filter { buffer.writes[$0] == nil && buffer.lock(of: $0) != nil }
+        let modes = keptModes.filter { key, mode in
+            buffer.writes[key] == nil && mode < buffer.lock(of: key)?.mode ?? mode
+        }
+        return Self.giveUp(keys, keeping: modes, in: &buffer)
+    }
+
+    private static func giveUp(
+        _ keys: Set<Key>, keeping modes: [Key: LockMode], in buffer: inout OpenBuffer
+    ) -> LockReturn {
+        var returned = LockReturn()
+        returned.released = keys.sorted()
+        buffer.forgetLocks(keys)
+        for (key, mode) in modes.sorted(by: { $0.key < $1.key }) {
+            guard var lock = buffer.lock(of: key) else { continue }
+            lock.settle(as: mode)
+            buffer.note(lock)
+            returned.weakened.append(lock)
+        }
+        return returned
+    }
+
+    // MARK: Comparisons
+
+    /// The usual comparison needs only the read of one key, which takes no timestamp.
+    private var comparedVersions: [Timestamp]? {
+        guard call.work.comparisons.count == 1,
+            case .anyVersion(let versions) = call.work.comparisons[0].expectation
+        else { return nil }
+        return versions
+    }
+
+    private var comparison: Transaction {
+        comparedVersions == nil
+            ? Transaction(comparisons: call.work.comparisons, then: [])
+            : Transaction(then: [.get(call.work.comparisons[0].key)])
+    }
+
+    private mutating func receive(comparison outcome: Outcome) {
+        hasCompared = true
+        var mismatch: TransactionOutcome.Mismatch?
+        if case .transaction(let found) = outcome { mismatch = found.mismatch }
+        if mismatch == nil, let found = success(of: outcome), let versions = comparedVersions {
+            let actual: Timestamp? =
+                if case .found(let value)? = found.results.first { value.version } else { nil }
+            if actual.map(versions.contains) != true { mismatch = .init(index: 0, actual: actual) }
+        }
+        guard let mismatch else { return }
+        failure = OpenReport(.refused)
+        failure?.outcomes = [.transaction(.init(version: .zero, mismatch: mismatch, results: []))]
     }
 
     // MARK: Locks
@@ -133,7 +168,10 @@ package struct StepRun: Sendable {
         let waits = call.wait > .zero
         awaited =
             rest.takePiece(by: regions, limit: waits ? Self.keysAtOnce : Self.commandsAtOnce) ?? []
-        for lock in awaited where buffer.lock(of: lock.key) == nil { newLocks.add(lock.key) }
+        for lock in awaited {
+            if buffer.lock(of: lock.key) == nil { newLocks.add(lock.key) }
+            if let mode = lock.upgradedFrom { formerModes[lock.key] = mode }
+        }
         return (waits ? [Array(awaited)] : awaited.map { [$0] }).map { locks in
             var take = Transaction(
                 then: locks.filter { keysToRead.contains($0.key) }.map { .get($0.key) })
@@ -157,7 +195,7 @@ package struct StepRun: Sendable {
         for (place, outcome) in zip(commands.indices, outcomes) where failure == nil {
             if isPartial, again[place] { continue }
             if let key = outcome.heldKey {
-                let isLost = !newLocks.contains(key)
+                let isLost = !newLocks.contains(key) && formerModes[key] == nil
                 busyKeys.insert(key)
                 guard isLost || call.wait > .zero else { continue }
                 failure = OpenReport(
@@ -172,6 +210,7 @@ package struct StepRun: Sendable {
                             if case .found(let value) = result { value.version } else { .zero }
                         count(result.byteCount)
                     }
+                    lock.settle(as: lock.mode)
                     buffer.note(lock)
                 }
             }
@@ -184,6 +223,7 @@ package struct StepRun: Sendable {
         switch outcome {
         case .transaction(let found) where found.isCommitted: return found
         case .transaction(let found): failure = OpenReport(found)
+        case .open(let report) where report.status == .conflict: failure = report
         // Neither a lock nor a read writes anything.
         case .refused(let refusal) where !outcome.isUnknown: failure = OpenReport(refusal)
         default: failure = OpenReport(.deadlineExceeded)
@@ -217,24 +257,29 @@ package struct StepRun: Sendable {
         }
         switch (operation, rangeRead) {
         case (.put(let key, let value, let seconds, _), _):
-            replaced.append((key, buffer.replace(key, by: .init(value, timeToLive: seconds))))
+            store(.init(value, timeToLive: seconds), at: key, in: &buffer)
             add(.written(previous: nil))
         case (.delete(let key, _), _):
-            replaced.append((key, buffer.replace(key, by: .init(nil))))
+            store(.init(nil), at: key, in: &buffer)
             add(.deleted(previous: nil))
         case (.patch(let write), _): patch(write, in: &buffer)
         case (.get(let key), _):
-            guard let known = result(of: key, buffer) else {
-                let more = call.work.then[(place + 1)...].prefix(Self.keysAtOnce).prefix {
-                    guard case .get(let key) = $0 else { return false }
-                    return result(of: key, buffer) == nil && !busyKeys.contains(key)
+            guard let known = result(of: key, at: place, buffer) else {
+                let more = call.work.then.indices[(place + 1)...].prefix(Self.keysAtOnce).prefix {
+                    guard case .get(let key) = call.work.then[$0] else { return false }
+                    return result(of: key, at: $0, buffer) == nil && !busyKeys.contains(key)
                 }
-                return [operation] + more
+                return [operation] + call.work.then[more]
             }
             unlocked.remove(key)
+            keptModes[key] = nil
             add(known)
         case (.unlock(let key), _):
-            unlocked.insert(key)
+            if let mode = call.modes[place] {
+                keptModes[key] = min(mode, keptModes[key] ?? mode)
+            } else {
+                unlocked.insert(key)
+            }
             add(.unlocked)
         case (.scan(let scan), nil) where !buffer.writtenKeys(in: scan.range, limit: 1).isEmpty:
             if !buffer.mayRead(1, limits) { failure = OpenReport(.tooLarge) }
@@ -260,6 +305,14 @@ package struct StepRun: Sendable {
         return nil
     }
 
+    /// A later write of a key does not lift the `must_be_absent` of an earlier one.
+    private mutating func store(_ new: OpenBuffer.Write, at key: Key, in buffer: inout OpenBuffer) {
+        var write = new
+        write.mustBeAbsent =
+            call.creations.contains(outcomes.count) || buffer.writes[key]?.mustBeAbsent == true
+        replaced.append((key, buffer.replace(key, by: write)))
+    }
+
     private mutating func patch(_ write: PatchWrite, in buffer: inout OpenBuffer) {
         var current: (Bytes, PendingWrites.Expiry)?
         if let own = buffer.writes[write.key] {
@@ -269,16 +322,19 @@ package struct StepRun: Sendable {
         }
         do {
             let (value, expiry) = try write.applied(to: current, work: &patchWork) { _ in true }
-            replaced.append(
-                (write.key, buffer.replace(write.key, by: .init(value, expiry: expiry))))
+            store(.init(value, expiry: expiry), at: write.key, in: &buffer)
             add(.written(previous: nil))
         } catch {
             (failure, hasFailedPatch) = (OpenReport(TransactionOutcome(failure: error)), true)
         }
     }
 
-    private func result(of key: Key, _ buffer: borrowing OpenBuffer) -> OperationResult? {
-        guard let write = buffer.writes[key] else { return values[key] }
+    private func result(of key: Key, at place: Int, _ buffer: borrowing OpenBuffer)
+        -> OperationResult?
+    {
+        guard let write = buffer.writes[key] else {
+            return call.modeOfGet(at: place, in: buffer) == nil ? nil : values[key]
+        }
         return write.value.map {
             .found(VersionedValue(value: $0, version: .newest, expiresAt: nil))
         }
@@ -286,6 +342,7 @@ package struct StepRun: Sendable {
     }
 
     package mutating func receive(read outcome: Outcome, in buffer: inout OpenBuffer) {
+        guard outcomes.count < call.work.then.count else { return receive(comparison: outcome) }
         guard let found = success(of: outcome) else { return }
         buffer.snapshot = buffer.snapshot ?? found.version
         for result in found.results {

@@ -22,48 +22,18 @@
 /// never begins again while the verdict of the primary is unknown
 /// (docs/dev/bugs-of-other-systems.md row 95).
 package import Base
-package import Commands
+internal import Commands
 internal import Replication
 package import Transactions
 
 package struct TwoPhaseCommit: Sendable {
-    package enum Event: Sendable {
-        case started
-        /// The same with an unused timestamp, which may be older than the request.
-        case startedAt(Timestamp, isOld: Bool)
-        /// Each step gets one outcome, unless it was withdrawn.
-        case answered(CommitStep, Outcome)
-        case deadlineReached
-        /// The request's time is over, or its client has left.
-        case abandoned
-    }
-
-    package enum Effect: Hashable, Sendable {
-        case send(CommitStep)
-        /// The outcomes of all steps so far are no longer needed.
-        case withdrawSteps
-        /// The one answer to the client.
-        case answer(Outcome)
-    }
-
-    private enum Phase: Sendable {
-        case takingStartTimestamp
-        case prewriting
-        case takingCommitTimestamp
-        /// The primary part was asked for this verdict, which has this answer.
-        case deciding(Verdict, Outcome)
-        /// The primary part was asked to roll back what a resolver may commit. The request ends
-        /// with the refusal, if there is one.
-        case retracting(Refusal?)
-        case finishing(Verdict)
-        case done
-    }
 
     /// nil after the answer, which frees the values.
     private var plan: CommitPlan?
     private let anchors: [Key]
     /// See `CommitPlan.isSmall`.
     package let isSmall: Bool
+    private let allowsAsyncCommit: Bool
     private var phase = Phase.done
     private var attempt = CommitAttempt()
     private var branch = CommitPlan.Branch.then
@@ -75,7 +45,8 @@ package struct TwoPhaseCommit: Sendable {
     /// Whether the client was answered directly after the prewrites.
     package private(set) var hasCommittedAsync = false
 
-    package init(_ plan: CommitPlan) {
+    package init(_ plan: CommitPlan, storesResults: Bool = false) {
+        allowsAsyncCommit = plan.allowsAsyncCommit(storesResults: storesResults)
         self.plan = plan
         anchors = plan.anchors
         isSmall = plan.isSmall
@@ -120,7 +91,14 @@ package struct TwoPhaseCommit: Sendable {
         switch (phase, outcome) {
         case (.takingStartTimestamp, .commitStep(.timestamp(let start))):
             beginPrewrites(start, at: now, &effects)
-        case (.prewriting, _): takePrewrite(outcome, ofPart: step.lock?.part ?? 0, &effects)
+        case (.prewriting, _) where attempt.early != nil && step.lock?.part != 0:
+            attempt.early?.append((step, outcome))
+        case (.prewriting, _):
+            let early = attempt.early.take() ?? []
+            takePrewrite(outcome, of: step, &effects)
+            for (step, outcome) in early {
+                if case .prewriting = phase { takePrewrite(outcome, of: step, &effects) }
+            }
         case (.takingCommitTimestamp, .commitStep(.timestamp(let version))):
             decide(at: version, &effects)
         case (.takingStartTimestamp, _), (.takingCommitTimestamp, _):
@@ -148,7 +126,7 @@ package struct TwoPhaseCommit: Sendable {
     private mutating func resetAttempt() {
         attempt = CommitAttempt(partCount: anchors.count)
         // No single part knows that the second branch is the right one.
-        attempt.isAsync = plan?.allowsAsyncCommit == true && branch == .then
+        attempt.isAsync = allowsAsyncCommit && branch == .then
         if attempt.isAsync { attempt.writes = plan?.writtenRanges(branch) }
     }
 
@@ -182,10 +160,14 @@ package struct TwoPhaseCommit: Sendable {
     }
 
     private mutating func takePrewrite(
-        _ outcome: Outcome, ofPart part: Int, _ effects: inout [Effect]
+        _ outcome: Outcome, of step: CommitStep, _ effects: inout [Effect]
     ) {
+        let part = step.lock?.part ?? 0
         attempt.stepsInFlight -= 1
         if case .commitStep(.prepared(let prepared)) = outcome {
+            if case .prewrite(let sent) = step, sent.positions != nil {
+                attempt.results.append(PartResults(of: sent, prepared.outcome.results))
+            }
             return take(prepared, ofPart: part, &effects)
         }
         if case .refused(.outcomeUnknown) = outcome {
@@ -214,7 +196,7 @@ package struct TwoPhaseCommit: Sendable {
         if !prepared.outcome.conflicts.isEmpty {
             let failure = TransactionOutcome(conflicts: prepared.outcome.conflicts)
             // The primary may have no lock yet, and has no outcome to record.
-            guard plan?.allowsAsyncCommit != true else {
+            guard !isSmall || plan?.identity != nil else {
                 answer(.transaction(failure), &effects)
                 return finishParts(.rolledBack, &effects)
             }
@@ -302,6 +284,9 @@ package struct TwoPhaseCommit: Sendable {
     /// primary, and a committed one keeps its verdict in the place of its lock (`OutcomeSearch`).
     private mutating func commitAsync(_ outcome: TransactionOutcome, _ effects: inout [Effect]) {
         hasCommittedAsync = true
+        if !attempt.results.isEmpty {
+            attempt.record = PartResults.record(of: attempt.results, at: outcome.version)
+        }
         answer(.transaction(outcome), &effects)
         finishParts(.committed(outcome.version), &effects)
     }
@@ -359,7 +344,8 @@ package struct TwoPhaseCommit: Sendable {
             attempt.stepsInFlight += 1
             let id = lock(attempt.locked.removeFirst())
             if isSmall, case .committed(let version) = verdict {
-                effects.append(.send(.finishLater(id, version)))
+                let record = id.part == 0 ? attempt.record : []
+                effects.append(.send(.finishLater(id, version, outcome: record)))
             } else {
                 effects.append(.send(.finish(id, verdict, outcome: [])))
             }

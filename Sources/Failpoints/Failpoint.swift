@@ -3,7 +3,7 @@
 ///
 /// The list is an enum, so that a wrong name does not compile, and one from a user gets the nearest
 /// name as a suggestion. All failpoints are in hosts, where effects are executed, because the pure
-/// targets cannot wait. A test compares the table in docs/failpoints.md with this file.
+/// targets cannot wait. A test compares the table in docs/reference/failpoints.md with this file.
 
 package enum Failpoint: UInt8, CaseIterable, Hashable, Sendable {
     case acceptConnection, connectionGone, tlsHandshake, tlsReload, httpReceive, httpUpgrade
@@ -13,7 +13,7 @@ package enum Failpoint: UInt8, CaseIterable, Hashable, Sendable {
     case logQueue, logTake, logCut, logSync, logSynced, logRead
     case dataQueue, dataWrite, dataApplied, storeFailed, flushBegin, flushDone, compactionBegin
     case compactionExpired, readQueue, readStop, readBegin, readEnd, viewOpen, viewClose
-    case diskLook, diskReclaim, diskFlushed, diskProbe
+    case diskLook, diskReclaim, diskFlushed, diskProbe, eventsWrite
     case metricsCollect, startLock, startIdentity, startOpen
     case startData, startEmpty, startMade, startRecover, startListen, startReady, drainBegin
     case drainQuiet, drainClose, drainEnd
@@ -229,6 +229,7 @@ package enum Failpoint: UInt8, CaseIterable, Hashable, Sendable {
                 [.ioError, .corrupt]
             )
         case .diskProbe: ("disk.probe", "before an idle disk is synced as a test", .thread, [])
+        case .eventsWrite: ("events.write", "before events are written", .thread, [.ioError])
         case .metricsCollect:
             ("metrics.collect", "before the store and the process are measured", .thread, [.lost])
         case .startLock:

@@ -9,6 +9,7 @@
 ///
 ///     Requests/       requests in progress, their deadlines, and the budget of a turn
 ///     Access/         the check of each request by its token, and the routes of tokens
+///     Costs/          the time and work of each request, and the limits of work
 ///     Routing/        regions and leaders, and the delivery of commands to them
 ///     Coordinators/   commits, range deletes and runs that span regions
 ///     Open/           transactions of several requests
@@ -41,6 +42,8 @@ package struct Gateway {
 
     var access: AccessControl
     var meter: TokenMeter
+    var ledger = Ledger()
+    var throttle = Throttle()
 
     var names: RequestNames
     var requests = OpenRequests()
@@ -59,6 +62,8 @@ package struct Gateway {
     var open: OpenTransactions
     var lockWaits: LockWaits
     var lostStores = LostStores()
+    /// For each list of locks, the number of coordinators that it waits for.
+    var unnamedHolders: [CommandExchange.Handle: Int] = [:]
     var backups = HostedBackups()
     var oracleCalls: OracleCalls
 
@@ -100,40 +105,7 @@ package struct Gateway {
         watches = Watches(limits: feedLimits, cores: cores)
         feed = ChangeFeed(limits: rules.withRoomForCommits(feedLimits), mutations: mutations)
         health.note(.tokensConfirmed(tokens == nil))
-    }
-
-    /// When the gateway wants `deadlineReached`; nil if nothing waits for a time.
-    package var nextDeadline: Instant? {
-        guard accessDeadline < .distantFuture else { return workDeadline }
-        return min(accessDeadline, workDeadline ?? .distantFuture)
-    }
-
-    private var workDeadline: Instant? {
-        if requests.isEmpty, streams.isEmpty, watches.isEmpty {
-            return isCoordinating ? coordinatorsDeadline : nil
-        }
-        let waiting = min(turn.nextDeadline, streams.nextDeadline)
-        let watching = min(watches.nextDeadline, feed.nextDeadline)
-        let next = min(min(requests.nextDeadline, coordinatorsDeadline), min(waiting, watching))
-        // Streams that wait for their clients have no deadline.
-        return requests.isEmpty && next == .distantFuture ? nil : next
-    }
-
-    /// Coordinators and their steps may outlive all requests.
-    private var isCoordinating: Bool {
-        !(commits.isEmpty && deletions.isEmpty && deliveries.isEmpty && open.isEmpty)
-    }
-
-    private var coordinatorsDeadline: Instant {
-        min(
-            min(commits.nextDeadline, deletions.nextDeadline),
-            min(deliveries.nextDeadline, min(open.nextDeadline, lockWaits.deadline)))
-    }
-
-    /// Whether every request has its answer.
-    package var isIdle: Bool {
-        requests.isEmpty && streams.isEmpty && watches.isEmpty && backups.isEmpty
-            && !isCoordinating
+        ledger.sampler = info.sampler
     }
 
     /// Every step ends by sending its runs. Only the requests of `Units.serve` collect for longer:
@@ -142,6 +114,7 @@ package struct Gateway {
         _ event: consuming Event, at now: Now, into effects: inout Effects
     ) {
         defer { deliveries.sendRuns(into: &effects) }
+        noteTime(now)
         switch consume event {
         case .request(let exchange, let request):
             if let question = begin(request, exchange, at: now, into: &effects) {
@@ -152,6 +125,7 @@ package struct Gateway {
         case .refused(let exchange, let request, let problem):
             refuse(request, exchange, problem, at: now, into: &effects)
         case .cancelled(let exchange): cancel(exchange, at: now, into: &effects)
+        case .interrupted(let id): cancel(id, at: now, into: &effects)
         case .disconnected(let exchange): endOpen(with: exchange, at: now, into: &effects)
         case .computed(let result): receive(result, at: now, into: &effects)
         case .body(let exchange, let piece): receive(piece, of: exchange, at: now, into: &effects)
@@ -161,7 +135,9 @@ package struct Gateway {
         case .deadlineReached:
             reachAccessDeadline(at: now, into: &effects)
             expireDue(at: now, into: &effects)
+            continueThrottled(at: now, into: &effects)
             continueDueCoordinators(at: now, into: &effects)
+            requestDueTimestamps(at: now, into: &effects)
             sendDeferred(at: now, into: &effects)
             answerDeferred(at: now, into: &effects)
             if !watches.isEmpty { continueDueWatches(at: now, into: &effects) }
@@ -213,6 +189,7 @@ package struct Gateway {
         case .hungDisk(let isHung): health.note(.hungDisk(isHung))
         case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
         case .located(let locations): follow(locations, at: now, into: &effects)
+        case .asyncOutcomes: routing.allowsAsyncOutcomes = true
         case .zones(let zones): routing.learn(zones: zones)
         case .accessNotice(let notice):
             receive(notice, fromCore: envelope.from.core, at: now, into: &effects)
@@ -249,10 +226,10 @@ package struct Gateway {
         )
         var sender = request.sender
         if routed.route == .token, request.headers.isForwarded { sender.isLoopback = false }
-        let permitted = admit(
-            routed, context, from: sender, bodyBytes: request.body?.count ?? 0, at: now,
-            into: &effects)
-        guard let permitted else { return nil }
+        guard
+            let permitted = admit(
+                routed, context, from: sender, request.headers, at: now, into: &effects)
+        else { return nil }
         return begin(permitted, at: now, into: &effects)
     }
 
@@ -260,59 +237,67 @@ package struct Gateway {
     mutating func begin(
         _ permitted: Permitted, at now: Now, into effects: inout Effects
     ) -> CommandQuestion? {
-        let (routed, context) = (permitted.routed, permitted.context)
-        switch routed.result {
+        let (timeout, context) = (permitted.routed.timeout, permitted.context)
+        guard case .success(.commands(var request)) = permitted.routed.result else {
+            beginWithoutCommands(permitted, at: now, into: &effects)
+            return nil
+        }
+        let foreign = request.date(
+            time.earliest(at: now), in: info.cluster, among: routing.levels)
+        if context.route == .locks, routing.isActive || !routing.levels.hasStore(below: .health) {
+            request.inspectEveryRegion()
+        }
+        if let problem = health.problemOfOutsider ?? foreign
+            ?? request.misreadVersion(at: now.wall) ?? request.outdatedStore(in: routing.levels)
+        {
+            refuse(context, problem, at: now, into: &effects)
+            return nil
+        }
+        if let call = request.commands[0].call,
+            let problem = prepare(call, in: &request, context, at: now)
+        {
+            refuse(context, problem, at: now, into: &effects)
+            return nil
+        }
+        if request.isStreamed, let scan = request.stream(timeout: timeout),
+            let problem = openScan(scan, context, at: now, into: &effects)
+        {
+            refuseStream(context, problem, timeout: timeout, at: now, into: &effects)
+            return nil
+        }
+        return CommandQuestion(
+            context: context, request: request, deadline: deadline(timeout, at: now))
+    }
+
+    @inline(never)
+    private mutating func beginWithoutCommands(
+        _ permitted: Permitted, at now: Now, into effects: inout Effects
+    ) {
+        let (timeout, context) = (permitted.routed.timeout, permitted.context)
+        switch permitted.routed.result {
         case .failure(let problem): refuse(context, problem, at: now, into: &effects)
-        case .success(.commands(var request)):
-            let foreign = request.date(
-                time.earliest(at: now), in: info.cluster, among: routing.levels)
-            if context.route == .locks, routing.isActive || !routing.levels.hasStore(below: .health)
-            {
-                request.inspectEveryRegion()
-            }
-            if let problem = health.problemOfOutsider ?? foreign
-                ?? request.misreadVersion(at: now.wall) ?? request.outdatedStore(in: routing.levels)
-            {
-                refuse(context, problem, at: now, into: &effects)
-                return nil
-            }
-            if let call = request.commands[0].call,
-                let problem = prepare(call, in: &request, context, at: now)
-            {
-                refuse(context, problem, at: now, into: &effects)
-                return nil
-            }
-            if request.isStreamed, let scan = request.stream(timeout: routed.timeout),
-                let problem = openScan(scan, context, at: now, into: &effects)
-            {
-                refuseStream(context, problem, timeout: routed.timeout, at: now, into: &effects)
-                return nil
-            }
-            return CommandQuestion(
-                context: context, request: request, deadline: deadline(routed.timeout, at: now))
         case .success(.watch(let request)):
-            openWatch(request, context, timeout: routed.timeout, at: now, into: &effects)
+            openWatch(request, context, timeout: timeout, at: now, into: &effects)
         case .success(.backup(let operation)):
-            begin(operation, context, timeout: routed.timeout, at: now, into: &effects)
+            begin(operation, context, timeout: timeout, at: now, into: &effects)
         case .success(.metrics(let format)):
-            let token = askHost(.metrics(format), context, within: routed.timeout, at: now)
+            let token = askHost(.metrics(format), context, within: timeout, at: now)
             effects.append(.scrape(token))
         case .success(.tokens(let command, let pretty)):
-            begin(command, pretty: pretty, context, within: routed.timeout, at: now, into: &effects)
+            begin(command, pretty: pretty, context, within: timeout, at: now, into: &effects)
         case .success(.failpoints(let command, let pretty)):
             let token = askHost(
-                .failpoints(command, pretty: pretty), context, within: routed.timeout, at: now)
+                .failpoints(command, pretty: pretty), context, within: timeout, at: now)
             effects.append(.commandFailpoints(token, command))
         case .success(.stores(let command, let pretty)):
             let token = askHost(
-                .stores(pretty: pretty, changes: command.changes), context, within: routed.timeout,
+                .stores(pretty: pretty, changes: command.changes), context, within: timeout,
                 at: now)
-            effects.append(.commandStores(token, command, timeout: routed.timeout))
+            effects.append(.commandStores(token, command, timeout: timeout))
         case .success(let operation):
             answer(
                 context, serviceResponse(operation, context, at: now), at: now, into: &effects)
         }
-        return nil
     }
 
     package mutating func ask(
@@ -359,15 +344,25 @@ package struct Gateway {
         {
             return refuse(exchange.context, problem, at: now, into: &effects)
         }
-        guard !exchange.isCancelled else {
-            effects.append(.released(exchange.context.exchange))
-            return
+        if ledger.isNotable(exchange.context.bill, since: exchange.context.startedAt) {
+            noteKey(exchange.request.commands[0].firstKey, of: exchange.context.bill)
+            if !exchange.isCancelled, !exchange.request.isStreamed,
+                let problem = interruption(of: exchange, after: outcomes)
+            {
+                return refuse(exchange.context, problem, at: now, into: &effects)
+            }
         }
+        guard !exchange.isCancelled else { return release(exchange.context, into: &effects) }
         reportPage(exchange, at: now, into: &effects)
         guard !exchange.request.isStreamed else {
             return finishPage(exchange, at: now, into: &effects)
         }
         conceal(&outcomes, from: exchange.context)
+        if exchange.context.route == .locks,
+            asksForHolders(exchange, outcomes, at: now, into: &effects)
+        {
+            return
+        }
         let byteCount = outcomes.reduce(0) { $0 + $1.byteCount }
         if byteCount >= Limits.sharedAnswerBytes, exchange.answer == nil {
             let own = byteCount - largeValues.share(&outcomes, for: exchange.request.commands)

@@ -99,11 +99,13 @@ extension Gateway {
     package func measure(into scrape: inout Scrape) {
         counters.measure(into: &scrape)
         open.measure(into: &scrape)
+        ledger.measure(into: &scrape)
         scrape.add(.leaderWaits, deliveries.leaderWaits)
         for result in GatewayCounters.Forwarding.allCases {
             scrape.add(.forwarded, deliveries.forwarded[result] ?? 0, [result.rawValue])
         }
         scrape.add(.backupLastSuccess, backups.lastSuccess.milliseconds / 1_000)
+        scrape.add(.archiveStored, backups.archivedThrough.milliseconds / 1_000)
         scrape.add(.httpRequestsInFlight, UInt64(requests.count))
         scrape.add(.httpStreamsOpen, UInt64(streams.count))
         scrape.add(.watchesOpen, UInt64(watches.count))

@@ -3,8 +3,8 @@
 ///
 /// Each node has its own registry, so that two nodes in one test do not share failpoints. An action
 /// that waits blocks the thread that reached the failpoint: a `sleep` on an event loop delays every
-/// connection of that core. docs/failpoints.md lists the thread of each failpoint. A `pause` ends
-/// when the failpoint is set again or cleared.
+/// connection of that core. docs/reference/failpoints.md lists the thread of each failpoint.
+/// A `pause` ends when the failpoint is set again or cleared.
 package import Base
 internal import Dispatch
 package import Failpoints

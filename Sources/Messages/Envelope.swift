@@ -76,6 +76,8 @@ package struct Envelope: Sendable {
         case located([RegionLocation])
         /// Tells the local gateways the zones of the stores, for reads from a near replica.
         case zones([StoreID: String])
+        /// Tells the local gateways that the cluster has reached `OutcomeFormat.raised`.
+        case asyncOutcomes
         /// About tokens: between the shards of core 0, where it may be lost, and within a node.
         indirect case access(AccessMessage)
         indirect case accessNotice(AccessNotice)
@@ -147,6 +149,7 @@ package struct RegionRequest: Sendable {
     /// Set for several versioned writes from an earlier program. It cannot continue a run of which
     /// locks have stopped a part, so these writes wait at the leader without a ticket.
     package var lacksTickets = false
+    package var payer = Payer.cluster
 
     package init(
         number: Number, deadline: Instant, commands: [Command], rule: ReadRule? = nil,
@@ -160,7 +163,8 @@ package struct RegionRequest: Sendable {
     }
 }
 
-/// One outcome for each command of the request, in its order.
+/// One outcome for each command of the request, in its order. A further reply without outcomes
+/// reports the work of a read that has outlived the request.
 package struct RegionReply: Sendable {
     package var number: RegionRequest.Number
     package var outcomes: [Outcome]
@@ -168,6 +172,7 @@ package struct RegionReply: Sendable {
     package var stamp: ReplicaStamp?
     /// With a refusal for another store: what this store knows of the regions of the keys.
     package var locations: [RegionLocation] = []
+    package var cost = CallCost()
 
     package init(
         number: RegionRequest.Number, outcomes: [Outcome], stamp: ReplicaStamp? = nil
@@ -179,7 +184,10 @@ package struct RegionReply: Sendable {
 
     /// See `Outcome.withoutBytes`.
     package var withoutBytes: RegionReply {
-        RegionReply(number: number, outcomes: outcomes.map(\.withoutBytes), stamp: stamp)
+        var small = RegionReply(
+            number: number, outcomes: outcomes.map(\.withoutBytes), stamp: stamp)
+        small.cost = cost
+        return small
     }
 }
 

@@ -40,12 +40,14 @@ package enum Event: Sendable {
     case snapshotEnded(GroupID, to: ReplicaID, at: LogIndex?)
     indirect case placement(PlacementEvent)
     indirect case access(AccessEvent)
-    case readFinished(ReadToken, Result<Outcome, StorageError>)
+    case readFinished(ReadToken, Result<Outcome, StorageError>, ReadCost = ReadCost())
     case request(ExchangeID, Request)
     /// A failpoint of the host rejects the request with this problem before any work is done.
     indirect case refused(ExchangeID, Request, Problem)
     /// The client of that exchange has gone.
     case cancelled(ExchangeID)
+    /// An operator has cancelled that request.
+    case interrupted(RunningRequestID)
     /// The connection of this exchange has closed.
     case disconnected(ExchangeID)
     indirect case computed(GatewayTask.Result)
@@ -92,7 +94,7 @@ package enum Effect: Sendable {
     /// most once per disk check.
     case refusedForSpace(awaitedBytes: Int)
     /// Run the read on a reader thread, on that view or on the newest state.
-    case read(ReadToken, EngineRead, (any EngineView)?, ReadTime)
+    case read(ReadToken, EngineRead, (any EngineView)?, ReadTime, Payer)
     /// The read was cancelled and may end early. Report `readFinished` nevertheless.
     case stopRead(ReadToken)
     case send(Envelope)
@@ -117,6 +119,7 @@ package enum Effect: Sendable {
     /// Report the next piece of a streamed request body as `body`.
     case readBody(ExchangeID)
     case compute(GatewayTask)
+    indirect case news(RequestNews)
     /// The work for an exchange that was cancelled has ended; there is no answer.
     case released(ExchangeID)
     /// Ask every unit and the host itself for their metrics.
@@ -141,6 +144,7 @@ package struct AccessRecord: Sendable {
     package var nanoseconds: UInt64
     package var responseBytes: Int
 
+    @inline(__always)
     package init(
         method: Method, route: Route, status: Int, code: ProblemCode?, failure: String? = nil,
         requestID: Bytes, nanoseconds: UInt64, responseBytes: Int

@@ -65,8 +65,9 @@ package struct OutsideClaim: Hashable, Sendable {
 package struct ShardRead: Sendable {
     package var outcome: Outcome
     package var role: ServingRole
+    package var work: Int
 
-    package init(outcome: Outcome, role: ServingRole) {
-        (self.outcome, self.role) = (outcome, role)
+    package init(outcome: Outcome, role: ServingRole, work: Int = 0) {
+        (self.outcome, self.role, self.work) = (outcome, role, work)
     }
 }

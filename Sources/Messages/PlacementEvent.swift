@@ -26,8 +26,14 @@ package enum PlacementEvent: Sendable {
     case advertised(String)
     /// The result of a survey, for the planner and the metrics.
     indirect case surveyed(CopyCount)
+    /// A `surveySizes` has ended.
+    indirect case sizesSurveyed(Survey)
     /// Ends a drain of this store's leaders.
     case undrained
+    /// A `raiseFormat` has ended.
+    case formatRaised(isDone: Bool)
+    /// A distance to another store has changed clearly.
+    indirect case distances(StoreDistances)
 }
 
 package enum PlacementEffect: Sendable {
@@ -48,6 +54,13 @@ package enum PlacementEffect: Sendable {
     /// A region is about to arrive whose time may be earlier than `Shard.timeOfExpiry` was. From
     /// now on compactions drop nothing, until that gives a time again.
     case suspendExpiry
+    /// Measure these stored keys in the whole cluster, and report `sizesSurveyed`.
+    case surveySizes([KeyRange])
+    /// These stored keys are above their quota now. Remove any garbage among them soon.
+    case reclaim([KeyRange])
+    /// Give the directory the format for `asyncOutcomes`, refuse earlier programs from then on, and
+    /// report `formatRaised`.
+    case raiseFormat
     case answer(number: UInt64, AdminAnswer)
     /// A line for the operator's log.
     case note(PlacementNote)

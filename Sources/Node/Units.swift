@@ -11,6 +11,7 @@
 package import API
 package import Base
 internal import DequeModule
+package import Replication
 package import Telemetry
 
 package struct Units: ~Copyable {
@@ -28,6 +29,16 @@ package struct Units: ~Copyable {
     package var nextDeadline: Instant? {
         guard let first = gateway.nextDeadline else { return shard.nextDeadline }
         return min(first, shard.nextDeadline ?? first)
+    }
+
+    package mutating func sampleReplicas(at now: Now) -> [ReplicaSample] {
+        shard.sampleReplicas(at: now)
+    }
+
+    package mutating func touchedGroups() -> [GroupID] { shard.touchedGroups() }
+
+    package mutating func setSlowThreshold(nanoseconds: UInt64) {
+        gateway.setSlowThreshold(nanoseconds: nanoseconds)
     }
 
     package func measure(into scrape: inout Scrape) {

@@ -1,16 +1,18 @@
-// The tokens and their rights, for an admin. The node never returns a secret of an existing token.
+// The tokens with their rights, and the quotas. The node never returns the secret of a token.
 import { hasCode, messageOf, request } from "./api.js";
 import { field, shown } from "./bytes.js";
 import { openDialog, showResult } from "./dialog.js";
-import { html, reload } from "./dom.js";
+import { html, redraw, reload } from "./dom.js";
 import { capitalised, clock, counted, named, size, whole } from "./format.js";
 import { button, card, empty, note, notice, state, table } from "./parts.js";
+import { Quotas } from "./quotas.js";
 import { openCreation } from "./token.js";
 
 /**
  * @typedef {{space: string, read?: boolean, write?: boolean}} Right
  * @typedef {{name: string, role?: string, rights: Right[], requests_per_second?: number,
- *   bytes_per_second?: number, streams?: number, audit: boolean, expires_at?: string}} Token
+ *   bytes_per_second?: number, work_per_second?: number, streams?: number, audit: boolean,
+ *   expires_at?: string}} Token
  */
 
 const TOKENS_PER_PAGE = 100;
@@ -25,9 +27,11 @@ function rightOf(right) {
 }
 
 /** @param {Token} token */
-function limitsOf({ requests_per_second: requests, bytes_per_second: bytes, streams, audit }) {
+function limitsOf(token) {
+  const { requests_per_second: requests, bytes_per_second: bytes, streams, audit } = token;
   return [
     requests && `${whole(requests)} requests/s`, bytes && `${size(bytes)}/s`,
+    token.work_per_second && `${whole(token.work_per_second)} work/s`,
     streams !== undefined && counted(streams, "stream"), audit && "audited",
   ].filter(Boolean).join(", ") || "–";
 }
@@ -65,13 +69,18 @@ export class Access {
    */
   #cursors = [];
   #failure = "";
+  #quotas = new Quotas();
 
   /**
-   * Each request of an admin is a line of the audit log, so the list does not refresh by itself.
+   * Each request of an admin is a line of the audit log, so only the quotas refresh by themselves.
    * @param {boolean} isRequested
    */
   async load(isRequested) {
-    if (!isRequested) return;
+    // The quotas wait for a leader, and the tokens do not.
+    await Promise.all([this.#quotas.load(), isRequested && this.#loadTokens().then(redraw)]);
+  }
+
+  async #loadTokens() {
     const cursors = this.#cursors;
     try {
       const query = { limit: TOKENS_PER_PAGE, cursor: cursors[cursors.length - 1] };
@@ -100,7 +109,7 @@ export class Access {
     ]);
     const tools = html("div", { class: "tools" }, button("Refresh", reload),
       page && button("New token", () => openCreation(page.enforced), { class: "primary" }));
-    return [card("tokens", "Tokens", tools,
+    const tokens = card("tokens", "Tokens", tools,
       html("div", { class: "notices" }, this.#failure && notice("bad", this.#failure),
         page?.enforced === false && notice("warning",
           "No token is needed: every client that reaches a node may do everything. " +
@@ -109,6 +118,7 @@ export class Access {
       !page && !this.#failure && empty("Loading…"),
       Boolean(next || cursors.length) && html("div", { class: "pager" },
         button("Previous", () => this.#turn(cursors.slice(0, -1)), { disabled: !cursors.length }),
-        button("Next", () => next && this.#turn([...cursors, next]), { disabled: !next })))];
+        button("Next", () => next && this.#turn([...cursors, next]), { disabled: !next })));
+    return [tokens, this.#quotas.draw()];
   }
 }

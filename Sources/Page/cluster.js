@@ -7,9 +7,11 @@ import { capitalised, counted, named, size } from "./format.js";
  *   draining?: boolean, disk_full?: boolean, system_voter?: boolean, state?: string,
  *   regions?: number, leaders?: number, bytes?: number, free_bytes?: number,
  *   labels?: string[], regions_behind?: number, cut_off_from?: string[],
- *   restart_problem?: string}} Store
+ *   restart_problem?: string, slow_links?: boolean,
+ *   round_trips?: {store_id: string, seconds: number}[]}} Store
  * @typedef {{placement_active?: boolean, partial?: boolean, regions?: number, moves?: number,
- *   regions_lacking_replicas?: number, tolerated_failures?: number, health?: string}} Placement
+ *   regions_lacking_replicas?: number, tolerated_failures?: number, health?: string,
+ *   leader_zone?: string, leaders_outside_zone?: number}} Placement
  * @typedef {{region_id: string, start_space?: string, end_space?: string, leader_store_id?: string,
  *   system?: boolean, term: number, commit_index: number, applied_index: number, bytes?: number,
  *   replicas: {store_id: string, role: string}[]}} Region

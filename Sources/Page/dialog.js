@@ -52,6 +52,12 @@ export function labelled(text, input) {
   return html("label", {}, html("span", {}, text), input);
 }
 
+/** @param {string} name @param {string} label @param {string[][]} options */
+export function select(name, label, options) {
+  return html("select", { name, "aria-label": label },
+    options.map(([value, text]) => html("option", { value }, text)));
+}
+
 export function hideResult() {
   document.getElementById("toast")?.replaceChildren();
 }

@@ -5,11 +5,12 @@ import { parseAddress } from "./address.js";
 import { hideResult } from "./dialog.js";
 import { html, patch, redraw, svg } from "./dom.js";
 import { clock } from "./format.js";
-import { Keys } from "./keys.js";
+import { Keys } from "./keys/keys.js";
 import { INTERVAL_MS, Monitor } from "./monitor.js";
 import { Overview } from "./overview.js";
 import { empty, icon, state } from "./parts.js";
 import { Regions } from "./regions.js";
+import { Requests } from "./requests.js";
 import { signInCard, signOutButton } from "./signin.js";
 import { Transactions } from "./transactions.js";
 
@@ -25,6 +26,7 @@ const VIEWS = [
   { name: "", title: "Overview", open: () => new Overview() },
   { name: "keys", title: "Keys", open: (place) => new Keys(place) },
   { name: "regions", title: "Regions", open: () => new Regions() },
+  { name: "requests", title: "Requests", open: () => new Requests() },
   { name: "transactions", title: "Transactions", open: () => new Transactions() },
   { name: "access", title: "Access", open: () => new Access() },
 ];
@@ -70,6 +72,8 @@ function content() {
   const refusal = denial();
   if (refusal) return signInCard(refusal);
   if (monitor.denial && view instanceof Keys) return view.draw();
+  // A node whose copy of the tokens is old refuses the list of regions, but not the events.
+  if (!cluster && verdict && view instanceof Overview) return view.events.draw([]);
   return cluster ? view.draw(monitor, cluster) : !verdict && empty("Loading…");
 }
 

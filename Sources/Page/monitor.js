@@ -1,5 +1,5 @@
-// Polls the node, and remembers what it has seen. The history is in the browser and is bounded;
-// the node keeps none. All of these requests work without a majority.
+// Polls the node, and remembers what it has seen. That history is in the browser and is bounded.
+// All of these requests work without a majority.
 import { hasCode, messageOf, request, requestText } from "./api.js";
 import { changesBetween, verdictOn } from "./cluster.js";
 import { parseScrape, pointBetween, total } from "./metrics.js";
@@ -12,7 +12,9 @@ import { parseScrape, pointBetween, total } from "./metrics.js";
  *   bytes: Map<string, number>}} Activity
  * @typedef {{region_id: string, reads: number, writes: number}} Counts
  * @typedef {Counts & {space: import("./api.js").Space, range?: boolean}} BusyKey
- * @typedef {{seconds: number, regions: Counts[], keys: BusyKey[], missing_stores: string[]}} Load
+ * @typedef {{name: string, requests: number, work: number}} Caller
+ * @typedef {{seconds: number, regions: Counts[], keys: BusyKey[], tokens: Caller[],
+ *   clients: Caller[], missing_stores: string[]}} Load
  */
 
 export const INTERVAL_MS = 2000;

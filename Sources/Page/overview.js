@@ -2,9 +2,10 @@
 import { charts } from "./charts.js";
 import { spareVoters } from "./cluster.js";
 import { html } from "./dom.js";
-import { capitalised, clock, duration, estimate, named, short, size, whole } from "./format.js";
+import { Events } from "./events.js";
+import { capitalised, duration, estimate, latency, named, short, size, whole } from "./format.js";
 import { total } from "./metrics.js";
-import { bar, card, empty, facts, icon, note, state, table } from "./parts.js";
+import { bar, card, empty, facts, note, state, table } from "./parts.js";
 
 /** @typedef {import("./monitor.js").Monitor} Monitor */
 /** @typedef {import("./cluster.js").Cluster} Cluster */
@@ -59,14 +60,28 @@ function stateOf(store) {
     return state(store.state === "empty" ? "neutral" : "warning", capitalised(store.state));
   }
   if (store.draining) return state("warning", "Drained");
+  if (store.slow_links) return state("warning", "Slow links");
   return store.role === "learner" ? state("warning", "Joining") : state("good", "Up");
+}
+
+/** @param {import("./cluster.js").Store} store */
+function roundTrips({ round_trips: links = [] }) {
+  return links.length ? html("span", { class: "members links" }, links.map((link) =>
+    html("span", { class: "tag" }, `to ${link.store_id}: ${latency(link.seconds)}`))) : "–";
+}
+
+/** @param {Cluster} cluster */
+function leaderZone({ placement: { leader_zone: zone, leaders_outside_zone: outside } }) {
+  return zone && note("Leaders belong in the zone ", html("code", {}, zone), ".",
+    outside !== undefined && ` Regions with a leader elsewhere: ${whole(outside)}.`);
 }
 
 /** @param {Cluster} cluster @param {boolean} isOutdated */
 function storeTable({ status, stores, regions, placement }, isOutdated) {
   const sizes = placement.placement_active ? ["#Size", "#Free"] : [];
   const labels = stores.some((store) => store.labels?.length) ? ["Labels"] : [];
-  const titles = ["Store", "State", "Address", ...labels, "#Regions", ...sizes, "Leads"];
+  const links = stores.length > 1 ? ["Round trips"] : [];
+  const titles = ["Store", "State", "Address", ...labels, "#Regions", ...sizes, "Leads", ...links];
   return table(titles, stores.map((store) => {
     const id = store.store_id;
     const held = store.regions ??
@@ -83,6 +98,7 @@ function storeTable({ status, stores, regions, placement }, isOutdated) {
       ...[estimate(store.bytes ?? 0), store.free_bytes === undefined ? "–" : size(store.free_bytes)]
         .slice(0, sizes.length),
       isUnknown ? "–" : bar(share || 0, whole(led)),
+      ...links.map(() => roundTrips(store)),
     ];
   }));
 }
@@ -98,23 +114,20 @@ function nodeFacts({ status }, { scrape }) {
   ]);
 }
 
-/** @param {Monitor} monitor */
-function eventList({ events }) {
-  if (!events.length) {
-    return empty("No elections, splits or changes of stores since this page was opened.");
-  }
-  return html("ol", { class: "events", tabindex: 0 }, events.map(({ level, text, time }) =>
-    html("li", {}, icon(level), html("span", {}, text), html("time", {}, clock(time)))));
-}
-
 export class Overview {
+  events = new Events();
+
+  load() {
+    return this.events.load();
+  }
+
   /** @param {Monitor} monitor @param {Cluster} cluster */
   draw(monitor, cluster) {
     return [
       card("totals", "Cluster", null, totals(cluster, monitor)),
-      html("div", { class: "columns" },
-        card("stores", "Stores", null, storeTable(cluster, Boolean(monitor.failure))),
-        card("events", "Events", null, eventList(monitor))),
+      card("stores", "Stores", null,
+        storeTable(cluster, Boolean(monitor.failure)), leaderZone(cluster)),
+      this.events.draw(monitor.events),
       charts("This node", CHARTS, monitor),
       card("node", `Store ${cluster.status.store_id}`, null, nodeFacts(cluster, monitor)),
     ];

@@ -1,7 +1,7 @@
 // Creates a token. The node draws its secret, and the page shows it once.
 import { hasCode, request, setToken } from "./api.js";
 import { toBase64, typed } from "./bytes.js";
-import { labelled, openDialog, showResult } from "./dialog.js";
+import { labelled, openDialog, select, showResult } from "./dialog.js";
 import { html } from "./dom.js";
 import { named } from "./format.js";
 import { button, note, notice } from "./parts.js";
@@ -13,12 +13,6 @@ const ROLES = [
   ["backup", "Backup: reads all keys in backups"], ["admin", "Admin: everything"],
 ];
 const ACTIONS = [["read write", "Read and write"], ["read", "Read"], ["write", "Write"]];
-
-/** @param {string} name @param {string} label @param {string[][]} options */
-function select(name, label, options) {
-  return html("select", { name, "aria-label": label },
-    options.map(([value, text]) => html("option", { value }, text)));
-}
 
 /** The rows of the form that each describe a right. */
 class Rights {
@@ -101,6 +95,7 @@ export function openCreation(isEnforced) {
   const rights = new Rights();
   const days = html("input", { name: "days", type: "number", min: 1, placeholder: "never" });
   const rate = html("input", { name: "rate", type: "number", min: 1, placeholder: "no limit" });
+  const work = html("input", { name: "work", type: "number", min: 1, placeholder: "no limit" });
   openDialog({
     title: "New token", action: "Create",
     content: [
@@ -110,7 +105,8 @@ export function openCreation(isEnforced) {
       html("div", { class: "pair" }, labelled("Name", name), labelled("Role", role)),
       rights.list, html("div", {}, button("Add a right to keys", () => rights.add())),
       html("div", { class: "pair" },
-        labelled("Expires in (days)", days), labelled("Requests per second and node", rate)),
+        labelled("Expires in (days)", days), labelled("Requests per second and node", rate),
+        labelled("Work per second and node", work)),
     ],
     submit: async () => {
       if (!role.value && !rights.values.length) throw new Error("Choose a role, or add a right.");
@@ -118,6 +114,7 @@ export function openCreation(isEnforced) {
         role: role.value || undefined, rights: rights.values,
         ttl_seconds: days.value ? Number(days.value) * SECONDS_PER_DAY : undefined,
         requests_per_second: rate.value ? Number(rate.value) : undefined,
+        work_per_second: work.value ? Number(work.value) : undefined,
       });
       if (!token.secret) {
         showResult(`Created ${token.name}. It applies to requests without a token.`);

@@ -13,7 +13,7 @@ import { button, card, empty, facts, note, notice, state, table } from "./parts.
  * @typedef {{start_version: string, age_seconds: number, part: number, key_count: number,
  *   range_count: number, write_count: number}} Lock
  * @typedef {{txn_id: string, store_id: string, age_seconds: number, key_count: number,
- *   waiter_count: number, waits_for?: {txn_id: string}}} Holder
+ *   waiter_count: number, waits_for?: {txn_id: string}, token?: string, client?: string}} Holder
  * @typedef {{history_seconds: number, oldest_version?: string, oldest_time?: string}} Settings
  */
 
@@ -76,10 +76,11 @@ function openTransactions(holders) {
     keyLink(holder, "first_key"), whole(holder.key_count), whole(holder.waiter_count),
     holder.waits_for ? keyLink(holder.waits_for, "key") : "–",
     holder.waits_for ? shortId(holder.waits_for.txn_id) : "–",
+    [holder.token, holder.client].filter(Boolean).join(" · ") || "–",
     button("Roll back", () => openRollback(holder), { class: "risky" }),
   ]);
   return [
-    table([...titles, "Held by", "#"], rows),
+    table([...titles, "Held by", "Caller", "#"], rows),
     holders.length === LOCKS_LISTED_MAX && note(`These are the oldest ${LOCKS_LISTED_MAX}.`),
   ];
 }

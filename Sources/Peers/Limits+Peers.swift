@@ -14,6 +14,19 @@ extension Limits {
     /// The further time for the lookup of a host name after a timeout. glibc waits 5 seconds for
     /// each name server that is down, and the lookups of an event loop wait for each other.
     package static let peerLookupTimeout = Duration.seconds(15)
+    /// A link's round trip is its fastest ping in this time, so that a busy moment does not count.
+    package static let roundTripWindow = Duration.seconds(10)
+    /// The pings before the first result. Stores are often busy when they connect.
+    package static let roundTripPingsMin = 4
+    /// The unanswered chunks of a snapshot: the default rate of moves for 125 ms.
+    package static let snapshotChunksInFlight = 16
+    /// No further chunk follows so many unanswered bytes. Only large values reach that.
+    package static let snapshotBytesInFlight = 20 << 20
+    /// The transfers of a store, in each direction, that may have several chunks in flight. They
+    /// bound its memory, and fill its link.
+    package static let snapshotsPipelined = 4
+    /// How long the connection of a snapshot stays open for the next one.
+    package static let snapshotConnectionKept = Duration.seconds(2)
     /// The starts in a `Lineage`: a quarter of a greeting. An older mark proves nothing.
     package static let startsRemembered = 32
     /// The stores about whose removal one greeting asks: a tenth of its size.

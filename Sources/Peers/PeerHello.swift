@@ -122,6 +122,10 @@ package struct PeerWelcome: Hashable, Sendable {
     package var level: ProgramLevel
     /// Those of `PeerHello.awaited` that the cluster has removed.
     package var removed: [StoreID] = []
+    /// The label `zone` of the receiver; empty if it has none.
+    package var zone = ""
+    /// The chunks of a snapshot that may be in flight.
+    package var chunkWindow = 1
 
     package init(incarnation: UInt64, wall: WallTime, level: ProgramLevel) {
         self.incarnation = incarnation
@@ -136,6 +140,8 @@ package struct PeerWelcome: Hashable, Sendable {
         bytes.appendField(3, varint: wall.milliseconds)
         bytes.appendField(4, varint: level.number)
         for store in removed { bytes.appendField(5, varint: UInt64(store.number)) }
+        bytes.appendField(6, bytes: Bytes(zone.utf8))
+        if chunkWindow > 1 { bytes.appendField(7, varint: UInt64(chunkWindow)) }
         return bytes
     }
 
@@ -150,6 +156,8 @@ package struct PeerWelcome: Hashable, Sendable {
             case 3: wall = WallTime(milliseconds: try reader.varint(field))
             case 4: level = ProgramLevel(try reader.varint(field))
             case 5: removed.append(try reader.store(field))
+            case 6: zone = try reader.text(field)
+            case 7: chunkWindow = Int(clamping: try reader.varint(field))
             default: try reader.skip(field)
             }
         }

@@ -23,8 +23,10 @@ package struct PeerLink: Sendable {
         case wanted
         case connected
         case welcomed(PeerLane)
-        /// The other side has answered a ping.
+        /// The other side has sent a response.
         case heard
+        /// The other side has answered the oldest unanswered ping.
+        case ponged
         /// The connection could not be opened, or has ended.
         case lost
         /// The other side has refused the hello.
@@ -57,11 +59,19 @@ package struct PeerLink: Sendable {
     private var dismissedAt: Instant?
     private var heardAt = Instant.origin
     private var pingAt = Instant.origin
+    /// When the unanswered pings were sent.
+    private var pings: [Instant] = []
+    private var pongs: [(at: Instant, roundTrip: Duration)] = []
     private var generator: SeededGenerator
 
     package init(generator: SeededGenerator) { self.generator = generator }
 
     package var isOpen: Bool { state == .open }
+
+    /// The fastest recent ping; nil until an open connection has had a few.
+    package var roundTrip: Duration? {
+        isOpen && pongs.count >= Limits.roundTripPingsMin ? pongs.lazy.map(\.roundTrip).min() : nil
+    }
 
     /// Whether the connection was lost or an attempt has failed, and none has succeeded since.
     package var hasFailed: Bool { failures > 0 }
@@ -102,10 +112,16 @@ package struct PeerLink: Sendable {
             guard welcomed.count == PeerLane.standing.count else { return }
             state = .open
             failures = 0
+            (pings, pongs) = ([], [])
             heardAt = now
             pingAt = now + Limits.peerPingInterval
             effects.append(.opened)
         case .heard: heardAt = now
+        case .ponged:
+            heardAt = now
+            guard !pings.isEmpty else { return }
+            pongs.removeAll { $0.at + Limits.roundTripWindow <= now }
+            pongs.append((now, now.since(pings.removeFirst())))
         case .called:
             if case .resting = state { state = .idle }
             isWanted = true
@@ -143,6 +159,7 @@ package struct PeerLink: Sendable {
             }
             guard pingAt <= now else { return }
             pingAt = now + Limits.peerPingInterval
+            pings.append(now)
             effects.append(.ping)
         case .resting(let until):
             guard until <= now else { return }

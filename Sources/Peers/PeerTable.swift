@@ -1,7 +1,7 @@
 /// The streams that other stores have opened to this one.
 ///
-/// Each store has one connection. A new one shows that the end of the old one has not been noticed
-/// yet.
+/// Each store has one connection, and may have another for a snapshot. A new one shows that the end
+/// of the old one has not been noticed yet.
 package import Base
 package import Replication
 
@@ -73,11 +73,7 @@ package struct PeerTable: Sendable {
             return .refused(.wrongStore(own: own.store, meant: hello.addressee))
         }
         guard !isRemoved else { return .refused(.removed(hello.store)) }
-        guard hello.level >= levelMin else {
-            let isPlaced = levelMin >= .services
-            return .refused(isPlaced ? .lacksPlacement(hello.store) : .outdated(hello.store))
-        }
-        if let fault { return .refused(fault) }
+        if let fault = faultOfLevel(in: hello) ?? fault { return .refused(fault) }
         if let held = heldBack[hello.store], now < held.until { return .refused(held.fault) }
         heldBack[hello.store] = nil
         guard lineages.accepts(hello.lineage, of: hello.store) else {
@@ -89,7 +85,8 @@ package struct PeerTable: Sendable {
         guard !hello.isOnProbation else { return .welcome(ending: []) }
         processes[hello.store] = hello.incarnation
         let ending = streams(of: hello.store).filter {
-            streams[$0]?.place.connection != connection || streams[$0]?.place.lane == hello.lane
+            streams[$0]?.place.lane == hello.lane
+                || hello.lane != .snapshot && streams[$0]?.place.connection != connection
         }
         for old in ending { _ = close(old) }
         let place = Place(connection: connection, lane: hello.lane)
@@ -98,13 +95,20 @@ package struct PeerTable: Sendable {
         return .welcome(ending: ending)
     }
 
+    package func faultOfLevel(in hello: PeerHello) -> PeerFault? {
+        guard hello.level < levelMin else { return nil }
+        if levelMin >= .zones { return .lacksOutcomes(hello.store) }
+        return levelMin >= .services ? .lacksPlacement(hello.store) : .outdated(hello.store)
+    }
+
     /// Refuses a store for some time. Otherwise it would reconnect at once, and the comparison of
     /// the clocks would start again.
     package mutating func holdBack(_ store: StoreID, for fault: PeerFault, at now: Instant) {
         switch fault {
         case .clocks, .otherHistory: heldBack[store] = (fault, now + Limits.peerDifferenceHold)
         case .wrongCluster, .leftBehind, .removed, .damaged, .wrongStore, .itself, .duplicate,
-            .copied, .version, .outdated, .lacksPlacement, .unauthenticated, .malformed, .silent:
+            .copied, .version, .outdated, .lacksPlacement, .lacksOutcomes, .unauthenticated,
+            .malformed, .silent:
             break
         }
     }

@@ -11,11 +11,12 @@ package import Replication
 package struct ClusterState: Hashable, Sendable {
     package var revision: UInt64 = 0
     /// Whether the planner decides where the replicas are. It is never reset. Until then every
-    /// store has every region, and only `settings` and `isNew` count.
+    /// store has every region, and only `settings`, `isNew` and `outcomeFormat` count.
     package var isActive = false
     /// Whether the cluster was founded with this record, and not upgraded.
     package var isNew = false
     package var settings = PlacementSettings()
+    package var outcomeFormat = OutcomeFormat.absent
     /// The addresses, and the numbers that were assigned.
     package var table = StoreTable()
     /// One for each store of `table`.
@@ -24,6 +25,16 @@ package struct ClusterState: Hashable, Sendable {
     package var system = Membership()
 
     package init() {}
+}
+
+/// How far the stores are with the data format for `asyncOutcomes`. It never goes back. The raw
+/// values are stored, and frozen.
+package enum OutcomeFormat: UInt64, Hashable, Sendable {
+    case absent
+    /// Each store raises its format, refuses earlier programs, and confirms that.
+    case raising
+    /// All stores have confirmed, so no earlier program takes part in the cluster again.
+    case raised
 }
 
 package struct StoreRecord: Hashable, Sendable {
@@ -71,6 +82,10 @@ package struct PlacementSettings: Hashable, Sendable {
     package var moveBytesPerSecond: UInt64 = 128 << 20
     /// False leaves only repairs and the emptying of stores.
     package var balances = true
+    /// The value of the label `zone` whose stores should lead; empty for none.
+    package var leaderZone = ""
+    /// Whether commits that record their outcome may be async. It is never reset.
+    package var asyncOutcomes = false
 
     package init(replicas: Int? = nil) { self.replicas = replicas }
 
@@ -82,6 +97,8 @@ package struct PlacementSettings: Hashable, Sendable {
         package var mergeAfterSeconds: UInt64?
         package var moveBytesPerSecond: UInt64?
         package var balances: Bool?
+        package var leaderZone: String?
+        package var asyncOutcomes: Bool?
 
         package init() {}
     }

@@ -1,6 +1,6 @@
 /// Validates and applies a change of the settings of placement, and validates labels.
 
-internal import Base
+package import Base
 
 extension PlacementSettings {
     package func applying(_ change: Change) -> PlacementSettings {
@@ -11,12 +11,19 @@ extension PlacementSettings {
         result.mergeAfterSeconds = change.mergeAfterSeconds ?? mergeAfterSeconds
         result.moveBytesPerSecond = change.moveBytesPerSecond ?? moveBytesPerSecond
         result.balances = change.balances ?? balances
+        result.leaderZone = change.leaderZone ?? leaderZone
+        result.asyncOutcomes = change.asyncOutcomes ?? asyncOutcomes
         return result
     }
 }
 
 extension PlacementSettings.Change {
     package var isEmpty: Bool { self == Self() }
+
+    /// Programs below this level would ignore a part of the change.
+    package var level: ProgramLevel {
+        leaderZone == nil && asyncOutcomes == nil ? .services : .zones
+    }
 
     /// Why the change is invalid, as a sentence with the names of the API; nil if it is valid.
     package var problem: String? {
@@ -30,6 +37,9 @@ extension PlacementSettings.Change {
         ]
         for case (let name, let value?, let range) in numbers where !range.contains(value) {
             return "\(name) must be from \(range.lowerBound) to \(range.upperBound)."
+        }
+        if let leaderZone, !leaderZone.isEmpty, !StoreLabels.isWord(leaderZone) {
+            return "leader_zone must be empty, or have \(StoreLabels.form)."
         }
         guard let spreadBy else { return nil }
         guard spreadBy.count <= Limits.labelsPerStore, Set(spreadBy).count == spreadBy.count else {

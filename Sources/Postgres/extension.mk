@@ -46,7 +46,8 @@ $(EXTENSION_BUILD)/Base.o: $(wildcard Sources/Base/*.swift)
 
 # The extension needs only the scanner and its numbers.
 $(EXTENSION_BUILD)/Rows.o: $(EXTENSION_BUILD)/Base.o \
-    $(patsubst %,Sources/Rows/%.swift,JSONScanner JSONStrings ExactNumber ColumnType Limits+Queries)
+    $(patsubst %,Sources/Rows/JSON/%.swift,JSONScanner JSONStrings ExactNumber) \
+    Sources/Rows/Columns/ColumnType.swift Sources/Rows/Limits+Queries.swift
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 $(EXTENSION_BUILD)/SQLSession.o: $(wildcard Sources/Postgres/SQLSession/*.swift) \

@@ -32,6 +32,7 @@ struct NodeParts {
     let splits: SplitChecker
     let cluster: KeptCluster
     let tokens: KeptTokens
+    let diagnosis: NodeDiagnosis
     let logger: Logger
 
     init(
@@ -59,10 +60,11 @@ struct NodeParts {
                 failed(.store(error))
             })
         self.workers = workers
+        let info = Self.info(settings, directory, memoryBound: storeMemoryBound)
+        diagnosis = NodeDiagnosis(settings, info, logger: logger)
         let scraper = Scraper(
-            switchboard: switchboard, workers: workers, store: store,
-            storeMemoryBound: storeMemoryBound, build: settings.build,
-            logLinesDropped: settings.logLinesDropped, tls: tls, failpoints: failpoints)
+            switchboard: switchboard, workers: workers, store: store, diagnosis: diagnosis,
+            tls: tls, failpoints: failpoints)
         var generator = SeededGenerator(seed: .random(in: 0 ... .max))
         peers = Self.peers(
             settings, directory, engine, applied, cluster, group, switchboard, logger, receiver,
@@ -72,7 +74,8 @@ struct NodeParts {
         stores = StoreDirectory(
             identity: directory.identity, applied: applied, peers: peers, switchboard: switchboard,
             meter: SizeMeter(engine: engine, thread: threads.sizes, peers: peers),
-            restart: RestartCheck(store, tls: tls, thread: threads.files, peers: peers))
+            restart: RestartCheck(store, tls: tls, thread: threads.files, peers: peers),
+            scraper: scraper)
         splits = SplitChecker(
             regionBytes: settings.regionBytes, isFounder: beginning.placement.founding != nil,
             engine: engine, thread: threads.upkeep, peers: peers)
@@ -82,20 +85,15 @@ struct NodeParts {
             refusedForSpace: { engine.noteRefusal(awaitedBytes: $0) },
             readers: ReaderPool(threads: threads, engine: engine, failpoints: failpoints),
             parserThread: threads.parser, coreCount: settings.cores, clock: clock,
-            failpoints: failpoints, access: AccessLog(logger: logger, failpoints: failpoints),
+            failpoints: failpoints,
+            access: AccessLog(logger: logger, control: settings.log, failpoints: failpoints),
             post: switchboard.post, scrape: scraper.scrape, peers: peers, stores: stores,
             splits: splits,
             makeOutbox: { [log = store.log] in
                 PeerOutbox(log: log, thread: threads.catchUp, port: $0)
-            },
-            tokens: tokens)
-        let info = Self.info(settings, directory, memoryBound: storeMemoryBound)
+            }, tokens: tokens, log: settings.log, traces: diagnosis.traces)
         let frontSettings = Self.front(settings, tls, failpoints)
-        let replicas = beginning.replicas.map {
-            $0.start(
-                Self.raftSettings, logBytesKept: beginning.logBytesKept,
-                generator: generator.split(), at: Clocks.monotonic())
-        }
+        let replicas = Self.startReplicas(beginning, using: &generator)
         cores = group.makeIterator().enumerated().map { index, loop in
             loop.execute { EngineStatistics.countNothingOnThisThread() }
             return Self.core(
@@ -103,6 +101,16 @@ struct NodeParts {
                 using: &generator)
         }
         switchboard.connect(cores)
+    }
+
+    private static func startReplicas(
+        _ beginning: StoreBeginning, using generator: inout SeededGenerator
+    ) -> [Replica] {
+        beginning.replicas.map {
+            $0.start(
+                raftSettings, logBytesKept: beginning.logBytesKept, generator: generator.split(),
+                at: Clocks.monotonic())
+        }
     }
 
     private static func core(
@@ -149,8 +157,9 @@ struct NodeParts {
             identity: PeerIdentity(
                 cluster: identity.cluster, store: StoreID(UInt32(clamping: identity.store)),
                 incarnation: generator.next(), former: identity.former),
-            created: identity.created,
+            created: identity.created, zone: settings.labels["zone"] ?? "",
             levelMin: {
+                if directory.identity.features.contains(.outcomes) { return .zones }
                 if directory.allowsPlacement || cluster.state != nil { return .services }
                 return directory.allowsRegions ? .regions : .first
             },
@@ -191,6 +200,8 @@ struct NodeParts {
             engine: "rocksdb", memoryBoundBytes: UInt64(memoryBound),
             startedAt: Clocks.now(), hasFailpoints: settings.servesFailpoints)
         info.cluster = "\(directory.identity.cluster)"
+        info.sampler = settings.collector.map { TraceSampler(partsPerMillion: $0.partsPerMillion) }
+        info.encryptionKeyID = directory.masterKeyID
         return info
     }
 
@@ -232,6 +243,7 @@ struct NodeParts {
     }
 
     func shutDown() async throws {
+        diagnosis.stopTimers()
         peers.stop()
         engine.stopCompacting()
         try await threads.shutDown()
@@ -244,6 +256,7 @@ struct NodeParts {
         try await group.shutdownGracefully()
         await cluster.finish()
         await tokens.finish()
+        await diagnosis.finish()
         await peers.settings.lineages.finish()
     }
 }

@@ -2,6 +2,7 @@
 ///
 /// The command line creates them from flags, environment and file; tests create their own. Most
 /// settings have no default, so that tests choose them explicitly.
+internal import Logging
 package import Replication
 package import Settings
 
@@ -54,6 +55,10 @@ package struct NodeSettings: Sendable {
     package var capacityBytes: UInt64?
     /// The voters of a region. It counts only if this start founds a cluster.
     package var replicas = NodeSettings.defaultReplicas
+    package var log = LogControl(level: .info, slowMilliseconds: 300)
+    package var history = EventHistory()
+    /// nil turns traces off.
+    package var collector: TraceCollector?
 
     /// With five voters, a region survives the loss of two stores.
     package static let defaultReplicas = 5

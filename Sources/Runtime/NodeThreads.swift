@@ -8,7 +8,8 @@ internal import RocksStorage
 struct NodeThreads: Sendable {
     /// Long scans and cold reads.
     let readers: NIOThreadPool
-    /// The steps of queries, which yield the processor to requests.
+    /// The steps of queries and the counts of limited tokens, which yield the processor to
+    /// requests.
     let queries: NIOThreadPool
     /// Reads log entries for slow followers. It has one thread, because appends keep their order.
     /// History: with two threads (1) the later append arrived first and was refused, (2) all

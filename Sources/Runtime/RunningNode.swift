@@ -74,10 +74,13 @@ package final class RunningNode: Sendable {
         let parts = NodeParts(
             settings, directory: directory, store: store, beginning: beginning, tls: tls,
             clock: clock, failpoints: failpoints, logger: logger, failed: failed)
+        parts.diagnosis.start(
+            parts.cores, diskBytes: diskBytes, keys: store.engine.dataKeys, failpoints: failpoints)
         let watch = DiskWatch(
             store: store, workers: parts.workers, cores: parts.cores, upkeep: parts.threads.upkeep,
             garbage: GarbageWatch(
-                store: store, clock: clock, thread: parts.threads.garbage, logger: logger),
+                store: store, clock: clock, quotas: parts.stores.quotas,
+                thread: parts.threads.garbage, logger: logger),
             failpoints: failpoints, logger: logger)
         await watch.start()
         let listeners = Listeners(
@@ -156,6 +159,7 @@ package final class RunningNode: Sendable {
     ) async throws {
         await failpoints.reachedAside(.drainBegin)
         parts.splits.stop()
+        parts.diagnosis.profiler.stop()
         // This comes first, while all ports are open. Load balancers that read /readyz then stop
         // sending requests, and those that still arrive are served normally.
         for core in parts.cores { core.post([Delivery(to: .gateway, .stopping)]) }

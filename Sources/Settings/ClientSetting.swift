@@ -8,6 +8,12 @@ package enum ClientSetting: String, CaseIterable, Hashable, Sendable {
     case tlsCA = "tls_ca"
     /// A node that joins a cluster reads this setting too.
     case tokenFile = "token_file"
+    case archiveKeyFile = "archive_key_file"
+    case s3Endpoint = "s3_endpoint"
+    case s3Region = "s3_region"
+    case s3CA = "s3_ca"
+    case s3Insecure = "s3_insecure"
+    case s3CredentialsFile = "s3_credentials_file"
 
     package var variable: String { SettingName.variablePrefix + rawValue.uppercased() }
 

@@ -20,6 +20,8 @@ package struct ServeSettings: Hashable, Sendable {
     }
 
     package let dataDirectory: String
+    /// The file with the master keys; nil: the store is plain.
+    package let encryptionKeyFile: String?
     /// At least one.
     package let listen: [ListenAddress]
     /// Event loops. Nil: one fewer than the machine has cores.
@@ -49,6 +51,10 @@ package struct ServeSettings: Hashable, Sendable {
     /// Nil: text on a terminal, JSON otherwise.
     package let logFormat: LogFormat?
     package let logLevel: LogThreshold
+    /// Longer requests count as slow.
+    package let slowMilliseconds: UInt64
+    /// Nil: the node exports no traces.
+    package let traces: TraceSettings?
     /// Failpoints that are active from the start.
     package let failpoints: [FailpointSetting]
     /// Whether `/v1/debug/failpoints` is served.
@@ -70,6 +76,7 @@ package struct ServeSettings: Hashable, Sendable {
     package init(_ layers: LayeredSettings) throws(SettingsError) {
         let reader = ValueReader(layers: layers)
         dataDirectory = try reader.text(.dataDir) ?? ""
+        encryptionKeyFile = try reader.text(.encryptionKeyFile)
         listen = try reader.listenAddresses()
         cores = try reader.count(.cores, atMost: Self.coresMax, example: "2")
         cacheBytes = try reader.bytes(.cacheSize, atLeast: Self.cacheBytesMin)
@@ -87,6 +94,8 @@ package struct ServeSettings: Hashable, Sendable {
         allowedOrigins = try reader.allowedOrigins()
         logFormat = try reader.choice(.logFormat)
         logLevel = try reader.choice(.logLevel) ?? .info
+        slowMilliseconds = try reader.slowMilliseconds()
+        traces = try reader.traces()
         failpoints = try reader.failpoints()
         enableFailpoints = try reader.boolean(.enableFailpoints)
     }
@@ -101,7 +110,7 @@ package struct ServeSettings: Hashable, Sendable {
     }
 }
 
-private struct ValueReader {
+struct ValueReader {
     let layers: LayeredSettings
 
     /// An empty path is refused, because an empty variable is usually a mistake in a script.
@@ -276,7 +285,7 @@ private struct ValueReader {
         return choice
     }
 
-    private func invalid(
+    func invalid(
         _ name: SettingName, _ value: String, _ expected: String, example: String
     ) -> SettingsError {
         .invalid(

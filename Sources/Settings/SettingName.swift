@@ -5,6 +5,7 @@
 
 package enum SettingName: String, CaseIterable, Hashable, Sendable {
     case dataDir = "data_dir"
+    case encryptionKeyFile = "encryption_key_file"
     case listen
     case cores
     case cacheSize = "cache_size"
@@ -23,6 +24,11 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
     case advertise
     case logFormat = "log_format"
     case logLevel = "log_level"
+    case slowRequest = "slow_request"
+    case otlpEndpoint = "otlp_endpoint"
+    case otlpHeaderFile = "otlp_header_file"
+    case otlpCA = "otlp_ca"
+    case traceRatio = "trace_ratio"
     case failpoints
     case enableFailpoints = "enable_failpoints"
 
@@ -55,6 +61,8 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         switch self {
         case .dataDir, .tlsCert, .tlsKey, .peerCA, .advertise, .failpoints, .tokenFile: .text
         case .listen, .allowHost, .allowOrigin, .join, .label: .list
+        case .encryptionKeyFile: .text
+        case .slowRequest, .otlpEndpoint, .otlpHeaderFile, .otlpCA, .traceRatio: .text
         case .cores, .replicas: .integer
         case .cacheSize, .regionSize, .capacity: .size
         case .insecure, .enableFailpoints: .boolean
@@ -69,7 +77,11 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         case .dataDir: "martlet-data"
         case .listen: "127.0.0.1:7171"
         case .insecure, .enableFailpoints: "false"
+        case .encryptionKeyFile: nil
         case .logLevel: LogThreshold.info.rawValue
+        case .slowRequest: "300ms"
+        case .traceRatio: "0"
+        case .otlpEndpoint, .otlpHeaderFile, .otlpCA: nil
         case .cores, .cacheSize, .tlsCert, .tlsKey, .peerCA, .allowHost, .allowOrigin, .join,
             .advertise, .logFormat, .failpoints, .regionSize, .capacity, .replicas, .label,
             .tokenFile:
@@ -90,7 +102,9 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
     var exampleFile: String {
         switch self {
         case .tlsKey: "node.key"
-        case .peerCA: "ca.crt"
+        case .peerCA, .otlpCA: "ca.crt"
+        case .otlpHeaderFile: "otlp.headers"
+        case .encryptionKeyFile: "store.key"
         default: "node.crt"
         }
     }
@@ -98,6 +112,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
     /// The behavior without a value, in words.
     package var unstated: String {
         switch self {
+        case .encryptionKeyFile: "the data is not encrypted"
         case .cores: "one fewer than the machine has cores"
         case .cacheSize: "a quarter of the memory"
         case .regionSize:
@@ -114,7 +129,10 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         case .tokenFile: "the node can join only a cluster without tokens"
         case .advertise: "the first address of listen, if it is no wildcard"
         case .logFormat: "text on a terminal, json otherwise"
-        case .failpoints, .label: "none"
+        case .otlpEndpoint: "no traces"
+        case .otlpCA: "the authorities of the system"
+        case .slowRequest, .traceRatio: ""
+        case .failpoints, .label, .otlpHeaderFile: "none"
         case .dataDir, .listen, .insecure, .logLevel, .enableFailpoints: ""
         }
     }

@@ -9,6 +9,8 @@ package enum StartError: Error, Hashable, Sendable {
     case openWithoutTLS(ListenAddress, command: String)
     /// A certificate or key that cannot be used, with the message of the TLS layer.
     case certificateUnreadable(fact: String, advice: String)
+    /// The collector of traces, or its credentials, cannot be used.
+    case tracesInvalid(fact: String, advice: String)
     /// `command` starts the node on a free port instead.
     case portInUse(ListenAddress, PortHolder?, command: String)
     case addressUnavailable(ListenAddress, reason: String, command: String)
@@ -21,7 +23,10 @@ package enum StartError: Error, Hashable, Sendable {
     case dataOlderFormat(path: String, found: Int, supported: Int, command: String)
     case dataCorrupt(path: String, reason: String, advice: String)
     /// `martlet recover` was started in this directory and has not finished.
-    case dataRecovering(path: String)
+    /// `options` are the further ones with which that command opens it.
+    case dataRecovering(path: String, options: String)
+    /// The key file is invalid, or does not suit the directory.
+    case encryption(code: String, fact: String, advice: String)
     case dataUnwritable(path: String, reason: String, command: String)
     /// - at: the nearest existing folder, if `path` does not exist yet.
     case diskFull(path: String, at: String, freeBytes: Int, neededBytes: Int)
@@ -47,6 +52,7 @@ package enum StartError: Error, Hashable, Sendable {
         case .settings(let error): error.code
         case .openWithoutTLS: "open_without_tls"
         case .certificateUnreadable: "certificate_unreadable"
+        case .tracesInvalid: "traces_invalid"
         case .portInUse: "port_in_use"
         case .addressUnavailable: "address_unavailable"
         case .portForbidden: "port_forbidden"
@@ -56,6 +62,7 @@ package enum StartError: Error, Hashable, Sendable {
         case .dataOlderFormat: "data_older_format"
         case .dataCorrupt: "data_corrupt"
         case .dataRecovering: "data_recovering"
+        case .encryption(let code, _, _): code
         case .dataUnwritable: "data_unwritable"
         case .diskFull: "disk_full"
         case .noInodes: "no_inodes"
@@ -71,8 +78,9 @@ package enum StartError: Error, Hashable, Sendable {
     package var exitStatus: ExitStatus {
         switch self {
         case .settings(let error): error.exitStatus
+        case .tracesInvalid: .configuration
         case .openWithoutTLS, .tooFewDescriptors, .dataNewerFormat, .dataOlderFormat,
-            .dataRecovering:
+            .dataRecovering, .encryption:
             .configuration
         case .certificateUnreadable, .portForbidden, .dataUnwritable: .notAllowed
         case .joinFailed(_, _, _, isDenied: true): .notAllowed
@@ -90,7 +98,8 @@ package enum StartError: Error, Hashable, Sendable {
         case .settings(let error): error.fact
         case .openWithoutTLS(let address, _):
             "--listen \(address) would offer all data to the network without TLS"
-        case .certificateUnreadable(let fact, _): fact
+        case .certificateUnreadable(let fact, _), .encryption(_, let fact, _): fact
+        case .tracesInvalid(let fact, _): fact
         case .portInUse(let address, let holder?, _):
             "cannot listen on \(address), it is held by \(holder)"
         case .portInUse(let address, nil, _):
@@ -108,7 +117,7 @@ package enum StartError: Error, Hashable, Sendable {
             "\(path) has format \(found), from before the first release; "
                 + "this binary reads format \(supported) and later"
         case .dataCorrupt(let path, let reason, _): "\(path): \(reason)"
-        case .dataRecovering(let path):
+        case .dataRecovering(let path, _):
             "\(path): a recovery was started in this directory and has not finished"
         case .dataUnwritable(let path, let reason, _): "\(path): \(reason)"
         case .diskFull(let path, _, let free, let needed):
@@ -132,7 +141,9 @@ package enum StartError: Error, Hashable, Sendable {
         switch self {
         case .settings(let error): error.advice
         case .certificateUnreadable(_, let advice), .dataCorrupt(_, _, let advice): advice
+        case .encryption(_, _, let advice): advice
         case .tooFewDescriptors(_, _, let advice): advice
+        case .tracesInvalid(_, let advice): advice
         case .openWithoutTLS(_, let command), .portInUse(_, _, let command),
             .addressUnavailable(_, _, let command), .portForbidden(_, let command),
             .dataBelongsToOther(_, _, let command), .dataUnwritable(_, _, let command),
@@ -150,8 +161,8 @@ package enum StartError: Error, Hashable, Sendable {
         case .dataInUse(_, nil, let command): command
         case .dataNewerFormat:
             "martlet version   # a newer program wrote the data; install that version"
-        case .dataRecovering(let path):
-            "martlet recover --data-dir \(shellQuoted(path))   # prints the next step"
+        case .dataRecovering(let path, let options):
+            "martlet recover --data-dir \(shellQuoted(path))\(options)   # prints the next step"
         case .diskFull(_, let folder, _, _):
             "df -h \(shellQuoted(folder))   # make room there, then start again"
         case .noInodes(_, let folder, _, _):

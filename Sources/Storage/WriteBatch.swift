@@ -71,6 +71,10 @@ package struct WriteBatch: Hashable, Sendable {
     /// that range deletions will delete.
     package var byteCount: Int { arena.count + rangeBytes }
 
+    /// The size of small records that take as long to apply. Placing a record costs more than
+    /// copying it, so beyond the first 128 bytes of each only a quarter counts.
+    package var applyWeight: Int { min(arena.count, arena.count / 4 + count * 96) + rangeBytes }
+
     /// The range that a `deleteRange` deletes.
     package func range(of operation: Operation) -> KeyRange {
         KeyRange(

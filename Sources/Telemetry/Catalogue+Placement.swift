@@ -46,9 +46,16 @@ extension Metric {
         "martlet_placement_lookups_total", .counter,
         help: "Times that this store asked region 1 where a region is.")
 
+    package static let peerRoundTrip = Metric(
+        "martlet_peer_round_trip_seconds", .gauge, labels: ["peer"],
+        help: "The fastest ping of the last ten seconds to each connected store.")
+    package static let linksSlow = Metric(
+        "martlet_store_links_slow", .gauge,
+        help: "1 while this store avoids leading, because it needs long to reach a majority.")
+
     static let placement = [
         placedRegions, regionsLackingReplicas, regionsBlocked, movesInProgress, movesFinished,
         movesCancelled, regionMerges, imbalance, placedStores, repairPaused, toleratedFailures,
-        brokenLinks, restartProblems, replicasDestroyed, regionLookups,
+        brokenLinks, restartProblems, replicasDestroyed, regionLookups, peerRoundTrip, linksSlow,
     ]
 }

@@ -11,6 +11,9 @@ extension Metric {
     package static let watchReads = Metric(
         "martlet_watch_reads_total", .counter, labels: ["source"],
         help: "Pages of changes that this store has read as leader, from the index or by a scan.")
+    package static let archiveStored = Metric(
+        "martlet_archive_stored_timestamp_seconds", .gauge, unit: .seconds,
+        help: "The newest restorable moment that an archive has reported to this node, or 0.")
 
-    static let watches = [watchesOpen, watchDelay, watchCommits, watchReads]
+    static let watches = [watchesOpen, watchDelay, watchCommits, watchReads, archiveStored]
 }

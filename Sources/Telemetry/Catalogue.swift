@@ -1,12 +1,14 @@
-/// All metrics of a node. A test compares the table in docs/metrics.md with this list.
+/// All metrics of a node. A test compares the table in docs/reference/metrics.md with this list.
 ///
 /// Labels have a limited number of values: route templates, codes, results and store numbers, but
 /// never keys or addresses. Each unit adds its values to a `Scrape` under these names.
 
 extension Metric {
     package static let all: [Metric] =
-        process + http + access + operations + open + watches + raft + placement + peers + storage
-        + engine
+        process + http + access + costs + quotas + operations + open + watches + raft + placement
+        + peers
+        + storage
+        + engine + eventsAndTraces
 
     // MARK: Build and process
 
@@ -390,6 +392,6 @@ extension Metric {
     private static let engine = [
         memtables, tableBytes, tables, keysEstimate, compactionDebt, engineJobs, blockCache,
         blockCacheCapacity, recordCache, memoryBound, tableReaders, views, backgroundErrors,
-        writesStopped, writeStall,
+        writesStopped, writeStall, storeEncrypted,
     ]
 }

@@ -32,15 +32,20 @@ package struct StandardErrorLog: LogHandler {
         set { metadata[key] = newValue }
     }
 
-    package func log(event: LogEvent) {
+    package func log(event: LogEvent) { write(record(of: event)) }
+
+    package func record(of event: LogEvent) -> LogRecord {
         var fields: [String: LogRecord.Field] = [:]
         let layers = [metadataProvider?.get() ?? [:], metadata, event.metadata ?? [:]]
         for layer in layers {
             for (name, value) in layer { fields[name] = LogRecord.Field(value) }
         }
-        let record = LogRecord(
+        return LogRecord(
             time: WallTime.current, level: event.level.rawValue,
             message: event.message.description, fields: fields)
+    }
+
+    package func write(_ record: LogRecord) {
         sink.write(text(record)) { dropped in
             text(
                 LogRecord(

@@ -12,6 +12,7 @@ extension Transaction {
         @Rare var identity: TransactionIdentity?
         var hold: KeyHold?
         var needsTimestamp = false
+        var isIssued = false
     }
 
     package static func == (a: Self, b: Self) -> Bool { a.storage == b.storage }
@@ -65,6 +66,13 @@ extension Transaction {
     package var hold: KeyHold? {
         get { storage[0].hold }
         set { storage[0].hold = newValue }
+    }
+
+    /// Whether a leader has issued or accepted the version in `asOf` during this request, so that
+    /// the read needs no timestamp of its own. Only coordinators set it.
+    package var isIssued: Bool {
+        get { storage[0].isIssued }
+        set { storage[0].isIssued = newValue }
     }
 
     /// See `requireTimestamp`.

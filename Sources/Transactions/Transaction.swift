@@ -48,6 +48,8 @@ package struct Transaction: Hashable, Sendable {
         /// Keys that contain it after `prefixCount` bytes are folded into a common prefix.
         package var delimiter: Bytes?
         package var prefixCount = 0
+        /// Set if several regions share the bytes of one page.
+        package var byteLimit: Int?
 
         package init(range: KeyRange) { self.range = range }
     }
@@ -185,6 +187,12 @@ package struct Transaction: Hashable, Sendable {
     package var isBlind: Bool {
         !has(.read) && comparisons.isEmpty && readSet == nil && identity == nil
             && (hold == nil || hold?.purpose == .wait)
+    }
+
+    /// Whether it can be decided at any timestamp, from nothing but the newest values of its keys.
+    package var suitsGroup: Bool {
+        if case .configure? = then.first { return false }
+        return !has(.lone) && readSet == nil && hold == nil && !isQuestion
     }
 
     /// Whether the leader sent it to itself, so that it does not count as a client's.

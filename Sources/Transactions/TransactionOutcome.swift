@@ -139,7 +139,7 @@ package enum OperationResult: Hashable, Sendable {
         }
     }
 
-    mutating func settleOwn(at version: Timestamp) {
+    package mutating func settleOwn(at version: Timestamp) {
         func settled(_ value: VersionedValue) -> VersionedValue {
             VersionedValue(
                 value: value.value, version: value.version == .newest ? version : value.version,

@@ -42,6 +42,8 @@ struct Run: ParsableCommand {
     @Flag(help: "Take backups, and restore them in a second world.") var backups = false
     @Flag(help: "Clients also read versioned keys on followers.") var replicaReads = false
     @Flag(help: "Clients also patch JSON values, and insert under new keys.") var json = false
+    @Flag(help: "Links have round trips of 2 to 100 ms, and releases may be mixed.")
+    var distant = false
     @Option(help: "The most keys that commit in one phase; by default 1 for most seeds.")
     var partKeys: Int?
     @Option(help: "How many regions split; by default none for half of the seeds.")
@@ -93,6 +95,7 @@ struct Run: ParsableCommand {
             backups ? " --backups" : nil, watchers > 0 ? " --watchers \(watchers)" : nil,
             heat ? " --heat" : nil, replicaReads ? " --replica-reads" : nil, json ? " --json" : nil,
             merges ? " --merges" : nil, open > 0 ? " --open \(open)" : nil,
+            distant ? " --distant" : nil,
             bug.map { " --bug \($0)" },
         ]
         let again: String = given.compactMap { $0 }.joined()
@@ -112,7 +115,7 @@ struct Run: ParsableCommand {
             options.versionedClients = versionedClients
             (options.watchers, options.takesBackups) = (Int(watchers), backups)
             (options.readsReplicas, options.openClients) = (replicaReads, Int(open))
-            options.usesJSON = json
+            (options.usesJSON, options.isDistant) = (json, distant)
             known?.switchOn(in: &options)
             let cluster = nodes > 1 ? " --nodes \(nodes)" : ""
             let kind = steady ? "--steady" : "--seconds \(seconds)"

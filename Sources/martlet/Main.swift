@@ -7,6 +7,7 @@ internal import Base
 internal import ClientCommands
 internal import ClientCore
 private import Glibc
+internal import Runtime
 internal import Settings
 internal import Terminal
 
@@ -31,7 +32,8 @@ struct Martlet: AsyncParsableCommand {
             """,
         version: Build.sentence,
         subcommands: [ServeCommand.self, PlaygroundCommand.self] + CommandList.keys
-            + CommandList.cluster + [RecoverCommand.self] + CommandList.node
+            + CommandList.cluster + [RecoverCommand.self, EncryptCommand.self, DecryptCommand.self]
+            + CommandList.node
             + [DoctorCommand.self, ConfigCommand.self] + CommandList.load
             + [VersionCommand.self, CompletionCommand.self])
 
@@ -60,6 +62,7 @@ enum Program {
         holdStandardStreams()
         let arguments = ProgramArguments.words
         CommandGuard.runIfAsked(arguments)
+        if arguments.first == "serve" || arguments.first == "playground" { Profiler.prepare() }
         do {
             try refuseUndecodable()
             try CommandPath(arguments).refuseUnknown()

@@ -48,6 +48,10 @@ import Testing
         }
     }
 
+    @Test func aWatchIsNotToldToChooseAReplica() {
+        #expect(Problem(ofWatch: .replicaTooStale("old")).code == .noLeader)
+    }
+
     /// A few kilobytes of request must not become gigabytes of answer.
     @Test func aBatchOfLargeReadsIsCut() throws {
         let ops = Array(repeating: "{\"op\":\"get\",\"key\":\"a\"}", count: 1000)

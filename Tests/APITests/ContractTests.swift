@@ -113,7 +113,7 @@ import Testing
             #expect(Bytes(text.dropLast()).withUnsafeBytes { FieldName($0) }?.text != name.text)
         }
         #expect(Set(FieldName.allCases.map(\.text)).count == FieldName.allCases.count)
-        #expect(FieldName.allCases.count <= UInt128.bitWidth, "a set of names has a bit for each")
+        #expect(FieldName.allCases.count <= 192, "a set of names has a bit for each")
     }
 
     @Test func limitsInTheDocumentAreTheLimits() throws {

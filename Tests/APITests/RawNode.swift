@@ -23,7 +23,11 @@ struct RawNode {
 
     func answer(_ request: Request) throws -> Response {
         let response = try carryOut(request)
-        Exchanges.note(request, response)
+        // Only a real node assembles these two responses, and `test-contract` checks them there.
+        let path = Route(target: request.target).template
+        if response.status != 200 || !["/v1/debug/report", "/v1/backup/changes"].contains(path) {
+            Exchanges.note(request, response)
+        }
         return response
     }
 
@@ -79,6 +83,9 @@ struct RawNode {
         case .moves: return .moves(nil)
         case .load(let count): return .load(.init(), keyCount: count, missing: [])
         case .sizes(let query): return .sizes(query.ranges.map { _ in 0 }, isPartial: false)
+        case .inquire(let inquiry, _): return .findings(inquiry.topic, [], missing: [])
+        case .profile: return .profile([])
+        case .quotas: return .quotas([])
         case .settings(_, let rest): return .settings(then: rest)
         case .list, .mayStop, .join, .remove, .drain, .undrain, .setEmptying:
             let own = StoreReport(

@@ -97,7 +97,7 @@ import Transactions
 
     @Test(arguments: FieldName.allCases) func aNameIsFoundAndFitsIntoASet(name: FieldName) {
         #expect(Bytes(name.text.utf8).withUnsafeBytes { FieldName($0) } == name)
-        #expect(name.rawValue < UInt128.bitWidth)
+        #expect(name.rawValue < 192)
     }
 
     /// The document of a missing key is kept ready, and is the one that its problem would give.

@@ -3,6 +3,13 @@ import Commands
 import Testing
 
 @Suite struct LongReadsTests {
+    @Test func ownersTakeTurns() {
+        var reads = LongReads<String>(limit: 1)
+        for job in ["a0", "a1", "a2", "a3"] { _ = reads.wait(job, of: 1) }
+        for job in ["b1", "b2"] { _ = reads.wait(job, of: 2) }
+        #expect((0..<6).map { _ in reads.end() } == ["a1", "b1", "a2", "b2", "a3", nil])
+    }
+
     @Test func placesArePassedOnInOrder() {
         var reads = LongReads<String>(limit: 2)
         #expect([reads.begin(), reads.begin(), reads.begin()] == [true, true, false])

@@ -24,7 +24,9 @@ import Transactions
         let now = search.deadline
         var next = DeadlockSearch.Next.ask(search.begin())
         for answer in answers {
-            if case .ask(let step) = next { next = search.receive(answer, after: step, at: now) }
+            if case .ask(let step) = next {
+                next = search.receive(answer.map { [$0] } ?? [], after: step, at: now)
+            }
         }
         return next
     }
@@ -43,7 +45,7 @@ import Transactions
         var search = try #require(makeSearch(of: 1, for: 2))
         let alert = OpenStep.call(OpenCall(.search, holder(2).id))
         #expect(run(&search, [holder(2)]) == .ask(alert))
-        #expect(search.receive(nil, after: alert, at: .origin) == .pause)
+        #expect(search.receive([], after: alert, at: .origin) == .pause)
         #expect(run(&search, [holder(2)]) == .pause)
         search.alert(at: .origin)
         #expect(search.deadline == .origin + .milliseconds(20))

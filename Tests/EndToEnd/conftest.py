@@ -1,11 +1,15 @@
 """The fixtures that all suites share. The logs of the nodes stay in pytest's temporary folders."""
 
 import contextlib
+import functools
 import itertools
+import os
 import signal
 
 import pytest
+from browser import Browser
 from harness import SMALL, WAIT_SECONDS, Cluster, Failure, Node, Programs, require_program
+from harness.network import Network
 
 
 def pytest_configure():
@@ -35,11 +39,16 @@ def start(tmp_path):
 
 @pytest.fixture
 def new_cluster(tmp_path):
-    """A function that starts a cluster. It takes the arguments of `Cluster`."""
+    """A function that starts a cluster. It takes the arguments of `Cluster`.
+
+    MARTLET_ROUND_TRIP_MS delays the traffic between its stores.
+    """
+    round_trip = int(os.environ.get("MARTLET_ROUND_TRIP_MS", "0")) / 1000
+    kind = functools.partial(Network, round_trip=round_trip) if round_trip else Cluster
     numbers = itertools.count(1)
     with contextlib.ExitStack() as clusters:
         yield lambda stores, **settings: clusters.enter_context(
-            Cluster(stores, folder=tmp_path / f"cluster{next(numbers)}", **settings)
+            kind(stores, folder=tmp_path / f"cluster{next(numbers)}", **settings)
         )
 
 
@@ -75,3 +84,15 @@ def db(node):
 def programs(node, tmp_path):
     with contextlib.closing(Programs(tmp_path, node.url)) as started:
         yield started
+
+
+@pytest.fixture
+def shell(programs):
+    """A function that runs a script up to its first failure, and requires an exit status."""
+    return lambda script, status=0: programs.run("sh", "-ec", script, status=status)
+
+
+@pytest.fixture(scope="session")
+def chromium(tmp_path_factory):
+    with contextlib.closing(Browser(tmp_path_factory.mktemp("browser"))) as browser:
+        yield browser

@@ -6,7 +6,7 @@ import Testing
 @Suite struct NamesTests {
     private static let table = URL(filePath: #filePath).deletingLastPathComponent()
         .deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "docs/failpoints.md")
+        .appending(path: "docs/reference/failpoints.md")
 
     @Test func namesAreWellFormedAndUnique() {
         let names = Failpoint.allCases.map(\.name)

@@ -32,6 +32,7 @@ import Transactions
             .finish(Self.lock, .committed(Self.version), outcome: [1, 2]),
             .finish(Self.lock, .failed(Self.version), outcome: []),
             .finish(Self.lock, .rolledBack, outcome: []), .finishLater(Self.lock, Self.version),
+            .finishLater(Self.lock, Self.version, outcome: [1]),
         ]
         let sent = RegionRequest(
             number: 1, deadline: .origin, commands: steps.map { .commitStep($0) })
@@ -58,6 +59,8 @@ import Transactions
         part.minCommit = Self.version
         let outcomes: [StepOutcome] = [
             .locked(minCommit: Self.version, secondaries: [.least, Key([2])]),
+            .locked(minCommit: Self.version, secondaries: [], results: [1]),
+            .committed(Self.version, results: [2]),
             .locked(minCommit: nil, secondaries: []), .prepared(PreparedPart()),
             .granted(TimestampGrant(first: Self.version, safePoint: Self.primary.start)),
             .undecided, .blocked, .timestamp(Self.version), .prepared(part),

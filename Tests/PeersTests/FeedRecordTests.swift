@@ -36,6 +36,7 @@ import Transactions
         prewrite.writes = [Self.range, .all]
         let commands: [Command] = [
             .feed(.poll(FeedPoll(range: .all, after: nil, waits: false))),
+            .feed(.poll(FeedPoll(range: .all, after: nil, waits: false, isForArchive: true))),
             .feed(.poll(FeedPoll(range: Self.range, after: .zero, waits: true))),
             .feed(.changes(plain)), .feed(.changes(query)), .commitStep(.prewrite(prewrite)),
             .commitStep(.commitTimestamp([Self.range])), .commitStep(.commitTimestamp(nil)),

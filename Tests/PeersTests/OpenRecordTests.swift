@@ -44,14 +44,19 @@ import Transactions
 
     @Test func theStepsOfLevelNineMatchTheSchema() throws {
         let range = KeyRange(only: key)
-        var lock = LockedKey(key)
+        var call = OpenCall(.step, id)
+        call.work.then = [.get(key), .put(key, [], timeToLive: nil, returnPrevious: false)]
+        call.lockRead(at: 0, as: .shared)
+        call.creations = [1]
+        var lock = LockedKey(key, .exists).upgraded(to: .update)
         lock.since = Timestamp(rawValue: 7)
         var commit = Transaction(then: [], identity: id.identity)
         commit.identity?.body = Fingerprint(high: 1, low: 2)
         let steps: [OpenStep] = [
             .renew(range, [0, 2].map { LeaseRenewal(id, range, count: $0) }),
             .reserve(RangeReservation(range, by: id, cutoff: WallTime(milliseconds: 3))),
-            .unreserve(id, range), .call(OpenCall(.search, id)),
+            .unreserve(id, range), .call(OpenCall(.search, id)), .call(call),
+            .weaken(id, range, [key], to: .exists),
         ]
         #expect(steps.allSatisfy { Command.open($0).level == .zones })
         let holds = [KeyHold(.commit, [LockedKey(key), lock], by: id), KeyHold(.wait, [], by: id)]
@@ -70,7 +75,7 @@ import Transactions
         report.conflicts = [Conflict(key, .put, at: Timestamp(rawValue: 8))]
         report.outcomes = [.commitStep(.held(key)), .commitStep(.blocked)]
         var holder = InspectionReport.Holder(id)
-        (holder.keyCount, holder.waiterCount) = (1, 2)
+        (holder.keyCount, holder.waiterCount, holder.mode) = (1, 2, .shared)
         (holder.firstKey, holder.blocker) = (key, KeyUse(id, key))
         var listing = InspectionReport()
         listing.holders = [holder]

@@ -44,6 +44,24 @@ import Testing
         #expect(host.link.isOpen)
     }
 
+    @Test func theRoundTripIsTheFastestRecentPing() {
+        var host = Host()
+        host.open()
+        func ping(_ milliseconds: [Int]) -> Duration? {
+            for time in milliseconds {
+                #expect(host.wait() == [.ping])
+                host.now = host.now + .milliseconds(time)
+                _ = host.step(.ponged)
+            }
+            return host.link.roundTrip
+        }
+        #expect(ping([90, 3]) == nil)
+        #expect(ping(Array(repeating: 40, count: 19)) == .milliseconds(3))
+        #expect(ping([50]) == .milliseconds(40))
+        _ = host.step(.lost)
+        #expect(host.link.roundTrip == nil)
+    }
+
     @Test func pingsAndGivesUpOnSilence() {
         var host = Host()
         host.open()

@@ -33,6 +33,23 @@ import Testing
         #expect(table.close(Self.name(2)) == nil && table.connected.isEmpty)
     }
 
+    @Test func theConnectionOfASnapshotReplacesOnlyAnotherSnapshot() {
+        var table = PeerTable(own: Self.own)
+        let verdicts = [PeerLane.urgent, .snapshot, .snapshot].enumerated().map {
+            table.open(Self.name(UInt64($0)), on: UInt32($0), Self.hello($1), at: .origin)
+        }
+        #expect(verdicts == [[], [], [Self.name(1)]].map { .welcome(ending: $0) })
+    }
+
+    @Test func thePreviousReleaseIsRefusedWithAsyncOutcomes() {
+        var table = PeerTable(own: Self.own)
+        table.levelMin = .zones
+        let earlier = Self.hello { $0.level = .health }
+        #expect(
+            table.open(Self.name(1), on: 1, earlier, at: .origin)
+                == .refused(.lacksOutcomes(earlier.store)))
+    }
+
     @Test func strangersAreRefused() {
         let cases: [(PeerFault, (inout PeerHello) -> Void)] = [
             (.version(own: 1, theirs: 2), { $0.version = 2 }),

@@ -100,6 +100,7 @@ enum Samples {
     static let refusals: [Refusal] =
         [
             .diskFull(SpaceShortage(free: 1, needed: 2, refusesDeletes: true)),
+            .quotaExceeded("shop"),
             .diskFull(SpaceShortage(.files, free: 1, needed: 2, refusesDeletes: false)),
             .diskFull(SpaceShortage(.stores, free: 1, needed: 2, refusesDeletes: false)),
             .noLeader, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .replicaTooStale("old"),
@@ -134,7 +135,13 @@ enum Samples {
                 body: .request(
                     RegionRequest(number: .max, deadline: deadline, commands: writes))),
             PeerEnvelope(core: 1, body: .reply(RegionReply(number: 0, outcomes: outcomes))),
+            PeerEnvelope(core: 1, body: .reply(lateCost)),
         ]
+            + [1, UInt64.max].map { (payer) -> PeerEnvelope in
+                var request = RegionRequest(number: 1, deadline: deadline, commands: reads)
+                request.payer = Payer(number: payer)
+                return PeerEnvelope(core: 1, body: .request(request))
+            }
             + stamps.map {
                 PeerEnvelope(
                     core: 1,
@@ -180,5 +187,14 @@ extension PeerEnvelope {
         var bytes = Bytes()
         encode(into: &bytes, at: now)
         return bytes
+    }
+}
+
+extension Samples {
+    fileprivate static var lateCost: RegionReply {
+        var reply = RegionReply(number: 1, outcomes: [])
+        for phase in RequestPhase.allCases { reply.cost[phase] = 1 << UInt32(2 * phase.rawValue) }
+        (reply.cost.work, reply.cost.region, reply.cost.store) = (.max, 7, 3)
+        return reply
     }
 }

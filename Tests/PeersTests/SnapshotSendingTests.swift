@@ -44,10 +44,55 @@ import Testing
         }
     }
 
+    /// The chunks 1 to 16 are in flight.
+    private func fullWindow() -> Host {
+        var host = Host()
+        _ = host.wait()
+        _ = host.step(.welcomed(window: 16))
+        #expect(host.read(0) == [.send], "the first chunk travels alone")
+        #expect(host.answer(1) == [.read(1)])
+        for number in UInt64(2)...16 { #expect(host.read(0) == [.send, .read(number)]) }
+        #expect(host.read(0) == [.send])
+        return host
+    }
+
+    @Test(arguments: [false, true]) func noChunkFollowsTheLastOrTooManyBytes(isLast: Bool) {
+        var host = fullWindow()
+        #expect(host.answer(2) == [.read(17)])
+        #expect(host.answer(3) == [])
+        let size = isLast ? 0 : Limits.snapshotBytesInFlight
+        #expect(host.step(.read(17, goesAt: .origin, byteCount: size, isLast: isLast)) == [.send])
+        #expect(host.answer(4) == [])
+    }
+
+    @Test func aGapIsOneLoss() {
+        var host = fullWindow()
+        for wanted in UInt64(2)...3 { _ = host.answer(wanted) }
+        #expect((3...16).flatMap { _ in host.answer(3) } == [.close])
+        #expect(host.wait() == [.open])
+        #expect(host.step(.welcomed(window: 16)) == [.read(0)])
+        #expect(host.read(0) == [.send])
+        #expect(host.answer(3) == [.read(3)])
+    }
+
+    @Test func patienceCountsFromTheLastAnswer() {
+        var host = fullWindow()
+        for wanted in UInt64(2)...9 {
+            host.now = host.now + Limits.snapshotPatience / 2
+            #expect(host.step(.deadlineReached) == [])
+            _ = host.answer(wanted)
+        }
+        let due = host.now + Limits.snapshotPatience
+        host.now = host.now + .seconds(1)
+        #expect(host.read(0) == [.send, .read(18)])
+        #expect(host.wait() == [.close])
+        #expect(host.now == due)
+    }
+
     @Test func aRefusalEndsTheTransferAtOnce() throws {
         var host = Host()
         #expect(host.wait() == [.open])
-        #expect(host.step(.welcomed) == [.read(0)])
+        #expect(host.step(.welcomed()) == [.read(0)])
         host.send()
         let refusal = try SnapshotAnswer(decoding: SnapshotAnswer(origin: 7, refusal: "no").encoded)
         #expect(host.step(.answered(refusal)) == [.close, .ended(isThere: false)])
@@ -63,7 +108,7 @@ import Testing
     @Test func oneChunkAfterTheOther() {
         var host = Host()
         #expect(host.wait() == [.open])
-        #expect(host.step(.welcomed) == [.read(0)])
+        #expect(host.step(.welcomed()) == [.read(0)])
         #expect(host.read(100) == [.send])
         #expect(host.answer(1) == [.read(1)])
         #expect(host.wait() == [], "it is being read")
@@ -77,7 +122,7 @@ import Testing
     @Test func noFasterThanTheLimit() {
         var host = Host()
         _ = host.wait()
-        _ = host.step(.welcomed)
+        _ = host.step(.welcomed())
         let began = host.now
         let chunk = 1 << 20
         for number in 0..<256 as Range<UInt64> {
@@ -102,14 +147,14 @@ import Testing
     @Test func goesOnWhereItIsTold() {
         var host = Host()
         _ = host.wait()
-        _ = host.step(.welcomed)
+        _ = host.step(.welcomed())
         for number in 1...6 as ClosedRange<UInt64> {
             host.send()
             if number < 6 { #expect(host.answer(number) == [.read(number)]) }
         }
         #expect(host.step(.lost) == [])
         #expect(host.wait() == [.open])
-        #expect(host.step(.welcomed) == [.read(0)])
+        #expect(host.step(.welcomed()) == [.read(0)])
         host.send()
         #expect(host.answer(5) == [.read(5)], "the first five are there")
         host.send()
@@ -121,7 +166,7 @@ import Testing
     @Test func answersThatGoBackAreLosses() {
         var host = Host()
         _ = host.wait()
-        _ = host.step(.welcomed)
+        _ = host.step(.welcomed())
         host.send()
         #expect(host.answer(1) == [.read(1)])
         for _ in 1..<Limits.snapshotLosses {
@@ -139,12 +184,12 @@ import Testing
     @Test func aChunkOfBeforeTheLossIsNotSent() {
         var host = Host()
         _ = host.wait()
-        _ = host.step(.welcomed)
+        _ = host.step(.welcomed())
         host.send()
         #expect(host.answer(1) == [.read(1)])
         #expect(host.step(.lost) == [])
         #expect(host.wait() == [.open])
-        #expect(host.step(.welcomed) == [.read(0)])
+        #expect(host.step(.welcomed()) == [.read(0)])
         #expect(host.step(.read(1, goesAt: .origin)) == [])
         host.send()
         #expect(host.answer(1) == [.read(1)])
@@ -154,14 +199,14 @@ import Testing
     @Test func progressForgivesLosses() {
         var host = Host()
         _ = host.wait()
-        _ = host.step(.welcomed)
+        _ = host.step(.welcomed())
         for number in 0..<20 as Range<UInt64> {
             host.send()
             #expect(host.answer(number + 1) == [.read(number + 1)])
             for _ in 1..<Limits.snapshotLosses {
                 #expect(host.step(.lost) == [])
                 #expect(host.wait() == [.open])
-                #expect(host.step(.welcomed) == [.read(0)])
+                #expect(host.step(.welcomed()) == [.read(0)])
             }
             host.send()
             #expect(host.answer(number + 1) == [.read(number + 1)])
@@ -173,7 +218,7 @@ import Testing
         for wanted in [2, 3, UInt64.max] {
             var host = Host()
             _ = host.wait()
-            _ = host.step(.welcomed)
+            _ = host.step(.welcomed())
             host.send()
             #expect(host.answer(wanted) == [.close], "\(wanted)")
             #expect(host.wait() == [.open])
@@ -185,14 +230,14 @@ import Testing
         for steps in 0..<6 {
             var host = Host()
             let way: [(inout Host) -> Void] = [
-                { _ = $0.wait() }, { _ = $0.step(.welcomed) },
+                { _ = $0.wait() }, { _ = $0.step(.welcomed()) },
                 { _ = $0.read(1 << 20) }, { _ = $0.answer(1) },
                 { _ = $0.read(1) },
             ]
             for step in way.prefix(steps) { step(&host) }
             #expect(host.step(.stopped) == (steps == 0 ? [] : [.close]), "after \(steps)")
             let events: [SnapshotSending.Event] = [
-                .welcomed, .read(1, goesAt: .origin), .lost, .stopped, .deadlineReached,
+                .welcomed(), .read(1, goesAt: .origin), .lost, .stopped, .deadlineReached,
             ]
             host.now = host.now + Limits.snapshotPatience
             for event in events { #expect(host.step(event) == []) }
@@ -213,7 +258,7 @@ import Testing
             case "unopened": effects = host.step(.lost)
             case "unwelcome": break
             default:
-                _ = host.step(.welcomed)
+                _ = host.step(.welcomed())
                 _ = host.read(1)
             }
         }
@@ -224,7 +269,7 @@ import Testing
     @Test func anAnswerToAnotherTransferIsNone() {
         var host = Host()
         _ = host.wait()
-        _ = host.step(.welcomed)
+        _ = host.step(.welcomed())
         _ = host.read(1)
         #expect(
             host.step(.answered(SnapshotAnswer(origin: 8, wanted: 1, isComplete: true))) == [])

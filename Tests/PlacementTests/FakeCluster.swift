@@ -292,9 +292,10 @@ final class FakeCluster {
         events.append(event)
         guard events.count == 1 else { return }
         while let event = events.first {
-            let surroundings = Director.Surroundings(
+            var surroundings = Director.Surroundings(
                 own: StoreID(1), system: regions[1]?.membership ?? Membership(),
                 isChanging: isChanging, levels: levels, data: engine.latest)
+            surroundings.isSplit = regions.count > 1
             let time = Now(instant: now, wall: WallTime(milliseconds: now.nanoseconds / 1_000_000))
             var effects: [Director.Effect] = []
             read { try director.step(event, in: surroundings, at: time, into: &effects) }

@@ -107,6 +107,17 @@ import Testing
         #expect(seeds.isEmpty && steps(2).last == .thaw && steps(3).last == .thaw)
     }
 
+    @Test(arguments: [true, false])
+    func regionsThatAnEarlierAttemptFreezesDoNotStayFrozen(canCommit: Bool) throws {
+        #expect(cluster.ask(.merge(border: border)).isInProgress)
+        for id: UInt64 in [2, 3] { try freeze(id, in: 1) }
+        cluster.holdsWrites = !canCommit
+        for id: UInt64 in [2, 3] { try receive(part(of: id)) }
+        cluster.wait(.seconds(5))
+        #expect(seeds.isEmpty != canCommit)
+        #expect([2, 3].map { steps($0).contains(.thaw) } == [!canCommit, !canCommit])
+    }
+
     @Test func nothingFreezesWhileRegionOneCannotCommit() throws {
         cluster.holdsWrites = true
         try beginMerge()

@@ -88,6 +88,11 @@ import Transactions
             .allocate(RegionAllocation(parent: .first, place: .init(core: 1, of: 2))),
             .located(from: Key([1]), [RegionLocation(.whole, membership: members, leader: store)]),
         ]
+        var quota = Quota("shop", space: .versioned, prefix: Key([1]), bytes: 2)
+        (quota.usedBytes, quota.measuredAt) = (3, WallTime(milliseconds: 4))
+        all += [QuotaRequest.list, .set(quota), .remove("a")].map { .ask(number: 9, .quotas($0)) }
+        all += [[], [quota]].map { .answer(number: 9, .quotas($0)) }
+        all += [.exceeded(.init()), .exceeded(.init(term: 1, revision: 2, exceeded: [quota]))]
         all += requests.map { .ask(number: 9, $0) }
         all += answers.map { .answer(number: 9, $0) }
         return all + steps.map { .order(MoveOrder($0, for: .first, membershipNumber: 4)) }

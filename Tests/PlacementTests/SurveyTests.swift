@@ -22,6 +22,8 @@ struct SurveyTests {
     private static func load(_ keys: Range<Int>) -> Survey.Answer {
         var answer = Survey.Answer()
         answer.load.regions[GroupID(4)] = .init(reads: 5, writes: 1)
+        answer.load.tokens["shop"] = .init(requests: 1, work: 9)
+        answer.load.clients["::1"] = .init(requests: 2, work: 11)
         for number in keys {
             let target = LoadReport.Target(
                 Key(utf8: "\(number)"), in: number % 2 == 0 ? .raw : .versioned, of: GroupID(4),
@@ -41,6 +43,7 @@ struct SurveyTests {
         survey.take(nil, from: StoreID(3))
         #expect(survey.isFinished && survey.missing == [StoreID(3)])
         #expect(survey.sum.load.regions == [GroupID(4): .init(reads: 10, writes: 2)])
+        #expect(survey.sum.load.tokens == ["shop": .init(requests: 2, work: 18)])
         let reads = survey.sum.load.busiestKeys.map(\.value.reads)
         #expect(reads.count == Limits.busyKeysMax && reads.prefix(2) == [198, 149])
     }
@@ -68,8 +71,18 @@ struct SurveyTests {
         (question.brokenLinks, question.examinesFiles) = ([StoreLink(StoreID(3), StoreID(1))], true)
         health.copies.brokenLinks = question.brokenLinks
         health.copies.restartProblems[StoreID(1)] = RestartProblem("x", blocksConnections: true)
+        var links = LinkReport()
+        (links.majorityRoundTrip, links.isSlow) = (.milliseconds(3), true)
+        links.roundTrips = [StoreID(2): .milliseconds(3), StoreID(3): .zero]
+        (health.copies.links, health.copies.leadersOutsideZone) = ([StoreID(1): links], 2)
         health.followers = [StoreID(3): StoreID(1)]
+        var (inquiry, change) = (Inquiry(.log), LogChange())
+        (change.level, change.slowMilliseconds) = ("debug", 0)
+        (inquiry.since, inquiry.until) = (WallTime(milliseconds: 0), WallTime(milliseconds: 9))
+        (inquiry.name, inquiry.includesWatches, inquiry.logChange) = ("", true, change)
+        health.findings = [Finding(at: WallTime(milliseconds: 7), json: Bytes("{}".utf8))]
         let bodies: [SurveyMessage.Body] = [
+            .question(.inquiry(inquiry)), .question(.inquiry(Inquiry(.requests))),
             .question(.copies(question)), .question(.leaders(among: Self.stores)), .answer(health),
             .question(.load), .question(.sizes(Self.asked + [.all, KeyRange(end: .least)])),
             .answer(nil), .answer(Survey.Answer()), .answer(Self.load(0..<7)), .answer(zeros),

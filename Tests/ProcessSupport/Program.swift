@@ -39,6 +39,9 @@ package struct Program {
         ProcessInfo.processInfo.environment["MARTLET_PROGRAM"].map { URL(filePath: $0).absoluteURL }
         ?? builtFolder.appending(path: "martlet")
 
+    /// With this file, which `make test-encrypted` names, the stores of all tests are encrypted.
+    package static let keyFile = ProcessInfo.processInfo.environment["MARTLET_TEST_KEY_FILE"]
+
     /// Runs to its end, which must come within `limit`.
     package func run(within limit: Duration = .seconds(20)) throws -> Outcome {
         let running = try start()
@@ -186,7 +189,9 @@ private func spawn(_ program: Program, streams: URL) throws -> pid_t {
     posix_spawnattr_setflags(
         &attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
 
-    let environment = program.environment.merging(["PATH": "/usr/bin:/bin"]) { own, _ in own }
+    var defaults = ["PATH": "/usr/bin:/bin"]
+    defaults["MARTLET_ENCRYPTION_KEY_FILE"] = Program.keyFile
+    let environment = program.environment.merging(defaults) { own, _ in own }
     let words = [program.executable.path] + program.arguments
     let variables = environment.map { "\($0.key)=\($0.value)" }
     let arguments = words.map { strdup($0) } + [nil]

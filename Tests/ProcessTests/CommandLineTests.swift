@@ -131,7 +131,7 @@ import Testing
         func show(_ form: String) throws -> String {
             try Program("config", "show", "--output", form).run().text
         }
-        #expect(try show("table").hasPrefix("SETTING            VALUE\n"))
+        #expect(try show("table").starts(with: /SETTING +VALUE\n/))
         #expect(try show("tsv").hasPrefix("data_dir\tmartlet-data\n"))
         #expect(
             try show("yaml").hasPrefix("settings:\n  - key: \"data_dir\"\n    value: \"martlet-"))
@@ -175,12 +175,14 @@ import Testing
 
     @Test(arguments: [
         "serve", "playground", "get", "put", "delete", "scan", "stores", "region",
-        "transfer-leader", "drain", "recover", "status", "healthcheck", "doctor", "config", "bench",
+        "transfer-leader", "drain", "recover", "encrypt", "decrypt", "status", "healthcheck",
+        "doctor", "config", "bench", "events", "log", "bundle",
         "count", "kv", "kv get", "kv put", "kv delete", "kv scan", "kv count", "kv touch",
         "kv increment", "kv export", "kv import", "kv undo", "kv txn", "import", "export",
-        "kv query", "kv columns",
+        "kv query", "kv columns", "quota", "quota set", "archive list", "encrypt", "decrypt",
+        "events", "bundle",
         "txn list", "region list", "region split", "region move", "moves", "settings", "undrain",
-        "du", "top", "kv history", "region merge",
+        "du", "top", "slow", "requests list", "requests cancel", "kv history", "region merge",
     ])
     func helpIsWrittenForEightyColumns(command: String) throws {
         let words = command.split(separator: " ").map(String.init)
@@ -213,10 +215,10 @@ import Testing
 
     @Test func version() throws {
         let text = try Program("version").run().text
-        #expect(text.hasPrefix("Martlet 0.3.0 (Swift "))
+        #expect(text.hasPrefix("Martlet 0.4.0 (Swift "))
         let json = try Program("version", "--json").run().output
         let object = try #require(JSONSerialization.jsonObject(with: json) as? [String: Any])
-        #expect(object["version"] as? String == "0.3.0")
+        #expect(object["version"] as? String == "0.4.0")
     }
 
     @Test func precedenceIsShownWithOrigins() throws {

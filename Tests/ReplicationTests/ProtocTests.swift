@@ -27,7 +27,8 @@ import Transactions
         let waiters = ids.map { LockHandover.Waiter($0, isTaker: $0.store > 1, wait: .seconds(2)) }
         let handover = LockHandover(
             lines: [
-                .init(Key([1]), holder: ids[2], since: .zero), .init(Key([2]), waiters: waiters),
+                .init(Key([1]), grants: [.init(ids[2], .shared, since: .zero), .init(ids[2])]),
+                .init(Key([2]), waiters: waiters),
             ],
             reservations: [RangeReservation(.all, by: ids[0], cutoff: WallTime(milliseconds: 4))])
         let plain = try #require(

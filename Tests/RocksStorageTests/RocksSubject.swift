@@ -4,6 +4,7 @@ import EngineSuite
 import Foundation
 import ProcessSupport
 import RocksStorage
+import Sealing
 import Storage
 
 final class TemporaryFolder: Sendable {
@@ -41,9 +42,13 @@ func copyOpenStore(_ source: String, to target: String) throws {
 extension RocksOptions {
     /// Small enough that tests meet flushes and compactions.
     static var small: RocksOptions {
-        RocksOptions(
+        var options = RocksOptions(
             for: MachineResources(memoryBytes: 256 << 20, cores: 2, fileDescriptors: 1024),
             diskBytes: 64 << 20)
+        if Program.keyFile != nil {
+            options.dataKeys = KeyRing(EncryptionKey(bytes: Bytes(0..<32)))
+        }
+        return options
     }
 }
 

@@ -14,7 +14,7 @@ private final class Mirrors: MirrorTable {
     }
 
     func release(_ name: LockName) { held.removeAll { $0 == text(name.key.bytes) } }
-    func hasExclusiveHolder(_ name: LockName) -> Bool { false }
+    func hasHolder(against name: LockName) -> Bool { false }
 }
 
 @Suite struct RowLocksTests {
@@ -34,7 +34,7 @@ private final class Mirrors: MirrorTable {
 
     /// Returns whether one request has locked and read all keys.
     private func lock(_ keys: String..., in locks: RowLocks) throws -> Bool {
-        try locks.lock(keys: keys.map { Key(utf8: $0) }, then: []) != nil
+        try locks.lock(keys: keys.map { Key(utf8: $0) }, of: nil) != nil
     }
 
     private var operations: [[String]] { transport.requests.map { $0.list("ops") } }
@@ -53,7 +53,7 @@ private final class Mirrors: MirrorTable {
         #expect(try !lock("a", "b", in: locks) && mirrors.held == ["a", "b"])
         #expect(
             operations.dropFirst() == [
-                ["op=unlock key=b"], ["op=get key=a lock=true"], ["op=get key=b lock=true"],
+                ["op=unlock key=b"], ["op=get key=a lock=update"], ["op=get key=b lock=update"],
             ])
     }
 

@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct MetricTests {
     @Test func metricsInTheDocsAreTheMetricsInTheCode() throws {
-        let rows = MetricTable.rows(in: try SourceTree.text("docs/metrics.md"))
+        let rows = MetricTable.rows(in: try SourceTree.text("docs/reference/metrics.md"))
         let differences = MetricTable.differences(docs: rows, code: MetricTable.fromCode)
         #expect(differences == [])
     }

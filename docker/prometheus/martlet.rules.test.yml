@@ -260,7 +260,7 @@ tests:
           - exp_labels: {severity: warning, job: martlet}
             exp_annotations:
               summary: "p99 of requests is 450ms"
-              runbook: "Compare with the p99 of disk syncs. If that is low, check for long scans and high CPU usage."
+              runbook: "Run martlet slow, which shows where the requests have waited, and see docs/operations.md."
       - eval_time: 30m
         alertname: MartletSlowFsync
         exp_alerts:
@@ -430,3 +430,137 @@ tests:
               summary: "the cleanup of old versions is 2h 0m 0s behind: the data grows"
               runbook: "Look for a scan or export that runs for hours, for old locks (martlet txn list), for frequent leader changes, and for a slow disk."
       - {eval_time: 130m, alertname: MartletCleanupBehind, exp_alerts: []}
+
+  # A tenant is above its quota. After 20 minutes other requests fail too.
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_http_requests_total{job="martlet",instance="a",route="/v1/txn",code="507"}', values: "0+600x40"}
+      - {series: 'martlet_errors_total{job="martlet",instance="a",code="quota_exceeded"}', values: "0+600x40"}
+      - {series: 'martlet_http_requests_total{job="martlet",instance="a",route="/v1/txn",code="500"}', values: "0x19 0+600x20"}
+    promql_expr_test:
+      - expr: job:martlet_http_errors:ratio_rate5m
+        eval_time: 15m
+        exp_samples: [{labels: 'job:martlet_http_errors:ratio_rate5m{job="martlet"}', value: 0}]
+      - expr: job:martlet_http_errors:ratio_rate5m
+        eval_time: 35m
+        exp_samples: [{labels: 'job:martlet_http_errors:ratio_rate5m{job="martlet"}', value: 0.5}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_quota_used_ratio{job="martlet",instance="a",quota="shop"}', values: "0.5x9 0.95x2 stale"}
+      - {series: 'martlet_quota_used_ratio{job="martlet",instance="b",quota="shop"}', values: "_x14 0.95x20"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: MartletQuotaNearlyFull, exp_alerts: []}
+      - eval_time: 16m
+        alertname: MartletQuotaNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet, quota: shop}
+            exp_annotations:
+              summary: "the quota shop is used to 95%"
+              runbook: "Find the growing folder with martlet du. Delete keys, or raise the limit with martlet quota set."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_quota_used_ratio{job="martlet",instance="a",quota="shop"}', values: "1x9 1.2x9"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: MartletQuotaExceeded, exp_alerts: []}
+      - eval_time: 11m
+        alertname: MartletQuotaExceeded
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet, quota: shop}
+            exp_annotations:
+              summary: "writes under the quota shop are refused"
+              runbook: "Raise the limit with martlet quota set, or delete keys and wait for the history to pass."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_errors_total{job="martlet",instance="a",code="rate_limited"}', values: "0+600x60"}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: MartletTokensLimited, exp_alerts: []}
+      - eval_time: 40m
+        alertname: MartletTokensLimited
+        exp_alerts:
+          - exp_labels: {severity: info, job: martlet}
+            exp_annotations:
+              summary: "clients keep exceeding the limits of their tokens"
+              runbook: "Find the token with martlet top. Slow its clients down, or raise its limits with martlet token update."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_event_loop_stalls_total{job="martlet",instance="a"}', values: "0 1x19 2+1x20"}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: MartletEventLoopStalls, exp_alerts: []}
+      - eval_time: 35m
+        alertname: MartletEventLoopStalls
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "an event loop of node a keeps stalling"
+              runbook: "Run martlet events --event loop_stalled. Look for CPU limits and swapping, and take a CPU profile."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_events_dropped_total{job="martlet",instance="a"}', values: "0x9 3x9"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: MartletEventsDropped, exp_alerts: []}
+      - eval_time: 12m
+        alertname: MartletEventsDropped
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "the history of events on node a has gaps"
+              runbook: "Check the disk and the folder events in the data directory, and keep the log of the node."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_spans_dropped_total{job="martlet",instance="a",reason="rate"}', values: "0+9x60"}
+      - {series: 'martlet_spans_dropped_total{job="martlet",instance="a",reason="queue"}', values: "0x29 1+9x30"}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: MartletSpansDropped, exp_alerts: []}
+      - eval_time: 50m
+        alertname: MartletSpansDropped
+        exp_alerts:
+          - exp_labels: {severity: info, instance: a}
+            exp_annotations:
+              summary: "traces of node a do not reach the collector"
+              runbook: "Check the collector and --otlp-endpoint. Requests are not affected."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_store_links_slow{job="martlet",instance="a"}', values: "1x60"}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: MartletLinksSlow, exp_alerts: []}
+      - eval_time: 40m
+        alertname: MartletLinksSlow
+        exp_alerts:
+          - exp_labels: {severity: info, instance: a}
+            exp_annotations:
+              summary: "node a avoids leading, because its links are slow"
+              runbook: "Compare the round trips in martlet stores. Silence this alert for a node that is far away on purpose."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_store_encrypted{job="martlet",instance="a"}', values: "0x480"}
+      - {series: 'martlet_store_encrypted{job="martlet",instance="b"}', values: "0x59 1x420"}
+    alert_rule_test:
+      - {eval_time: 390m, alertname: MartletEncryptionMixed, exp_alerts: []}
+      - eval_time: 450m
+        alertname: MartletEncryptionMixed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "some stores are encrypted and others are not"
+              runbook: "The disk of a plain store reveals the data. Stop one such node at a time, and run martlet encrypt."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_archive_stored_timestamp_seconds{job="martlet",instance="a"}', values: "0x9 600+60x5 0x20"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: MartletArchiveBehind, exp_alerts: []}
+      - eval_time: 25m
+        alertname: MartletArchiveBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "the archive is 10m 0s behind"
+              runbook: "Look for event=archive_failed or archive_gap with journalctl -u martlet-archive."

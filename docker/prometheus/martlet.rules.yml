@@ -6,9 +6,11 @@ groups:
       - record: job:martlet_http_requests:rate5m
         expr: sum by (job) (rate(martlet_http_requests_total[5m]))
       # The 503 of a probe means that one node starts or stops, and no client has seen it.
+      # A tenant above its quota gets 507 from a healthy cluster.
       - record: job:martlet_http_errors:ratio_rate5m
         expr: >-
-          sum by (job) (rate(martlet_http_requests_total{code=~"5..",route!="/readyz"}[5m]))
+          clamp_min(sum by (job) (rate(martlet_http_requests_total{code=~"5..",route!="/readyz"}[5m])
+          or -rate(martlet_errors_total{code="quota_exceeded"}[5m])), 0)
           / (sum by (job) (rate(martlet_http_requests_total{route!="/readyz"}[5m])) > 0)
 
   - name: martlet.alerts
@@ -159,16 +161,16 @@ groups:
           summary: "{{ $value | humanizePercentage }} of requests return 5xx"
           runbook: "Compare martlet_errors_total by code: disk_full and overloaded mean missing capacity, internal means a bug or a failing disk."
 
-      # Without the routes that wait on purpose: for a change, a transfer or a move.
+      # Without the routes that wait on purpose: for a change, a transfer, a move, a profile or other stores.
       - alert: MartletSlowRequests
         expr: >-
           histogram_quantile(0.99, sum by (job, le)
-          (rate(martlet_http_request_duration_seconds_bucket{route!~"/v1/(watch|changes|backup|restore|stores.*|regions/.*)"}[5m]))) > 0.25
+          (rate(martlet_http_request_duration_seconds_bucket{route!~"/v1/(watch|changes|backup.*|restore|debug/.*|load|events|.*requests|stores.*|regions/.*)"}[5m]))) > 0.25
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "p99 of requests is {{ $value | humanizeDuration }}"
-          runbook: "Compare with the p99 of disk syncs. If that is low, check for long scans and high CPU usage."
+          runbook: "Run martlet slow, which shows where the requests have waited, and see docs/operations.md."
 
       - alert: MartletSlowFsync
         expr: >-
@@ -294,3 +296,73 @@ groups:
         annotations:
           summary: "nodes run different versions"
           runbook: "An upgrade is unfinished. Complete it or roll it back."
+
+      # The leader of region 1 reports the quotas, so the window bridges elections.
+      - alert: MartletQuotaNearlyFull
+        expr: max by (job, quota) (max_over_time(martlet_quota_used_ratio[2m])) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the quota {{ $labels.quota }} is used to {{ $value | humanizePercentage }}"
+          runbook: "Find the growing folder with martlet du. Delete keys, or raise the limit with martlet quota set."
+
+      - alert: MartletQuotaExceeded
+        expr: max by (job, quota) (martlet_quota_used_ratio) > 1
+        labels: {severity: warning}
+        annotations:
+          summary: "writes under the quota {{ $labels.quota }} are refused"
+          runbook: "Raise the limit with martlet quota set, or delete keys and wait for the history to pass."
+
+      - alert: MartletTokensLimited
+        expr: sum by (job) (rate(martlet_errors_total{code="rate_limited"}[5m])) > 1
+        for: 30m
+        labels: {severity: info}
+        annotations:
+          summary: "clients keep exceeding the limits of their tokens"
+          runbook: "Find the token with martlet top. Slow its clients down, or raise its limits with martlet token update."
+
+      - alert: MartletEventLoopStalls
+        expr: sum by (instance) (increase(martlet_event_loop_stalls_total[15m])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "an event loop of node {{ $labels.instance }} keeps stalling"
+          runbook: "Run martlet events --event loop_stalled. Look for CPU limits and swapping, and take a CPU profile."
+
+      - alert: MartletEventsDropped
+        expr: sum by (instance) (increase(martlet_events_dropped_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "the history of events on node {{ $labels.instance }} has gaps"
+          runbook: "Check the disk and the folder events in the data directory, and keep the log of the node."
+
+      - alert: MartletSpansDropped
+        expr: sum by (instance) (rate(martlet_spans_dropped_total{reason!="rate"}[5m])) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "traces of node {{ $labels.instance }} do not reach the collector"
+          runbook: "Check the collector and --otlp-endpoint. Requests are not affected."
+
+      - alert: MartletLinksSlow
+        expr: max by (instance) (martlet_store_links_slow) == 1
+        for: 30m
+        labels: {severity: info}
+        annotations:
+          summary: "node {{ $labels.instance }} avoids leading, because its links are slow"
+          runbook: "Compare the round trips in martlet stores. Silence this alert for a node that is far away on purpose."
+
+      - alert: MartletEncryptionMixed
+        expr: min by (job) (martlet_store_encrypted) != max by (job) (martlet_store_encrypted)
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "some stores are encrypted and others are not"
+          runbook: "The disk of a plain store reveals the data. Stop one such node at a time, and run martlet encrypt."
+
+      # A node reports 0 after its restart, and in a cluster without an archive.
+      - alert: MartletArchiveBehind
+        expr: time() - (max by (job) (max_over_time(martlet_archive_stored_timestamp_seconds[14d])) > 0) > 180
+        labels: {severity: warning}
+        annotations:
+          summary: "the archive is {{ $value | humanizeDuration }} behind"
+          runbook: "Look for event=archive_failed or archive_gap with journalctl -u martlet-archive."

@@ -24,11 +24,11 @@ LAYERS = [
     "Commands Placement",
     "Replication",
     "Raw Transactions Raft SQLSession MartletClient",
-    "Storage Telemetry Rows Settings Terminal HTTPCore",
+    "Storage Telemetry Rows Settings Terminal HTTPCore Sealing",
     "Failpoints",
     "Base",
     "CRocksDB CNghttp2 COpenSSL CZlib CSimdjson CMalloc CHugePages CArguments CRocksExtras CBuild "
-    "COpenAPI CPage CReaper",
+    "COpenAPI CPage CReaper CCurl CProfiler CSealing",
 ]
 
 

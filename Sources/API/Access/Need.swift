@@ -44,6 +44,8 @@ extension Operation {
     package func forEachDemand(_ visit: (Demand) -> Void) {
         switch self {
         case .commands(let request): request.forEachDemand(visit)
+        // The role of its route covers all keys.
+        case .watch(let watch) where watch.format.detail.isForArchive: break
         case .watch(let watch):
             for range in watch.namedRanges { visit(.range(.read, .versioned, range)) }
         case .stores(.sizes(let query), _):
@@ -84,6 +86,7 @@ extension CommandRequest {
             case .transaction(let transaction): transaction.forEachDemand(visit)
             case .open(.call(let call)):
                 call.work.forEachDemand(visit)
+                for key in call.newKeys { visit(.key(.both, .versioned, key)) }
                 // A lock keeps writers away.
                 for range in call.reserved { visit(.range(.both, .versioned, range)) }
                 for place in call.lockingReads.sorted() {

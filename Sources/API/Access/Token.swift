@@ -40,6 +40,7 @@ package struct TokenTerms: Hashable, Sendable {
     package var rights: [KeyRight]
     package var requestsPerSecond: UInt64?
     package var bytesPerSecond: UInt64?
+    package var workPerSecond: UInt64?
     /// Open watches and streamed reads on one node.
     package var streams: UInt64?
     /// Whether each request gets a line in the audit log.

@@ -89,6 +89,7 @@ extension TokenTerms {
         json.endArray()
         if let rate = requestsPerSecond { json.member("requests_per_second", rate) }
         if let rate = bytesPerSecond { json.member("bytes_per_second", rate) }
+        if let rate = workPerSecond { json.member("work_per_second", rate) }
         if let streams { json.member("streams", streams) }
         json.member("audit", isAudited)
     }

@@ -38,7 +38,8 @@ package struct TokenChange: Hashable, Sendable {
 extension Router {
     private static let secretNames = FieldNames(.secretDigest, .rotate)
     private static let tokenNames = secretNames.union(
-        FieldNames(.role, .rights, .timeToLive, .requestRate, .byteRate, .streams, .audit))
+        FieldNames(
+            .role, .rights, .timeToLive, .requestRate, .byteRate, .workRate, .streams, .audit))
     private static let rightNames = FieldNames(.space, .prefix, .prefixBase64, .read, .write)
 
     func tokens(
@@ -76,7 +77,8 @@ extension Router {
         return condition != nil
     }
 
-    private static func tokenName(_ tail: ArraySlice<UInt8>) throws(Problem) -> String {
+    /// The names of quotas have the same form.
+    static func tokenName(_ tail: ArraySlice<UInt8>) throws(Problem) -> String {
         func isLetterOrDigit(_ byte: UInt8) -> Bool {
             UInt8(ascii: "a")...UInt8(ascii: "z") ~= byte | 0x20
                 || UInt8(ascii: "0")...UInt8(ascii: "9") ~= byte
@@ -165,6 +167,7 @@ extension Router {
         }
         terms.requestsPerSecond = try fields.integer(.requestRate, in: Limits.tokenRates)
         terms.bytesPerSecond = try fields.integer(.byteRate, in: Limits.tokenRates)
+        terms.workPerSecond = try fields.integer(.workRate, in: Limits.tokenRates)
         terms.streams = try fields.integer(.streams, in: Limits.tokenStreams)
         terms.isAudited = try fields.flag(.audit) ?? false
         return terms
@@ -216,5 +219,12 @@ extension Router {
                 "Set read or write to true. A right allows something; there are no deny rules.")
         }
         return KeyRight(actions, in: space, prefix: Key(prefix))
+    }
+}
+
+extension TokenChange {
+    /// Whether it needs `ProgramLevel.zones`, because an earlier program would drop the limit.
+    package var limitsWork: Bool {
+        if case .put(let terms, _, _) = action { terms.workPerSecond != nil } else { false }
     }
 }

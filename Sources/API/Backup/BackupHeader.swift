@@ -1,5 +1,5 @@
-/// The first line of a backup, and the limits of the format. docs/backup-format.md describes
-/// format 1, which is frozen.
+/// The first line of a backup, and the limits of the format. docs/reference/backup-format.md
+/// describes format 1, which is frozen.
 package import Base
 package import Replication
 package import Transactions
@@ -152,6 +152,11 @@ extension JSONValue {
     func backupVersion(_ name: UnsafeRawBufferPointer) throws(Problem) -> Timestamp {
         guard let text, let number = UInt64(decimal: text) else { throw .illegal(name) }
         return Timestamp(rawValue: number)
+    }
+
+    func backupTime(_ name: UnsafeRawBufferPointer) throws(Problem) -> WallTime {
+        guard let text else { throw .illegal(name) }
+        do { return try WallTime(rfc3339: Bytes(text)) } catch { throw .illegal(name) }
     }
 
     func backupBase64(_ name: UnsafeRawBufferPointer) throws(Problem) -> Bytes {

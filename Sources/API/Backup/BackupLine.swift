@@ -29,12 +29,8 @@ struct EntryLine {
                 decodedKey = try member.backupBase64(name)
             } else if name.equals("value_base64") {
                 decodedValue = try member.backupBase64(name)
-            } else if name.equals("expires_at"), let text = member.text {
-                do throws(DecodeError) {
-                    expiresAt = try WallTime(rfc3339: Bytes(text))
-                } catch {
-                    throw .illegal(name)
-                }
+            } else if name.equals("expires_at") {
+                expiresAt = try member.backupTime(name)
             } else {
                 throw .illegal(name)
             }
@@ -91,7 +87,7 @@ struct FrameLine {
 }
 
 extension UnsafeRawBufferPointer {
-    fileprivate func equals(_ text: StaticString) -> Bool {
+    func equals(_ text: StaticString) -> Bool {
         count == text.utf8CodeUnitCount
             && compareBytes(self, UnsafeRawBufferPointer(start: text.utf8Start, count: count)) == 0
     }

@@ -34,6 +34,8 @@ package struct BackupRequest: Hashable, Sendable {
     package var header = BackupHeader()
     package var at: Timestamp?
     package var cursor: BackupCursor?
+    /// The backup has to be of the same history as this cursor.
+    var after: ArchiveCursor?
     package var savesTokens = false
 
     package init() {}
@@ -59,6 +61,7 @@ package struct BackupRequest: Hashable, Sendable {
         }
         header.since = try fields.timestamp(.since)
         at = try fields.timestamp(.at)
+        after = try fields.archiveCursor()
         savesTokens = try fields.flag(.withTokens) ?? false
     }
 }

@@ -14,6 +14,8 @@ package struct BackupReader: Sendable {
         /// The block lists every key of this range.
         package let range: KeyRange
         package fileprivate(set) var content = RestoreBlock()
+        /// The version of each entry, or zero if it has none.
+        package fileprivate(set) var versions: [Timestamp] = []
         /// Continues the backup behind this block.
         package fileprivate(set) var cursor: String?
     }
@@ -187,6 +189,7 @@ package struct BackupReader: Sendable {
             }
         guard isLegal else { throw .cause("has a version that does not fit the first line") }
         entry.append(to: &block.content)
+        block.versions.append(entry.version ?? .zero)
         guard block.isLastInOrder else { throw .cause("has a key that is out of order") }
         let count = block.content.entries.count
         guard count <= Limits.entriesPerBlock,

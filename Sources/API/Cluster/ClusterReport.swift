@@ -57,6 +57,10 @@ package enum ClusterReport: Hashable, Sendable {
     /// `missing` are the stores whose share is lacking.
     case load(LoadReport, keyCount: Int, missing: [StoreID])
     case sizes([UInt64], isPartial: Bool)
+    case findings(Inquiry.Topic, [Finding], missing: [StoreID])
+    /// In the format of pprof.
+    case profile(Bytes)
+    case quotas([Quota])
     /// The gateway continues with this request, whose response has all settings.
     case settings(then: CommandRequest)
 }
@@ -130,7 +134,20 @@ extension Response {
     package static func cluster(
         _ report: ClusterReport, pretty: Bool, requestID: Bytes
     ) -> Response {
-        .json(pretty: pretty, requestID: requestID, capacity: 1024) { json in
+        if case .profile(let profile) = report {
+            var response = Response(status: 200, contentType: .bytes, body: profile)
+            (response.requestID, response.isStorable) = (requestID, false)
+            return response
+        }
+        if case .findings(.cancellation, let found, _) = report, let request = found.first {
+            var accepted = Response.json(pretty: pretty, requestID: requestID, capacity: 64) {
+                json in
+                request.json.withUnsafeBytes { json.embed($0) }
+            }
+            accepted.status = 202
+            return accepted
+        }
+        return .json(pretty: pretty, requestID: requestID, capacity: 1024) { json in
             switch report {
             case .stores(let report): report.write(to: &json)
             case .region(let report): report.write(to: &json)
@@ -152,6 +169,10 @@ extension Response {
             case .load(let load, let count, let missing):
                 json.write(load, keyCount: count, missing: missing)
             case .sizes(let sizes, let isPartial): json.write(sizes: sizes, isPartial: isPartial)
+            case .findings(let topic, let findings, let missing):
+                json.write(findings, on: topic, missing: missing)
+            case .quotas(let quotas): json.write(quotas: quotas)
+            case .profile: invariant(false, "a profile is not JSON")
             case .settings: invariant(false, "the settings are answered by their transaction")
             }
         }
@@ -174,6 +195,10 @@ extension StoresReport {
         {
             json.member("tolerated_failures", tolerated)
             json.member("regions_lacking_replicas", lacking)
+        }
+        if let copies = health?.copies, !copies.leaderZone.isEmpty {
+            json.member("leader_zone", copies.leaderZone)
+            json.member("leaders_outside_zone", copies.leadersOutsideZone)
         }
         json.name("stores")
         json.beginArray()
@@ -199,6 +224,7 @@ extension CopyCount {
     fileprivate func write(about store: StoreID, to json: inout JSONWriter) {
         if let count = behind[store] { json.member("regions_behind", count) }
         if let problem = restartProblems[store] { json.member("restart_problem", problem.text) }
+        if let report = links[store] { json.write(report) }
         let others = brokenLinks.compactMap { $0.end(opposite: store) }
         guard !others.isEmpty else { return }
         json.name("cut_off_from")

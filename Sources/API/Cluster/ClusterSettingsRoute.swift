@@ -9,7 +9,8 @@ internal import Transactions
 
 extension Router {
     private static let placementNames = FieldNames(
-        .replicas, .spreadBy, .replaceAfter, .mergeAfter, .moveRate, .balance)
+        .replicas, .spreadBy, .replaceAfter, .mergeAfter, .moveRate, .balance, .leaderZone,
+        .asyncOutcomes)
     private static let settingNames = placementNames.union(FieldNames(.historySeconds))
 
     /// Puts the question to the planner before the transaction of the request.
@@ -45,6 +46,13 @@ extension Router {
             if let problem = change.problem {
                 throw fields.mistake(.invalidArgument, .spreadBy, problem)
             }
+            change.leaderZone = try fields.bytes(.leaderZone).map {
+                String(decoding: $0, as: UTF8.self)
+            }
+            if let problem = change.problem {
+                throw fields.mistake(.invalidArgument, .leaderZone, problem)
+            }
+            change.asyncOutcomes = try fields.flag(.asyncOutcomes)
             change.replicas = try fields.integer(.replicas, in: 1...UInt64(Limits.replicasMax))
                 .map { Int($0) }
             change.replaceAfterSeconds = try fields.integer(

@@ -106,5 +106,7 @@ extension Limits {
         "records_listed": inspectedRecords,
         "conflicts_listed": conflictsNamed,
         "size_ranges": rangesPerSizeSurvey,
+        "quotas": quotasMax,
+        "quota_prefix_bytes": quotaPrefixBytes,
     ]
 }

@@ -31,6 +31,8 @@ package struct NodeReport: Hashable, Sendable {
     package var engine: String
     /// Maximum memory of the engine; nil if there is no limit.
     package var memoryBoundBytes: UInt64?
+    /// The id of the master key; nil if the store is not encrypted.
+    package var encryptionKeyID: UInt64?
     package var diskFreeBytes: UInt64
     package var diskCapacityBytes: UInt64
     /// The node is ready if all checks pass.

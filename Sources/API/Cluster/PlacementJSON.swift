@@ -1,6 +1,6 @@
 /// The JSON of what the planner knows: stores, moves and settings.
-internal import Base
-internal import Placement
+package import Base
+package import Placement
 internal import Replication
 
 extension JSONWriter {
@@ -60,8 +60,34 @@ extension JSONWriter {
         endObject()
     }
 
+    mutating func write(_ links: LinkReport) {
+        if let roundTrip = links.majorityRoundTrip {
+            name("majority_round_trip_seconds")
+            write(roundTrip: roundTrip)
+        }
+        if links.isSlow { member("slow_links", true) }
+        guard !links.roundTrips.isEmpty else { return }
+        name("round_trips")
+        beginArray()
+        for (store, roundTrip) in links.roundTrips.sorted(by: { $0.key < $1.key }) {
+            beginObject()
+            member("store_id", "\(store)")
+            name("seconds")
+            write(roundTrip: roundTrip)
+            endObject()
+        }
+        endArray()
+    }
+
+    /// Writes seconds with six decimals.
+    private mutating func write(roundTrip: Duration) {
+        let (whole, rest) = (roundTrip.wholeNanoseconds / 1_000).quotientAndRemainder(
+            dividingBy: 1_000_000)
+        Bytes("\(whole).\(String(1_000_000 + rest).dropFirst())".utf8).withUnsafeBytes { embed($0) }
+    }
+
     /// In responses, the name `replicas` is taken by the list of a region's members.
-    mutating func write(_ settings: PlacementSettings) {
+    package mutating func write(_ settings: PlacementSettings) {
         if let replicas = settings.replicas { member("replica_count", replicas) }
         name("spread_by")
         beginArray()
@@ -71,5 +97,7 @@ extension JSONWriter {
         member("merge_after_seconds", settings.mergeAfterSeconds)
         member("move_bytes_per_second", settings.moveBytesPerSecond)
         member("balance", settings.balances)
+        member("leader_zone", settings.leaderZone)
+        member("async_outcomes", settings.asyncOutcomes)
     }
 }

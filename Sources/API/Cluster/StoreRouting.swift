@@ -31,14 +31,21 @@ package enum StoreCommand: Hashable, Sendable {
     /// The reads and writes of all regions, and of so many of the busiest keys.
     case load(keyCount: Int)
     case sizes(SizeQuery)
+    /// Asks one store, or all.
+    indirect case inquire(Inquiry, of: StoreID?)
+    /// The CPU profile of this node.
+    case profile(seconds: Int)
+    indirect case quotas(QuotaRequest)
     /// Reads or changes the settings of placement. The request for the other settings follows.
     case settings(PlacementSettings.Change, then: CommandRequest)
 
     package var changes: Bool {
         switch self {
-        case .list, .mayStop, .regions, .region, .moves, .load, .sizes: false
+        case .list, .mayStop, .regions, .region, .moves, .load, .sizes, .profile: false
         case .join, .remove, .drain, .undrain, .setEmptying, .transfer, .split, .merge, .move: true
+        case .quotas(let request): request != .list
         case .settings(let change, _): !change.isEmpty
+        case .inquire(let inquiry, _): inquiry.changes
         }
     }
 }
@@ -81,6 +88,8 @@ extension Router {
         case (.move, _): return try move(try region(tail), request)
         case (.moves, _): return .moves
         case (.sizes, _): return .sizes(try sizeQuery(request))
+        case (.quotas, _): return .quotas(.list)
+        case (.quota, _): return .quotas(try quotaChange(request, tail))
         default: return try join(request)
         }
     }

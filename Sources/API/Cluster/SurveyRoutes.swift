@@ -57,6 +57,7 @@ extension JSONWriter {
         for (region, counts) in load.busiestRegions {
             beginObject()
             write(counts, of: region)
+            member("work", counts.work)
             if let obstacle = counts.staysWhole { member("stays_whole", obstacle.text) }
             endObject()
         }
@@ -72,11 +73,26 @@ extension JSONWriter {
             endObject()
         }
         endArray()
+        write("tokens", load.tokens)
+        write("clients", load.clients)
         name("missing_stores")
         beginArray()
         for store in missing { string("\(store)") }
         endArray()
         endObject()
+    }
+
+    private mutating func write(_ title: StaticString, _ callers: [String: LoadReport.Use]) {
+        name(title)
+        beginArray()
+        for (name, use) in LoadReport.byWork(callers) {
+            beginObject()
+            member("name", name)
+            member("requests", use.requests)
+            member("work", use.work)
+            endObject()
+        }
+        endArray()
     }
 
     private mutating func write(_ counts: LoadReport.Counts, of region: GroupID) {

@@ -33,9 +33,11 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case address
     case storeID
     case nonce
-    case role, rights, read, write, requestRate, byteRate, streams, audit, secretDigest, rotate
+    case role, rights, read, write, requestRate, byteRate, workRate, streams, audit, secretDigest,
+        rotate
     case space
     case ranges
+    case bytes
     case consistency
     case stalenessMax
     case replica
@@ -54,19 +56,20 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case age
     case until
     case historySeconds
-    case replace, more, withSettings, withTokens, ignoreClock, restoreID
+    case replace, more, withSettings, withTokens, ignoreClock, restoreID, stored, after
     case readVersion, readKeys, readRanges
     case notEqual, notEqualBase64
     case less, atMost, greater, atLeast
     case stream
     case since, initial, previous, wait
     case orKey, orKeyBase64, orPrefix, orPrefixBase64
-    case replicas, spreadBy, replaceAfter, mergeAfter, moveRate, balance
+    case replicas, spreadBy, replaceAfter, mergeAfter, moveRate, balance, leaderZone, asyncOutcomes
     case empty, safeToStop
     case fromStoreID, toStoreID
     case path
     case stateLock, stateLockID
-    case transaction, lock, endsWithConnection, reserve
+    case transaction, lock, endsWithConnection, reserve, lockMode, keep, mustBeAbsent
+    case store, token, event, watches, level, slow, seconds
 
     package var text: String {
         switch self {
@@ -129,6 +132,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .write: "write"
         case .requestRate: "requests_per_second"
         case .byteRate: "bytes_per_second"
+        case .workRate: "work_per_second"
         case .streams: "streams"
         case .audit: "audit"
         case .secretDigest: "secret_sha256"
@@ -141,7 +145,11 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .lock: "lock"
         case .endsWithConnection: "ends_with_connection"
         case .reserve: "reserve"
+        case .lockMode: "lock_mode"
+        case .keep: "keep"
+        case .mustBeAbsent: "must_be_absent"
         case .ranges: "ranges"
+        case .bytes: "bytes"
         case .consistency: "consistency"
         case .stalenessMax: "max_staleness_seconds"
         case .replica: "replica"
@@ -166,6 +174,8 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .withTokens: "with_tokens"
         case .ignoreClock: "ignore_clock"
         case .restoreID: "restore_id"
+        case .stored: "stored"
+        case .after: "after"
         case .readVersion: "read_version"
         case .readKeys: "read_keys"
         case .readRanges: "read_ranges"
@@ -190,10 +200,19 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .mergeAfter: "merge_after_seconds"
         case .moveRate: "move_bytes_per_second"
         case .balance: "balance"
+        case .leaderZone: "leader_zone"
+        case .asyncOutcomes: "async_outcomes"
         case .empty: "empty"
         case .safeToStop: "safe_to_stop"
         case .fromStoreID: "from_store_id"
         case .toStoreID: "to_store_id"
+        case .store: "store"
+        case .token: "token"
+        case .event: "event"
+        case .watches: "watches"
+        case .level: "level"
+        case .slow: "slow_ms"
+        case .seconds: "seconds"
         }
     }
 
@@ -252,22 +271,4 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         }
         return nil
     }
-}
-
-/// A set of names, stored in one integer. There can be 128 names.
-struct FieldNames: OptionSet, Sendable {
-    var rawValue: UInt128
-
-    init(rawValue: UInt128) { self.rawValue = rawValue }
-
-    init(_ names: FieldName...) {
-        rawValue = names.reduce(0) { $0 | 1 &<< UInt128($1.rawValue) }
-    }
-
-    @inline(__always)
-    func contains(_ name: FieldName) -> Bool { rawValue & 1 &<< UInt128(name.rawValue) != 0 }
-
-    mutating func insert(_ name: FieldName) { rawValue |= 1 &<< UInt128(name.rawValue) }
-
-    var names: [FieldName] { rawValue == 0 ? [] : FieldName.allCases.filter { contains($0) } }
 }

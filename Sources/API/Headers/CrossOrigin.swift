@@ -11,7 +11,7 @@ package enum CrossOrigin {
     /// page could not send back the etag that it was given.
     private static let exposed: [ResponseHeaderName] = [
         .entityTag, .expiresAt, .nextCursor, .readVersion, .staleness, .servedBy, .requestID,
-        .retryAfter,
+        .retryAfter, .serverTiming,
         .allow, .acceptEncoding, .replayed, .acceptPatch, .acceptRanges, .contentRange, .location,
     ]
     fileprivate static let exposedText = Bytes(
@@ -60,6 +60,7 @@ extension Response {
     package mutating func share(with origin: Bytes) {
         set(.accessControlAllowOrigin, origin)
         set(.accessControlExposeHeaders, CrossOrigin.exposedText)
+        if headers.contains(where: { $0.name == .serverTiming }) { set(.timingAllowOrigin, origin) }
         vary(on: .origin)
     }
 }

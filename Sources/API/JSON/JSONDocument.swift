@@ -95,6 +95,8 @@ package struct JSONValue {
         }
     }
 
+    package var fraction: Double? { kind == .fraction ? Double(bitPattern: tape[index + 1]) : nil }
+
     /// The same for integers that may be negative.
     package var signed: Int64? {
         switch UInt8(tape[index] >> 56) {

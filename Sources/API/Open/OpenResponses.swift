@@ -113,7 +113,7 @@ extension Problem {
             detail =
                 (report.uses.isEmpty
                     ? "A key that this transaction has read has changed or expired, or a "
-                        + "comparison is false. Reads with lock=true keep other writers away."
+                        + "condition is false. Reads with lock=true keep other writers away."
                     : "A failure has interrupted a lock, and another transaction may have had it.")
                 + " Nothing was written. Begin again."
         case (.lockTimeout, _): self = .lockTimeout(of: report.uses.first?.key)
@@ -133,10 +133,23 @@ extension Problem {
         case (.refused, _):
             switch report.outcomes.first {
             case .refused(let refusal)?: self.init(refusal)
-            case .transaction(let step)?: self = Self(step.failure, of: nil) ?? .unexpectedOutcome
+            case .transaction(let step)?:
+                self =
+                    step.mismatch.map(Self.falseComparison) ?? Self(step.failure, of: nil)
+                    ?? .unexpectedOutcome
             default: self = .unexpectedOutcome
             }
         }
+    }
+
+    private static func falseComparison(_ mismatch: TransactionOutcome.Mismatch) -> Problem {
+        var problem = Problem(
+            .preconditionFailed,
+            "/compare/\(mismatch.index) is false, so this request has had no effect. Read its key "
+                + "outside of the transaction, and decide again.")
+        problem.failedComparison = mismatch.index
+        problem.actualVersion = mismatch.actual.map { String($0.rawValue) }
+        return problem
     }
 
     static func lockTimeout(of key: Key?) -> Problem {
@@ -167,11 +180,14 @@ extension JSONWriter {
         beginObject()
         member("txn_id", holder.id.text)
         member("store_id", String(holder.id.store))
+        if let token = holder.token { member("token", token) }
+        if let client = holder.client { member("client", client) }
         member("age_seconds", (max(now.milliseconds, start) - start) / 1_000)
         member("key_count", holder.keyCount)
         if let key = holder.firstKey {
             twin("first_key", "first_key_base64", key.bytes, alwaysBase64: forcesBase64)
         }
+        if holder.keyCount > 0 { member("mode", holder.mode.name) }
         member("waiter_count", holder.waiterCount)
         if let blocker = holder.blocker {
             name("waits_for")

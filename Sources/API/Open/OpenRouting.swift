@@ -15,7 +15,7 @@ extension Router {
         let hasBody = request.body?.isEmpty == false && !content.elementsEqual("null".utf8)
         switch route {
         case .batch:
-            try Self.readBody(request, allowed: FieldNames(.operations)) {
+            try Self.readBody(request, allowed: FieldNames(.operations, .compare)) {
                 (body, fields) throws(Problem) in
                 try call.readOperations(body, fields)
                 guard call.work.then.isEmpty else { return }
@@ -25,9 +25,7 @@ extension Router {
         case .begin: if hasBody { try call.readOptions(request) }
         case .commitOpen:
             (call.kind, call.id) = (.commit, try OpenID(tail, at: "txn_id"))
-            if hasBody, let body = try commit(request, isOpen: true).transaction {
-                call.work = body
-            }
+            if hasBody { return try commit(request, of: call) }
         default:
             (call.kind, call.wait) = (route == .rollback ? .rollback : .keepalive, .zero)
             call.id = try OpenID(tail, at: "txn_id")
@@ -62,9 +60,10 @@ extension CommandRequest {
         }
         var call = commands[0].call ?? OpenCall(.step, id)
         if let transaction { call.work.then = transaction.then }
-        if try query.flag(.lock) == true {
-            for case (let place, .get) in call.work.then.enumerated() {
-                call.lockingReads.insert(place)
+        if let mode = try query.lockMode() {
+            for case (let place, .get) in call.work.then.enumerated()
+            where !call.lockingReads.contains(place) {
+                call.lockRead(at: place, as: mode)
             }
         }
         let takesLocks = call.work.isWrite || !call.lockingReads.isEmpty
@@ -78,7 +77,7 @@ extension OpenCall {
     fileprivate mutating func readOptions(_ request: Request) throws(Problem) {
         let keyNames = FieldNames(.key, .keyBase64)
         let allowed = keyNames.union(
-            FieldNames(.timeToLive, .operations, .endsWithConnection, .reserve))
+            FieldNames(.timeToLive, .operations, .compare, .endsWithConnection, .reserve))
         try Router.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
             try readOperations(body, fields)
             idleSeconds =
@@ -106,20 +105,23 @@ extension OpenCall {
 
     fileprivate mutating func readOperations(_ body: JSONValue, _ fields: Fields) throws(Problem) {
         var element = Fields(.body)
-        let allowed = VersionedOperation.allNames.union(FieldNames(.lock))
+        let allowed = VersionedOperation.allNames.union(
+            FieldNames(.lock, .lockMode, .keep, .mustBeAbsent))
         let refused = FieldNames(.ifVersion, .ifAbsent, .returnPrevious, .returnEntry)
         // A body with `value_json` is read twice.
-        work.then = []
+        work = Transaction(comparisons: try Router.compare(body, fields), then: [])
         try Router.forEachElement(of: body, .operations, fields) { (value, index) throws(Problem) in
             try element.read(
                 value, at: .element(.operations, index), allowed: allowed,
                 unnamed: FieldNames(.cursor))
             if try element.text(.operation, { $0.elementsEqual("unlock".utf8) }) == true {
-                try element.allowOnly(FieldNames(.operation, .key, .keyBase64), with: "op unlock")
+                try element.allowOnly(
+                    FieldNames(.operation, .key, .keyBase64, .keep), with: "op unlock")
+                modes[index] = try element.mode(.keep)
                 return work.then.append(.unlock(try element.key()))
             }
             let (_, operation) = try VersionedOperation.read(
-                element, inTransaction: false, mayLock: true)
+                element, inTransaction: false, isOpen: true)
             guard operation.traits.scope == .everywhere else {
                 throw element.mistake(
                     .invalidArgument, .operation,
@@ -127,7 +129,8 @@ extension OpenCall {
                         + "unlock. Read with a lock, and put what you have computed.")
             }
             try element.refuseInStep(refused)
-            if try element.flag(.lock) == true { lockingReads.insert(index) }
+            if let mode = try element.lockMode() { lockRead(at: index, as: mode) }
+            if try element.flag(.mustBeAbsent) == true { creations.insert(index) }
             work.then.append(operation)
         }
     }
@@ -167,6 +170,26 @@ extension Fields {
     fileprivate func refuseInStep(_ refused: FieldNames) throws(Problem) {
         guard !names.isDisjoint(with: refused) else { return }
         throw mistake(.invalidArgument, names.intersection(refused).names[0], Self.notInStep)
+    }
+
+    /// `lock` is a flag or a mode. Typed clients cannot send both kinds, and have `lock_mode`.
+    fileprivate func lockMode() throws(Problem) -> LockMode? {
+        if let mode = try mode(.lockMode) {
+            guard names.contains(.lock) else { return mode }
+            throw mistake(.invalidArgument, .lockMode, "Give lock or lock_mode, not both.")
+        }
+        do { return try flag(.lock) == true ? .exclusive : nil } catch { return try mode(.lock) }
+    }
+
+    fileprivate func mode(_ name: FieldName) throws(Problem) -> LockMode? {
+        let found = try text(name) { word in
+            LockMode.allCases.first { $0.name.utf8.elementsEqual(word) }
+        }
+        guard case .some(nil) = found else { return found ?? nil }
+        throw mistake(
+            .invalidArgument, name,
+            "Must be exists, shared, update or exclusive"
+                + (name == .lock ? ", or true or false without quotes." : "."))
     }
 
     fileprivate func lockWait() throws(Problem) -> Duration {

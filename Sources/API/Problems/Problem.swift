@@ -34,6 +34,9 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case tokenNotFound = "token_not_found"
     case lastAdmin = "last_admin"
     case rateLimited = "rate_limited"
+    // 404, 409: about running requests
+    case requestNotFound = "request_not_found"
+    case requestCancelled = "request_cancelled"
     // 403, 409: between stores
     case peerUnauthenticated = "peer_unauthenticated"
     case wrongCluster = "wrong_cluster"
@@ -104,6 +107,11 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case outcomeUnknown = "outcome_unknown"
     case versionNotSupported = "http_version_not_supported"
     case diskFull = "disk_full"
+    // 501
+    case profilerMissing = "profiler_missing"
+    // Quotas: 507, 404
+    case quotaExceeded = "quota_exceeded"
+    case quotaNotFound = "quota_not_found"
 
     package var status: Int {
         switch self {
@@ -116,6 +124,8 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .tokenNotFound: 404
         case .lastAdmin: 409
         case .rateLimited: 429
+        case .requestNotFound: 404
+        case .requestCancelled: 409
         case .wrongCluster, .wrongStore, .storeConflict, .storeRemoved, .storeLeftBehind,
             .peerVersion, .clocksDiffer, .storeCopied:
             409
@@ -144,9 +154,11 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .overloaded: 429
         case .noLeader, .notReady, .replicaTooStale, .noFollower, .storeOutdated, .storeNeeded: 503
         case .internal: 500
+        case .profilerMissing: 501
         case .deadlineExceeded, .outcomeUnknown: 504
         case .versionNotSupported: 505
-        case .diskFull: 507
+        case .diskFull, .quotaExceeded: 507
+        case .quotaNotFound: 404
         }
     }
 
@@ -157,8 +169,10 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .deadlineExceeded, .diskFull, .changeInProgress, .storeOutdated, .storeNeeded:
             "same_request"
         case .rateLimited: "same_request"
+        case .requestNotFound, .requestCancelled: "no"
         case .unauthenticated, .permissionDenied, .tokenNotFound, .lastAdmin: "no"
         case .restoring: "same_request"
+        case .quotaExceeded, .quotaNotFound: "no"
         case .backupInvalid, .restoreNotFound, .rangeNotEmpty, .backupChain, .clockBehind,
             .restoreConflict:
             "no"
@@ -177,7 +191,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .answerTooLarge, .targetTooLong, .expectationFailed, .headersTooLarge, .internal,
             .outcomeUnknown, .versionNotSupported, .idempotencyKeyReused, .outcomeExpired:
             "no"
-        case .historyLost, .storeCopied, .stateLockConflict: "no"
+        case .historyLost, .storeCopied, .stateLockConflict, .profilerMissing: "no"
         case .notJSON, .patchFailed, .patchTooLarge, .rangeNotSatisfiable: "no"
         }
     }
@@ -224,6 +238,8 @@ package struct Problem: Error, Hashable, Sendable {
         var key: Bytes?
         /// For a JSON Patch: the index of the step that is malformed or has failed.
         var step: Int?
+        /// For `precondition_failed` in an open transaction: the index in `compare`.
+        var failedComparison: Int?
         /// For `…_too_large`: the limit and the size of the request.
         package var limit: Int?
         package var actual: Int?

@@ -45,6 +45,9 @@ extension ProblemCode {
             "The token lacks the right or the role that the detail names. Nothing was done. GET "
                 + "/v1/token shows what it may do."
         case .tokenNotFound: "There is no such token; GET /v1/tokens lists them."
+        case .requestNotFound: "No running request has this id; GET /v1/requests lists them."
+        case .requestCancelled:
+            "An operator has cancelled the request. Ask why before you repeat it."
         case .lastAdmin:
             "The first token must have the role admin and no expiry, and one such token must "
                 + "remain. Nothing was done. Create one first."
@@ -218,7 +221,14 @@ extension ProblemCode {
                 + "takes effect once. Otherwise read the key: if it has the new value, the write "
                 + "happened. If not, it may still happen shortly, so repeat the write with a "
                 + "condition (If-Match, If-None-Match), which fails if the first one happened."
+        case .profilerMissing:
+            "A CPU profile needs libprofiler of gperftools and glibc 2.35 on the node. Install "
+                + "them, then repeat the request."
         case .versionNotSupported: "The request's HTTP version is not 1.0, 1.1 or 2."
+        case .quotaExceeded:
+            "The keys under a prefix take more space than its quota allows: new values are "
+                + "refused, reads and deletes continue. Delete keys, or raise the quota."
+        case .quotaNotFound: "There is no such quota; GET /v1/quotas lists them."
         case .diskFull:
             "The disk is nearly full: writes are refused, reads and deletes continue. Writes are "
                 + "accepted again within seconds after enough was deleted, or when the disk is "

@@ -26,6 +26,7 @@ extension Problem {
     package init(_ refusal: Refusal) {
         switch refusal {
         case .diskFull(let shortage): self.init(shortage)
+        case .quotaExceeded(let name): self = .quotaExceeded(name)
         case .overloaded(let resource):
             self.init(
                 .overloaded,
@@ -210,6 +211,7 @@ extension Problem.Particulars {
         if let transactionID { json.member("txn_id", transactionID) }
         if let key { json.twin("key", "key_base64", key, alwaysBase64: forcesBase64) }
         if let step { json.member("step", step) }
+        if let failedComparison { json.member("failed_compare", failedComparison) }
         if !conflicts.isEmpty {
             json.name("conflicts")
             json.beginArray()

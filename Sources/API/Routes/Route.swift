@@ -36,6 +36,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case watch
     case changes
     case backup
+    case backupChanges
     case restore
     case restores
     case restoreByID
@@ -63,11 +64,14 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case ownToken
     case load
     case sizes
+    case requests, request, slowRequests
+    case quotas, quota
     case failpoints
     case failpoint
     /// The page with all its files.
     case page
     case begin, commitOpen, rollback, keepalive
+    case events, log, report, profile
     /// Any other path.
     case unknown
 
@@ -149,7 +153,9 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .backup:
             Row(
                 "/v1/backup", .backup, .role(.backup),
-                get: [.bounds, Names(.space, .at, .since, .withTokens, .cursor)])
+                get: [.bounds, Names(.space, .at, .since, .withTokens, .cursor, .after)])
+        case .backupChanges:
+            Row("/v1/backup/changes", .backup, .role(.backup), get: Names(.after, .stored, .pretty))
         case .restore: Row("/v1/restore", .backup, .role(.admin), put: RestoreRequest.parameters)
         case .restores: Row("/v1/restores", .backup, .role(.monitor), get: .pretty)
         case .restoreByID: Row("/v1/restores/{restore_id}", .backup, .role(.admin), delete: [])
@@ -182,7 +188,28 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .moves: Row("/v1/moves", .service, .role(.operator), get: .pretty)
         // The response names keys.
         case .load: Row("/v1/load", .service, .role(.operator), get: [.pretty, Names(.limit)])
+        case .requests:
+            Row(
+                "/v1/requests", .service, .role(.operator),
+                get: [Fields.inquiryNames, Names(.token, .watches)])
+        case .request: Row("/v1/requests/{id}", .service, .role(.operator), delete: .pretty)
+        case .slowRequests:
+            Row(
+                "/v1/slow-requests", .service, .role(.operator),
+                get: [Fields.inquiryNames, Names(.token)])
         case .sizes: Row("/v1/sizes", .service, .keys, post: .pretty)
+        case .quotas: Row("/v1/quotas", .service, .role(.operator), get: .pretty)
+        case .quota:
+            Row("/v1/quotas/{name}", .service, .role(.admin), put: .pretty, delete: .pretty)
+        case .events:
+            Row(
+                "/v1/events", .service, .role(.operator), get: [Fields.inquiryNames, Names(.event)])
+        case .log:
+            Row(
+                "/v1/debug/log", .service, .role(.operator), get: Names(.pretty, .store),
+                put: Names(.pretty, .store))
+        case .report: Row("/v1/debug/report", .service, .role(.operator), get: Names(.store))
+        case .profile: Row("/v1/debug/profile", .service, .role(.operator), get: Names(.seconds))
         case .tokens:
             Row("/v1/tokens", .tokens, .role(.admin), get: [.pretty, Names(.limit, .cursor)])
         case .token:

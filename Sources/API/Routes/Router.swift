@@ -5,6 +5,7 @@
 package import Base
 internal import Commands
 internal import Failpoints
+internal import Placement
 internal import Telemetry
 
 package struct Router: Sendable {
@@ -132,15 +133,20 @@ package struct Router: Sendable {
         case .locks: made = try inspection(of: nil, fields)
         case .storedVersions: made = try inspection(of: fields.key(), fields)
         case .watch, .changes: return .watch(try watch(route, request, fields))
+        case .backupChanges: return .watch(try WatchRequest(ofArchive: fields))
         case .backup, .restore, .restores, .restoreByID:
             return .backup(try BackupOperation(route, request, fields, tail))
         case .stores where request.method.isSafe:
             return try Self.listStores(fields, request.headers)
         case .stores, .store, .drain, .region, .transferLeader, .split, .merge, .move, .moves,
-            .sizes:
+            .sizes, .quotas, .quota:
             return try stores(route, request, fields, tail)
         case .regions: return try Self.regions(fields)
         case .load: return try Self.load(fields)
+        case .requests, .request, .slowRequests: return try Self.requests(route, tail, fields)
+        case .events, .report: return try Self.inquire(route == .events ? .events : .report, fields)
+        case .log: return try Self.log(request, fields)
+        case .profile: return try Self.profile(fields, &timeout)
         case .tokens, .token, .ownToken: return try tokens(route, request, fields, tail)
         case .failpoints, .failpoint: return try failpoints(route, request, fields, tail)
         case .limits: return .service(.limits(pretty: try fields.isPretty()))

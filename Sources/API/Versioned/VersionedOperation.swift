@@ -61,7 +61,7 @@ enum VersionedOperation: String, CaseIterable {
 
     /// An element of `ops`, `then` or `otherwise`.
     static func read(
-        _ fields: Fields, inTransaction: Bool, mayLock: Bool = false
+        _ fields: Fields, inTransaction: Bool, isOpen: Bool = false
     ) throws(Problem) -> (VersionedOperation, Transaction.Operation) {
         let word = try fields.text(.operation) { String(decoding: $0.prefix(64), as: UTF8.self) }
         var known: String { allCases.map(\.rawValue).joined(separator: ", ") }
@@ -96,7 +96,8 @@ enum VersionedOperation: String, CaseIterable {
         }
         var allowed = operation.namesAlone
         allowed.insert(.operation)
-        if mayLock, operation == .get { allowed.insert(.lock) }
+        if isOpen, operation == .get { allowed.formUnion(FieldNames(.lock, .lockMode)) }
+        if isOpen, operation == .put { allowed.insert(.mustBeAbsent) }
         try fields.allowOnly(allowed, with: "op \(operation.rawValue)")
         return (operation, try operation.read(fields))
     }

@@ -238,8 +238,9 @@ extension Router {
     }
 
     /// The writes of an optimistic transaction, with what its client has read.
-    /// - Parameter isOpen: the body adds to an open transaction, and may lack any field.
-    func commit(_ request: Request, isOpen: Bool = false) throws(Problem) -> CommandRequest {
+    /// - Parameter open: the commit to whose transaction the body adds. It may then lack any field.
+    func commit(_ request: Request, of open: OpenCall? = nil) throws(Problem) -> CommandRequest {
+        let isOpen = open != nil
         let reads = FieldNames(.readVersion, .readKeys, .readRanges)
         let allowed = reads.union(
             isOpen ? FieldNames(.operations, .compare) : FieldNames(.operations))
@@ -251,10 +252,15 @@ extension Router {
                     "Required: the version at which you have read, as in GET /v1/version.")
             }
             var readSet = Transaction.ReadSet(version: version ?? .zero)
-            var writes: [Transaction.Operation] = []
-            try Self.forEachOperation(of: body, .operations, fields, inTransaction: true) {
+            var (writes, creations): ([Transaction.Operation], Set<Int>) = ([], [])
+            try Self.forEachOperation(
+                of: body, .operations, fields, inTransaction: true, isOpen: isOpen
+            ) {
                 (operation, element) throws(Problem) in
                 try element.refuseAllButWrites(operation)
+                if isOpen, try element.flag(.mustBeAbsent) == true {
+                    creations.insert(writes.count)
+                }
                 writes.append(operation)
             }
             guard !writes.isEmpty || isOpen else {
@@ -276,12 +282,16 @@ extension Router {
             }
             var commit = Transaction(then: writes, readSet: version == nil ? nil : readSet)
             commit.comparisons = try Self.compare(body, fields)
+            if var call = open {
+                (call.work, call.creations) = (commit, creations)
+                return CommandRequest(call)
+            }
             return CommandRequest(
                 commands: [.transaction(commit)], answer: AnswerFormat(.versioned(.committed)))
         }
     }
 
-    private static func compare(_ body: JSONValue, _ fields: Fields) throws(Problem)
+    static func compare(_ body: JSONValue, _ fields: Fields) throws(Problem)
         -> [Transaction.Comparison]
     {
         try fields.refuseLostCondition(.compare)
@@ -297,16 +307,17 @@ extension Router {
 
     private static func forEachOperation(
         of body: JSONValue, _ name: FieldName, _ fields: Fields, inTransaction: Bool,
-        _ take: (Transaction.Operation, Fields) throws(Problem) -> Void
+        isOpen: Bool = false, _ take: (Transaction.Operation, Fields) throws(Problem) -> Void
     ) throws(Problem) {
         var element = Fields(.body)
-        let unnamed = FieldNames(.cursor)
+        let unnamed = isOpen ? FieldNames(.cursor, .mustBeAbsent) : FieldNames(.cursor)
         try forEachElement(of: body, name, fields) { (value, index) throws(Problem) in
             try element.read(
                 value, at: .element(name, index), allowed: VersionedOperation.allNames,
                 unnamed: unnamed)
             let read = element
-            try take(VersionedOperation.read(read, inTransaction: inTransaction).1, read)
+            try take(
+                VersionedOperation.read(read, inTransaction: inTransaction, isOpen: isOpen).1, read)
         }
     }
 
@@ -367,8 +378,8 @@ extension Fields {
     }
 
     /// `time`, of which a query turns the plus sign of an offset into a space.
-    func time() throws(Problem) -> WallTime? {
-        guard var text = try text(.time, { Bytes($0) }) else { return nil }
+    func time(_ name: FieldName = .time) throws(Problem) -> WallTime? {
+        guard var text = try text(name, { Bytes($0) }) else { return nil }
         let countBeforeOffset = 19
         if place == .query, let sign = text.dropFirst(countBeforeOffset).firstIndex(of: 0x20) {
             text[sign] = UInt8(ascii: "+")
@@ -377,7 +388,7 @@ extension Fields {
             return try WallTime(rfc3339: text)
         } catch {
             throw mistake(
-                .invalidArgument, .time,
+                .invalidArgument, name,
                 "Must be a time with its zone, such as 2026-12-24T18:00:00Z."
                     + (UInt64(decimal: text) == nil
                         ? "" : " A number has no unit; date -u -d @SECONDS +%FT%TZ converts one."))

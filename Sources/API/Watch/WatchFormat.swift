@@ -9,6 +9,8 @@ package struct WatchFormat: Hashable, Sendable {
     package var form: WatchRequest.Form
     package var detail = ChangeDetail()
     package var encoding = ValueEncoding.text
+    /// Set for an archive, whose response has a cursor.
+    package var history: ClusterHistory?
 
     /// The bytes around the JSON of a server-sent event, at most.
     private static let frameBytes = 64
@@ -132,6 +134,7 @@ package struct WatchFormat: Hashable, Sendable {
             }
             json.endArray()
             json.member("version", String(through.rawValue))
+            history?.write(through: through, to: &json)
             json.endObject()
         }
     }

@@ -29,7 +29,7 @@ extension Problem {
                 "Earlier changes are gone. Read the present state again: GET /v1/watch with "
                     + "initial=true. The setting history_seconds keeps more.")
             code = .historyLost
-        case .outcomeUnknown, .deadlineExceeded, .noLeader, .staleRoute:
+        case .outcomeUnknown, .deadlineExceeded, .noLeader, .staleRoute, .replicaTooStale:
             self.init(
                 .noLeader,
                 "No leader has answered for these keys. Continue with the last version as since, "

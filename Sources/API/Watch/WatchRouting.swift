@@ -14,7 +14,7 @@ package struct WatchRequest: Hashable, Sendable {
     }
 
     /// The ranges as the client has named them. A token needs the right for each.
-    let namedRanges: [KeyRange]
+    package let namedRanges: [KeyRange]
     /// The same keys in ascending and disjoint ranges. There is at least one, and none is empty.
     package let ranges: [KeyRange]
     /// The last version that the client has; nil for the present.
@@ -22,6 +22,9 @@ package struct WatchRequest: Hashable, Sendable {
     /// Whether the entries at the present version come first.
     package var isInitial = false
     package var format: WatchFormat
+    /// The place of an archive, and the newest version that it can restore.
+    package var after: ArchiveCursor?
+    package var stored: Timestamp?
     /// The parameter or header field that has named `since`.
     var sinceName = FieldName.since.text
     /// Whether the client asks for server-sent events by name, as an `EventSource` does.

@@ -29,7 +29,10 @@ static const unsigned char dom_js[] = {
 #embed "../../Page/dom.js"
 };
 static const unsigned char edit_js[] = {
-#embed "../../Page/edit.js"
+#embed "../../Page/keys/edit.js"
+};
+static const unsigned char events_js[] = {
+#embed "../../Page/events.js"
 };
 static const unsigned char format_js[] = {
 #embed "../../Page/format.js"
@@ -41,13 +44,13 @@ static const unsigned char index_html[] = {
 #embed "../../Page/index.html"
 };
 static const unsigned char json_js[] = {
-#embed "../../Page/json.js"
+#embed "../../Page/keys/json.js"
 };
 static const unsigned char key_js[] = {
-#embed "../../Page/key.js"
+#embed "../../Page/keys/key.js"
 };
 static const unsigned char keys_js[] = {
-#embed "../../Page/keys.js"
+#embed "../../Page/keys/keys.js"
 };
 static const unsigned char main_js[] = {
 #embed "../../Page/main.js"
@@ -104,16 +107,22 @@ static const unsigned char parts_js[] = {
 #embed "../../Page/parts.js"
 };
 static const unsigned char query_js[] = {
-#embed "../../Page/query.js"
+#embed "../../Page/keys/query.js"
+};
+static const unsigned char quotas_js[] = {
+#embed "../../Page/quotas.js"
 };
 static const unsigned char regions_js[] = {
 #embed "../../Page/regions.js"
+};
+static const unsigned char requests_js[] = {
+#embed "../../Page/requests.js"
 };
 static const unsigned char signin_js[] = {
 #embed "../../Page/signin.js"
 };
 static const unsigned char table_js[] = {
-#embed "../../Page/table.js"
+#embed "../../Page/keys/table.js"
 };
 static const unsigned char token_js[] = {
 #embed "../../Page/token.js"
@@ -122,10 +131,10 @@ static const unsigned char transactions_js[] = {
 #embed "../../Page/transactions.js"
 };
 static const unsigned char undo_js[] = {
-#embed "../../Page/undo.js"
+#embed "../../Page/keys/undo.js"
 };
 static const unsigned char values_js[] = {
-#embed "../../Page/values.js"
+#embed "../../Page/keys/values.js"
 };
 
 static const struct cpage_file files[] = {
@@ -137,13 +146,14 @@ static const struct cpage_file files[] = {
     {"cluster.js", cluster_js, sizeof cluster_js},
     {"dialog.js", dialog_js, sizeof dialog_js},
     {"dom.js", dom_js, sizeof dom_js},
-    {"edit.js", edit_js, sizeof edit_js},
+    {"keys/edit.js", edit_js, sizeof edit_js},
+    {"events.js", events_js, sizeof events_js},
     {"format.js", format_js, sizeof format_js},
     {"heat.js", heat_js, sizeof heat_js},
     {"index.html", index_html, sizeof index_html},
-    {"json.js", json_js, sizeof json_js},
-    {"key.js", key_js, sizeof key_js},
-    {"keys.js", keys_js, sizeof keys_js},
+    {"keys/json.js", json_js, sizeof json_js},
+    {"keys/key.js", key_js, sizeof key_js},
+    {"keys/keys.js", keys_js, sizeof keys_js},
     {"main.js", main_js, sizeof main_js},
     {"martlet.js", martlet_js, sizeof martlet_js},
     {"martlet/arguments.js", martlet_arguments_js, sizeof martlet_arguments_js},
@@ -162,14 +172,16 @@ static const struct cpage_file files[] = {
     {"overview.js", overview_js, sizeof overview_js},
     {"page.css", page_css, sizeof page_css},
     {"parts.js", parts_js, sizeof parts_js},
-    {"query.js", query_js, sizeof query_js},
+    {"keys/query.js", query_js, sizeof query_js},
+    {"quotas.js", quotas_js, sizeof quotas_js},
     {"regions.js", regions_js, sizeof regions_js},
+    {"requests.js", requests_js, sizeof requests_js},
     {"signin.js", signin_js, sizeof signin_js},
-    {"table.js", table_js, sizeof table_js},
+    {"keys/table.js", table_js, sizeof table_js},
     {"token.js", token_js, sizeof token_js},
     {"transactions.js", transactions_js, sizeof transactions_js},
-    {"undo.js", undo_js, sizeof undo_js},
-    {"values.js", values_js, sizeof values_js},
+    {"keys/undo.js", undo_js, sizeof undo_js},
+    {"keys/values.js", values_js, sizeof values_js},
 };
 
 size_t cpage_count(void) { return sizeof files / sizeof files[0]; }

@@ -3,12 +3,10 @@
 // A failure of the info log, the file LOG, only loses lines here. History otherwise: (1) another
 // program fills the disk for a moment, (2) a timer writes the buffered lines and fails, (3) there
 // is space again, and a flush logs its start, which aborts.
-#include "CRocksExtras.h"
+#include "StoreFiles.h"
 
-#include <rocksdb/c.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
-#include <rocksdb/options.h>
 
 #include <atomic>
 #include <cstdarg>
@@ -73,6 +71,18 @@ private:
     std::atomic<size_t> byte_count_{0};
 };
 
+class SilentLogger : public rocksdb::Logger {
+public:
+    using Logger::Logv;
+
+    void Logv(const char *, va_list) override {}
+
+    size_t GetLogFileSize() const override { return 0; }
+
+private:
+    rocksdb::Status CloseImpl() override { return rocksdb::Status::OK(); }
+};
+
 /// RocksDB parses the properties of a table before it compares their checksum. It checks every
 /// length, but trusts their last bit, which announces a hash index that properties never have.
 /// They end before the index of the meta blocks, whose offset is in the footer. A table that cannot
@@ -96,7 +106,8 @@ bool announces_hash_index(const rocksdb::FSRandomAccessFile &table, uint64_t siz
 
 class GuardedFiles : public rocksdb::FileSystemWrapper {
 public:
-    GuardedFiles() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+    GuardedFiles(const std::shared_ptr<FileSystem> &below, bool has_info_log)
+        : FileSystemWrapper(below), has_info_log_(has_info_log) {}
 
     const char *Name() const override { return "martlet.files"; }
 
@@ -117,19 +128,21 @@ public:
     rocksdb::IOStatus NewLogger(const std::string &path, const rocksdb::IOOptions &,
                                 std::shared_ptr<rocksdb::Logger> *logger,
                                 rocksdb::IODebugContext *) override {
-        *logger = std::make_shared<LossyLogger>(path);
+        if (has_info_log_) {
+            *logger = std::make_shared<LossyLogger>(path);
+        } else {
+            *logger = std::make_shared<SilentLogger>();
+        }
         return rocksdb::IOStatus::OK();
     }
+
+private:
+    const bool has_info_log_;
 };
 
 } // namespace
 
-bool crocks_guard_files(rocksdb_options_t *options) {
-    auto *object = reinterpret_cast<rocksdb::Options *>(options);
-    if (object->max_log_file_size != rocksdb_options_get_max_log_file_size(options)) return false;
-    // It is never destroyed, because a database that has failed stays open until the process ends.
-    static rocksdb::Env *environment =
-        rocksdb::NewCompositeEnv(std::make_shared<GuardedFiles>()).release();
-    object->env = environment;
-    return true;
+std::shared_ptr<rocksdb::FileSystem> martlet::make_guarded_files(
+    std::shared_ptr<rocksdb::FileSystem> below, bool has_info_log) {
+    return std::make_shared<GuardedFiles>(below, has_info_log);
 }

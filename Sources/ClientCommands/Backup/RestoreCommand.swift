@@ -1,4 +1,4 @@
-/// `martlet restore`: verifies files, sends them in order, and lists or abandons restores.
+/// `martlet restore`: verifies files or an archive, sends them, and lists or abandons restores.
 ///
 /// After a failure it sends a plain file again, to the next node. It never repeats a restore that
 /// may be complete. History otherwise: (1) the range opens, and the response is lost, (2) a client
@@ -25,6 +25,7 @@ struct RestoreCommand: AsyncParsableCommand {
               martlet restore monday.ndjson tuesday.ndjson
               martlet restore monday.ndjson --prefix users/ --replace
               zstd -dc monday.ndjson.zst | martlet restore -
+              martlet restore --archive /mnt/shop --at 2027-01-05T14:02:00Z
               martlet restore --list
             """)
 
@@ -34,6 +35,11 @@ struct RestoreCommand: AsyncParsableCommand {
             valueName: "file"), completion: .file())
     var files: [String] = []
 
+    @Option(
+        help: ArgumentHelp(
+            "Restore a moment of this directory or s3://BUCKET/PATH. Raw keys are only as recent "
+                + "as their last backup before it.", valueName: "archive"), completion: .directory)
+    var archive: String?
     @Flag(help: "Overwrite and delete the keys that the range has now.") var replace = false
     @Option(help: ArgumentHelp("Only keys that begin with this text.", valueName: "prefix"))
     var prefix: String?
@@ -52,15 +58,23 @@ struct RestoreCommand: AsyncParsableCommand {
         help: ArgumentHelp("Open the range of an unfinished restore as it is.", valueName: "id"))
     var abandon: UInt64?
     @Flag(help: "Print the node's answers as JSON.") var json = false
+    @OptionGroup var moment: ArchiveMoment
+    @OptionGroup var access: ArchiveOptions
     @OptionGroup var form: TextForm
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        guard [!files.isEmpty, list, abandon != nil].count(where: \.self) == 1 else {
-            throw ValidationError("Give files, or --list, or --abandon.")
+        guard [!files.isEmpty, archive != nil, list, abandon != nil].count(where: \.self) == 1
+        else {
+            throw ValidationError("Give files, or --archive, or --list, or --abandon.")
         }
         if dryRun, files.count > 1 { throw ValidationError("--dry-run takes one full backup.") }
-        if dryRun, files.isEmpty { throw ValidationError("--dry-run needs a file.") }
+        if archive == nil, moment.isGiven {
+            throw ValidationError("--at, --cluster and --temp-dir need --archive.")
+        }
+        if dryRun, files.isEmpty, archive == nil {
+            throw ValidationError("--dry-run needs a file.")
+        }
         if let space, space != "kv", space != "raw" {
             throw ValidationError("--space is kv or raw.")
         }
@@ -75,6 +89,7 @@ struct RestoreCommand: AsyncParsableCommand {
             let answer = try await server.call("DELETE", target, changes: .unnamed, json: json)
             return json ? emit(answer.body) : printLine("restore \(abandon) is abandoned")
         }
+        if let archive { return try await restore(access.open(archive), at: server) }
         let sources = try BackupFile.all(files)
         let headers = try verify(sources)
         if withTokens, case let last?? = headers.last, last.tokens == nil {
@@ -83,18 +98,43 @@ struct RestoreCommand: AsyncParsableCommand {
         var failover = Failover(server)
         for (index, file) in sources.enumerated() {
             let isLast = index + 1 == sources.count
-            let hasMore = more || !isLast
-            var transfer = Transfer(
-                file: file, header: headers[index], query: try query(isLast: isLast),
-                opensRange: !hasMore && !dryRun, server: server, json: json)
-            transfer.start = try form.bytes(prefix ?? "", "the prefix")
-            let answer = try await transfer.run(&failover)
-            guard !json else {
-                emit(answer)
-                continue
-            }
-            printLine("\(file.name): \(summary(try AnswerObject(answer, of: server.origin)))")
+            var transfer = try transfer(of: file, headers[index], isLast: isLast, to: server)
+            emit(try await result(transfer.run(&failover), of: file, from: server))
         }
+    }
+
+    private func restore(_ archive: Archive, at server: NodeClient) async throws {
+        let result = try await moment.withExport(of: archive) { export in
+            if withTokens, export.header.tokens == nil {
+                throw ValidationError("This moment has no tokens. Leave out --with-tokens.")
+            }
+            // A later command would choose another moment, and a kill leaves no time to say so.
+            let pinned = "--at \(export.header.versionText)"
+            let advice = dryRun ? "" : "\nafter an interruption, repeat this command with \(pinned)"
+            writeLine(export.times + advice, to: STDERR_FILENO)
+            var failover = Failover(server)
+            var transfer = try transfer(of: export, export.header, isLast: true, to: server)
+            transfer.pinnedMoment = pinned
+            return try await self.result(transfer.run(&failover), of: export, from: server)
+        }
+        emit(result)
+    }
+
+    private func transfer(
+        of file: any BackupSource, _ header: BackupHeader?, isLast: Bool, to server: NodeClient
+    ) throws(CommandFailure) -> Transfer {
+        Transfer(
+            file: file, header: header, query: try query(isLast: isLast),
+            opensRange: isLast && !more && !dryRun, server: server, json: json,
+            start: try form.bytes(prefix ?? "", "the prefix"))
+    }
+
+    /// What is printed for the node's answer.
+    private func result(
+        _ answer: Bytes, of file: any BackupSource, from server: NodeClient
+    ) throws(CommandFailure) -> Bytes {
+        guard !json else { return answer }
+        return Bytes("\(file.name): \(summary(try AnswerObject(answer, of: server.origin)))\n".utf8)
     }
 
     /// Checks the plain files before anything is written. The node checks the others as they come.
@@ -152,7 +192,7 @@ struct RestoreCommand: AsyncParsableCommand {
 
 /// The requests that restore one file.
 private struct Transfer {
-    let file: BackupFile
+    let file: any BackupSource
     /// nil if the file can be read only once.
     let header: BackupHeader?
     let query: [String]
@@ -160,7 +200,9 @@ private struct Transfer {
     let server: NodeClient
     let json: Bool
     /// The first key that is restored, unless the backup begins behind it.
-    var start = Bytes()
+    let start: Bytes
+    /// For an archive: the option with which another command sends the same backup.
+    var pinnedMoment: String?
     /// The bytes that the last request has sent.
     var sentBytes = 0
     /// Whether an earlier request may have completed the restore.
@@ -244,7 +286,8 @@ private struct Transfer {
                 .error, ProblemCode.outcomeUnknown.rawValue,
                 "the restore of \(file.name) is either complete or has not begun",
                 advice: server.command(
-                    "restore --dry-run", "FILE", because: "compares a full backup with the cluster")
+                    "restore --dry-run", pinnedMoment.map { "--archive ARCHIVE \($0)" } ?? "FILE",
+                    because: "compares a full backup with the cluster")
             ), .outcomeUnknown)
     }
 
@@ -267,7 +310,9 @@ private struct Transfer {
         }
         var failure = failure
         failure.diagnosis?.advice = server.command(
-            "restore --list", because: "if it lists the restore, repeat this command")
+            "restore --list",
+            because: "if it lists the restore, repeat this command"
+                + (pinnedMoment.map { " with \($0)" } ?? ""))
         return failure
     }
 }

@@ -18,6 +18,7 @@ struct StoresCommand: AsyncParsableCommand {
         abstract: "List the stores of a cluster, or remove one permanently.",
         discussion: """
               martlet stores
+              martlet stores --links
               martlet stores --safe-to-stop 3 --wait
               martlet stores --remove 3
 
@@ -45,6 +46,8 @@ struct StoresCommand: AsyncParsableCommand {
 
     @Flag(help: "Exit 1 if there is an error or a warning about the cluster.") var check = false
 
+    @Flag(help: "List the round trips between the stores.") var links = false
+
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
 
@@ -59,6 +62,9 @@ struct StoresCommand: AsyncParsableCommand {
         if check, remove != nil || safeToStop != nil {
             throw ValidationError("--check goes with neither --safe-to-stop nor --remove.")
         }
+        if links, remove != nil || safeToStop != nil {
+            throw ValidationError("--links goes with neither --safe-to-stop nor --remove.")
+        }
         if yes, remove == nil { throw ValidationError("--yes goes with --remove.") }
     }
 
@@ -72,6 +78,7 @@ struct StoresCommand: AsyncParsableCommand {
         let (view, answer) = try await ClusterView.current(connection, output)
         let verdict = ClusterVerdict(view, connection)
         verdict.show()
+        for note in view.notesOnLeaders { writeLine(note, to: STDERR_FILENO) }
         try show(answer)
         if check, verdict.diagnosis != nil { throw CommandFailure(.no) }
     }
@@ -113,8 +120,12 @@ struct StoresCommand: AsyncParsableCommand {
     private func show(_ answer: ClusterView.Answer) throws {
         if output.isDocument { return try output.emitDocument(answer.bytes) }
         let view = try ClusterView(answer)
+        if links { return emit(Bytes(view.tableOfLinks.text(aligned: output.isAligned).utf8)) }
         var table = TextTable("store", "address", "role", "reachable")
         if view.isActive { table.header += PlacedStore.columns }
+        // Scripts may rely on the number of columns.
+        let showsLinks = output.isAligned && view.stores.count > 1
+        if showsLinks { table.header.append("round_trip_ms") }
         let isMoving = view.placement?.moves ?? 0 > 0
         for store in view.stores {
             let cells = [
@@ -122,7 +133,7 @@ struct StoresCommand: AsyncParsableCommand {
                 store.isReachable ? "yes" : "no",
             ]
             let placed = store.placement?.cells(isForPeople: output.isAligned, isMoving: isMoving)
-            table.add(cells + (placed ?? []))
+            table.add(cells + (placed ?? []) + (showsLinks ? [store.links.majority] : []))
         }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }

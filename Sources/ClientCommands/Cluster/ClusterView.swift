@@ -27,6 +27,7 @@ package struct ClusterView {
         /// The running stores to which it has no link.
         var cutOffFrom: [String]
         var restartProblem: String?
+        var links: StoreLinks
         /// nil while every store has every region.
         var placement: PlacedStore?
     }
@@ -57,6 +58,8 @@ package struct ClusterView {
     /// nil if the node runs an earlier program.
     let health: ClusterHealth.State?
     let regionsLackingReplicas: Int
+    /// nil without a `leader_zone`.
+    let leaderZone: (name: String, leadersOutside: Int)?
     private let tolerated: Int?
 
     static func list(
@@ -80,6 +83,7 @@ package struct ClusterView {
         placement = PlacedCluster(list)
         health = list.text("health").flatMap { ClusterHealth.State(rawValue: $0) }
         regionsLackingReplicas = list.count("regions_lacking_replicas") ?? 0
+        leaderZone = list.text("leader_zone").map { ($0, list.count("leaders_outside_zone") ?? 0) }
         // A negative number is no count.
         tolerated = list["tolerated_failures"].map { _ in list.count("tolerated_failures") ?? -1 }
         stores = list.objects("stores").map {
@@ -91,7 +95,7 @@ package struct ClusterView {
                     ? $0.flag("system_voter") ?? false : $0.text("role") != "learner",
                 regionsBehind: $0.count("regions_behind") ?? 0,
                 cutOffFrom: $0.texts("cut_off_from"), restartProblem: $0.text("restart_problem"),
-                placement: PlacedStore($0))
+                links: StoreLinks($0), placement: PlacedStore($0))
         }
     }
 

@@ -53,6 +53,18 @@ struct SettingsCommand: AsyncParsableCommand {
     var balance: Bool?
 
     @Option(
+        help: ArgumentHelp(
+            "The zone whose stores lead while they are healthy, or \"\" for none.",
+            valueName: "zone"))
+    var leaderZone: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Saves round trips in open transactions and with an Idempotency-Key. It cannot be "
+                + "turned off, and ends the return to version 0.3.0.", valueName: "true"))
+    var asyncOutcomes: Bool?
+
+    @Option(
         help: ArgumentHelp("How long old versions stay readable, as in 1h.", valueName: "time"))
     var history: String?
 
@@ -115,6 +127,8 @@ struct SettingsCommand: AsyncParsableCommand {
             change.add("move_bytes_per_second", rate.bytes)
         }
         if let balance { change.add("balance", balance) }
+        if let leaderZone { change.add("leader_zone", leaderZone) }
+        if let asyncOutcomes { change.add("async_outcomes", asyncOutcomes) }
         if let history { change.add("history_seconds", try Self.seconds(history, "--history")) }
         return change
     }

@@ -84,7 +84,7 @@ struct StatusCommand: AsyncParsableCommand {
         case .object(let members): add(members, under: name + ".", to: &table)
         case .list(let items):
             for (index, item) in items.enumerated() { add(item, "\(name).\(index)", to: &table) }
-        case .other: break
+        case .fraction, .other: break
         }
     }
 }

@@ -67,15 +67,18 @@ struct TxnListCommand: AsyncParsableCommand {
     }
 
     private func table(ofOpen holders: [AnswerObject]) -> TextTable {
-        var table = TextTable("store", "age", "keys", "waiters", "first key", "waits for", "txn id")
+        // Scripts rely on the columns of `tsv`, so only the table for people names the caller.
+        let id = output.isAligned ? "txn id and caller" : "txn id"
+        var table = TextTable("store", "age", "keys", "waiters", "first key", "waits for", id)
         for holder in holders {
             let keys = [holder.bytes("first_key"), holder.object("waits_for")?.bytes("key")]
                 .map { $0.map { TextTable.printable(form.text($0)) } ?? "-" }
+            let names = output.isAligned ? ["txn_id", "token", "client"] : ["txn_id"]
             table.addPrintable(
                 TextTable.printable(holder.text("store_id") ?? "-"),
                 "\(holder.number("age_seconds") ?? 0)s", "\(holder.number("key_count") ?? 0)",
                 "\(holder.number("waiter_count") ?? 0)", keys[0], keys[1],
-                TextTable.printable(holder.text("txn_id") ?? "-"))
+                TextTable.printable(names.compactMap(holder.text).joined(separator: "  ")))
         }
         return table
     }

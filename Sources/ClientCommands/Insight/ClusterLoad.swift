@@ -6,9 +6,11 @@ internal import Settings
 internal import Terminal
 
 struct ClusterLoad {
-    /// Both are sorted, the busiest first.
+    /// All are sorted, the busiest first.
     let regions: [AnswerObject]
     let keys: [AnswerObject]
+    let tokens: [AnswerObject]
+    let clients: [AnswerObject]
     private let seconds: UInt64
     private let missingStores: [String]
 
@@ -16,6 +18,7 @@ struct ClusterLoad {
         let answer = try AnswerObject(body, of: origin)
         regions = answer.objects("regions")
         keys = answer.objects("keys")
+        (tokens, clients) = (answer.objects("tokens"), answer.objects("clients"))
         seconds = max(1, answer.number("seconds") ?? 1)
         missingStores = answer.texts("missing_stores")
     }
@@ -59,7 +62,7 @@ struct ClusterLoad {
     }
 
     /// Small rates have one digit after the point.
-    private func rate(_ count: UInt64) -> String {
+    func rate(_ count: UInt64) -> String {
         guard count > 0, count / seconds < 10 else { return "\(count / seconds)" }
         let tenths = count * 10 / seconds
         return "\(tenths / 10).\(tenths % 10)"

@@ -1,4 +1,4 @@
-/// `martlet top`: the busiest keys and regions of the whole cluster.
+/// `martlet top`: the busiest keys, regions and callers of the whole cluster.
 internal import ArgumentParser
 internal import Base
 internal import ClientCore
@@ -10,10 +10,11 @@ internal import Terminal
 struct TopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "top",
-        abstract: "Show the busiest keys and regions of the last five seconds.",
+        abstract: "Show the busiest keys, regions and callers of the last five seconds.",
         discussion: """
               martlet top
               martlet top --once --limit 50
+              martlet top --callers
 
             On a terminal it refreshes every two seconds, until Ctrl-C. The rates of keys
             are estimates from samples, so an even load shows no key at all.
@@ -22,12 +23,14 @@ struct TopCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("How many keys, and how many regions. [8]", valueName: "count"))
     var limit: Int?
     @Flag(help: "Print once, also on a terminal.") var once = false
+    @Flag(help: "Show only the tokens and client addresses, by their work.") var callers = false
     @OptionGroup var form: TextForm
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
 
     private static let pause = Duration.seconds(2)
-    /// Both tables then fit into 24 lines.
+    /// The tokens, and the clients, that are shown above the keys.
+    private static let callersOnScreen = 3
     private static let limitDefault = 8
     private static let keyColumns = 44
     private static let clearScreen = "\u{1B}[H\u{1B}[J"
@@ -48,11 +51,30 @@ struct TopCommand: AsyncParsableCommand {
             let body = try await server.call("GET", target, json: output.isJSON).body
             if output.isDocument { return try output.emitDocument(body) }
             let load = try ClusterLoad(body, of: server.origin)
-            let text = output.isAligned ? await screen(load, server, isLive: isLive) : lines(load)
+            let text =
+                if callers {
+                    callerTable(load, count: count)
+                } else if output.isAligned {
+                    await screen(load, server, isLive: isLive)
+                } else {
+                    lines(load)
+                }
             emit(Bytes(((isLive ? Self.clearScreen : "") + text).utf8))
             load.warnOfMissingStores(server)
             if isLive { try await Task.sleep(for: Self.pause) }
         } while isLive
+    }
+
+    private func callerTable(_ load: ClusterLoad, count: Int) -> String {
+        var table = TextTable("caller", "requests/s", "work/s", "name")
+        for (kind, callers) in [("token", load.tokens), ("client", load.clients)] {
+            for caller in callers.prefix(count) {
+                let rates = ["requests", "work"].map { load.rate(caller.number($0) ?? 0) }
+                table.addPrintable(
+                    [kind] + rates + [TextTable.printable(caller.text("name") ?? "-")])
+            }
+        }
+        return table.text(aligned: output.isAligned)
     }
 
     /// One table for scripts: kind, region, reads, writes, space and key.
@@ -92,7 +114,11 @@ struct TopCommand: AsyncParsableCommand {
         }
         let busiest =
             load.keys.isEmpty ? "no key stands out from the others\n" : keys.text(aligned: true)
-        return "\(load.summary)\n\n\(busiest)\n\(regions.text(aligned: true))"
+        // A node with an earlier program names no callers.
+        let callers =
+            load.clients.isEmpty
+            ? "" : callerTable(load, count: limit ?? Self.callersOnScreen) + "\n"
+        return "\(load.summary)\n\n\(callers)\(busiest)\n\(regions.text(aligned: true))"
     }
 
     /// Returns nil if the node cannot describe the region now. Its rates are shown anyway.

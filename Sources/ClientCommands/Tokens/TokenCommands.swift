@@ -139,6 +139,7 @@ struct RecoverTokenCommand: AsyncParsableCommand {
         completion: .directory)
     var dataDir: String
 
+    @OptionGroup var key: EncryptionKeyOption
     @OptionGroup var secret: SecretOptions
     @OptionGroup var connection: ConnectionOptions
 
@@ -152,7 +153,7 @@ struct RecoverTokenCommand: AsyncParsableCommand {
                     advice: "martlet config show   # names the data directory"), .dataWrong)
         }
         var options = connection
-        options.rules.token.tokenFile = path
+        options.rules.token.use(try peerSecret(), from: path)
         let server = try options.connect()
         // The secret of the stores is worth more than any token, and no node would accept it.
         guard server.nodes.count == 1, server.mayReceivePeerSecret else {
@@ -164,6 +165,29 @@ struct RecoverTokenCommand: AsyncParsableCommand {
         var body = JSONObject()
         body.add("role", "admin")
         try await TokenSubmission(name, body, at: server).send(with: secret)
+    }
+
+    private func peerSecret() throws -> String {
+        let keys = try key.read(for: dataDir)
+        do throws(DataDirectoryError) {
+            return try DataDirectory.peerSecret(in: dataDir, masterKeys: keys)
+        } catch {
+            var fact = "\(dataDir): \(error.code)"
+            switch error {
+            case .keyMismatch(let path, let mismatch):
+                throw CommandFailure(
+                    StartError(mismatch, in: path, keyFile: key.path), format: .text)
+            case .unwritable(let path, let reason), .failed(let path, let reason),
+                .corrupt(let path, let reason):
+                fact = "\(path): \(reason)"
+            default: break
+            }
+            throw CommandFailure(
+                Diagnosis(
+                    .error, "token_unreadable", TextTable.printable(fact),
+                    advice: "repeat the command as the user of the node, or at another node"),
+                .notAllowed)
+        }
     }
 }
 

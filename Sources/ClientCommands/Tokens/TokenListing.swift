@@ -73,7 +73,8 @@ private func show(_ tokens: [AnswerObject], _ output: OutputOptions) {
             }.joined(separator: " ")
         }
         let limits =
-            ["requests_per_second", "bytes_per_second", "streams"].compactMap { name in
+            ["requests_per_second", "bytes_per_second", "work_per_second", "streams"].compactMap {
+                name in
                 token.number(name).map { "\(name.replacing("_", with: "-"))=\($0)" }
             } + (token.flag("audit") == true ? ["audit"] : [])
         func cell(_ text: String?) -> String { text.flatMap { $0.isEmpty ? nil : $0 } ?? "-" }

@@ -36,6 +36,9 @@ struct TokenOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The limit at each node, as in 10MiB. [none]", valueName: "size"))
     var bytesPerSecond: String?
 
+    @Option(help: ArgumentHelp("The limit at each node; see martlet top. [none]", valueName: "n"))
+    var workPerSecond: Int?
+
     @Option(
         help: ArgumentHelp("The limit of open watches and streams. [none]", valueName: "n"))
     var streams: Int?
@@ -68,6 +71,7 @@ struct TokenOptions: ParsableArguments {
         if let size = bytesPerSecond.flatMap(ByteSize.init) {
             body.add("bytes_per_second", size.bytes)
         }
+        if let workPerSecond { body.add("work_per_second", workPerSecond) }
         if let streams { body.add("streams", streams) }
         if audit { body.add("audit", true) }
         return body

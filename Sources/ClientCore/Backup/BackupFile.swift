@@ -1,11 +1,21 @@
 /// A backup that a command reads: a file, a pipe, or standard input.
 package import API
-internal import Base
+package import Base
 internal import Glibc
 internal import Settings
 internal import Terminal
 
-package final class BackupFile {
+/// The bytes of a backup that a restore sends.
+package protocol BackupSource: AnyObject {
+    var name: String { get }
+    /// The next bytes; nil at the end.
+    func nextPiece() throws(CommandFailure) -> Bytes?
+    func isReadable(before deadline: ContinuousClock.Instant) -> Bool
+    func rewind() throws(CommandFailure)
+    func progress(_ verb: String, _ done: Int) -> String
+}
+
+package final class BackupFile: BackupSource {
     package let path: String
     /// The size of a plain file, which can be read more than once; nil for a pipe.
     package let byteCount: Int?
@@ -42,8 +52,7 @@ package final class BackupFile {
         path == "-" ? "standard input" : TextTable.printable(path)
     }
 
-    /// The next bytes; nil at the end.
-    func nextPiece() throws(CommandFailure) -> Bytes? {
+    package func nextPiece() throws(CommandFailure) -> Bytes? {
         var piece = Bytes(repeating: 0, count: Self.pieceBytes)
         while true {
             let count = read(descriptor, &piece, piece.count)

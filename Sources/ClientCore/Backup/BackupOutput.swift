@@ -8,7 +8,7 @@ internal import Terminal
 /// The unfinished file, which the handler of a signal removes. It is set before that is installed.
 nonisolated(unsafe) private var unfinished: UnsafeMutablePointer<CChar>?
 
-package final class BackupOutput {
+package final class BackupOutput: BackupSink {
     private let file: OutputFile
     private let descriptor: Int32
     /// The temporary name and the final one; nil for a pipe or a device.
@@ -48,6 +48,8 @@ package final class BackupOutput {
             }
         }
     }
+
+    package var showsProgress: Bool { true }
 
     package func write(_ bytes: Bytes) throws(CommandFailure) {
         guard writeAll(bytes, to: descriptor) else { throw failure() }

@@ -3,11 +3,19 @@
 /// A backup writes a block only when its checksum has arrived. After a failure it asks any node for
 /// the rest behind that block, so its output is one valid file, also in a pipe.
 package import API
-internal import Base
+package import Base
 internal import HTTPCore
 internal import MartletClient
 internal import Settings
 internal import Terminal
+
+/// Where a `Download` writes.
+package protocol BackupSink: AnyObject {
+    var showsProgress: Bool { get }
+    /// After a failure that may pass, the download goes on behind these bytes, so the sink has to
+    /// keep them.
+    func write(_ bytes: Bytes) async throws(CommandFailure)
+}
 
 package struct Download {
     private let server: NodeClient
@@ -15,18 +23,19 @@ package struct Download {
     private var query: [String]
     /// The file that this one has to follow.
     private let base: (file: BackupFile, header: BackupHeader)?
-    private let output: BackupOutput
+    private let output: any BackupSink
     private var reader = BackupReader(readsEntries: false)
-    private var line = ProgressLine()
+    private var line: ProgressLine
 
     package init(
         server: NodeClient, query: [String], base: (file: BackupFile, header: BackupHeader)?,
-        output: BackupOutput
+        output: any BackupSink
     ) {
         self.server = server
         self.query = query
         self.base = base
         self.output = output
+        line = ProgressLine(isWanted: output.showsProgress)
     }
 
     package mutating func run() async throws(CommandFailure) -> BackupReader.Progress {
@@ -61,7 +70,7 @@ package struct Download {
             let count = reader.checked.byteCount - before
             if count > 0 {
                 if before == 0 { try checkChain() }
-                try output.write(Bytes(unwritten[..<count]))
+                try await output.write(Bytes(unwritten[..<count]))
                 unwritten.removeFirst(count)
                 failover.noteProgress()
                 let size = ByteSize(bytes: reader.checked.byteCount)

@@ -5,7 +5,7 @@
 package import Base
 
 package struct SteadyInput {
-    private let file: BackupFile
+    private let file: any BackupSource
     private var held = Bytes()
     private var isAtEnd = false
 
@@ -14,7 +14,7 @@ package struct SteadyInput {
     private static let heldBytes = 1_024
 
     /// Waits for the first bytes, without a limit: the producer may ask for a passphrase.
-    package init(_ file: BackupFile) throws(CommandFailure) {
+    package init(_ file: any BackupSource) throws(CommandFailure) {
         self.file = file
         while held.count <= Self.heldBytes, !isAtEnd { try read() }
     }

@@ -8,10 +8,11 @@ package import Terminal
 package enum AnswerValue {
     case text(Bytes)
     case number(UInt64)
+    case fraction(Double)
     case boolean(Bool)
     case list([AnswerValue])
     case object([AnswerMember])
-    /// A negative or fractional number, or null in a list. No command reads these.
+    /// A negative integer, or null in a list. No command reads these.
     case other
 
     var isEmptyList: Bool { if case .list(let items) = self { items.isEmpty } else { false } }
@@ -59,7 +60,9 @@ package struct AnswerObject {
     private static func read(_ value: JSONValue) throws(Problem) -> AnswerValue {
         switch value.kind {
         case .string: return value.text.map { .text(Bytes($0)) } ?? .other
-        case .integer, .fraction: return value.unsigned.map { .number($0) } ?? .other
+        case .integer, .fraction:
+            return value.unsigned.map { .number($0) } ?? value.fraction.map { .fraction($0) }
+                ?? .other
         case .boolean: return value.boolean.map { .boolean($0) } ?? .other
         case .object: return .object(try members(value))
         case .array:
@@ -74,6 +77,14 @@ package struct AnswerObject {
 
     package func number(_ name: String) -> UInt64? {
         if case .number(let number)? = self[name] { number } else { nil }
+    }
+
+    package func real(_ name: String) -> Double? {
+        if case .fraction(let value)? = self[name] {
+            value
+        } else {
+            number(name).map { Double($0) }
+        }
     }
 
     package func flag(_ name: String) -> Bool? {
@@ -108,7 +119,7 @@ package struct AnswerObject {
                 object.addRaw(member.name, String(decoding: bytes, as: UTF8.self))
             case .text(let bytes): object.add(member.name, String(decoding: bytes, as: UTF8.self))
             case .boolean(let flag): object.add(member.name, flag)
-            case .number, .list, .object, .other: break
+            case .number, .fraction, .list, .object, .other: break
             }
         }
         return object

@@ -2,7 +2,9 @@
 ///
 /// Only nodes require this file. Clients treat it as empty if it is missing or unreadable, for
 /// example because it belongs to the service's user.
+internal import Glibc
 internal import Settings
+internal import Terminal
 
 enum ClientFile {
     private static let content: Result<SettingsFile?, SettingsError> = {
@@ -19,6 +21,19 @@ enum ClientFile {
         if let text = environmentVariables()[setting.variable] { return text }
         guard case .success(let file?) = content else { return nil }
         return setting.text(in: file)
+    }
+
+    /// Fails if the file exists, and cannot be read or parsed.
+    static func requireReadable() throws(CommandFailure) {
+        if case .failure(let error) = content {
+            throw CommandFailure(.settings(error), format: .text)
+        }
+        guard let path = environmentVariables()["MARTLET_CONFIG"], access(path, R_OK) != 0,
+            case let error = SystemError.last, error.number != ENOENT
+        else { return }
+        throw CommandFailure(
+            .configuration, "input_unreadable", "\(path): \(error.reason)",
+            advice: "ls -l \(shellQuoted(path))   # or unset MARTLET_CONFIG")
     }
 
     /// Fails if the file cannot be parsed, because it may name another node than the default.

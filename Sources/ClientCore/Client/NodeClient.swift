@@ -94,7 +94,7 @@ package struct NodeClient {
 
     /// What a request changes. It determines the advice after a lost response.
     package enum Change {
-        case nothing, key, stores, regions, tokens
+        case nothing, key, stores, regions, tokens, quotas
         /// A write whose command gives its own advice. Like all writes it goes to one node only.
         case unnamed
     }
@@ -248,6 +248,8 @@ package struct NodeClient {
             return ended("outcome_unknown", .outcomeUnknown, regionsAdvice)
         case _ where changes == .tokens:
             return ended("outcome_unknown", .outcomeUnknown, tokensAdvice)
+        case _ where changes == .quotas:
+            return ended("outcome_unknown", .outcomeUnknown, quotasAdvice)
         case .responseTimedOut: return ended("timeout", .tryAgain, "--timeout 60s")
         default: return ended("unreachable", .unreachable, "curl -v \(client.origin)/livez")
         }
@@ -274,6 +276,8 @@ package struct NodeClient {
     package var storesAdvice: String { command("stores", because: "before asking again") }
 
     var tokensAdvice: String { command("token list", because: "shows the tokens") }
+
+    var quotasAdvice: String { command("quota list", because: "shows the quotas") }
 
     package var hasToken: Bool { rules.token.path != nil }
 

@@ -103,11 +103,14 @@ package struct ServerProblem {
         case .outcomeUnknown where changes == .stores: server.storesAdvice
         case .outcomeUnknown where changes == .regions, .regionNotFound: server.regionsAdvice
         case .outcomeUnknown where changes == .tokens, .tokenNotFound: server.tokensAdvice
+        case .outcomeUnknown where changes == .quotas, .quotaNotFound, .quotaExceeded:
+            server.quotasAdvice
         case .unauthenticated:
             server.hasToken
                 ? "martlet token rotate NAME   # by an admin; without one: martlet token recover"
                 : "--token-file FILE   # or MARTLET_TOKEN_FILE"
         case .permissionDenied: server.command("token show", because: "shows this token's rights")
+        case .requestNotFound: server.command("requests", because: "lists the ids")
         case .lastAdmin: server.command("token create NAME --role admin", because: "first")
         case .storeNotFound: server.command("stores", because: "lists the store numbers")
         case .storeLeads:
@@ -144,8 +147,9 @@ package struct ServerProblem {
     /// - Parameter status: the HTTP status, which also classifies codes of newer nodes.
     static func exitStatus(of code: String, status: Int) -> ExitStatus {
         switch ProblemCode(rawValue: code) {
-        case .keyNotFound, .tokenNotFound, .preconditionFailed, .patchFailed: .no
-        case .diskFull: .disk
+        case .keyNotFound, .tokenNotFound, .requestNotFound, .preconditionFailed, .patchFailed: .no
+        case .quotaNotFound: .no
+        case .diskFull, .quotaExceeded: .disk
         case .outcomeUnknown: .outcomeUnknown
         case .changeInProgress, .notLeader: .tryAgain
         default:

@@ -28,6 +28,12 @@ package struct TokenFileOptions: ParsableArguments {
 
     package init() {}
 
+    /// Names a file that the caller has read itself.
+    package mutating func use(_ secret: String, from path: String) {
+        tokenFile = path
+        Self.known.withLock { $0 = secret }
+    }
+
     /// The value of the `Authorization` field; nil without a file.
     package func authorization() throws(CommandFailure) -> String? {
         guard let path else { return nil }

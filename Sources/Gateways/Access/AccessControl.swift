@@ -65,6 +65,19 @@ package struct AccessControl: Sendable {
 
     // MARK: New requests
 
+    // These two are `mutating` only so that a node without tokens does not copy this value.
+
+    @inline(__always)
+    mutating func hasTokens() -> Bool { state != nil }
+
+    @inline(__always)
+    mutating func permit(_ routed: Routed, _ context: ExchangeContext, at now: Now) throws(Problem)
+        -> Permitted
+    {
+        guard hasTokens() else { return Permitted(routed, context) }
+        return try check(routed, context, at: now)
+    }
+
     /// The token of a request; nil if it needs none. A route without a need ignores a wrong one.
     // Hot path: every request.
     @inline(__always)
@@ -118,7 +131,8 @@ package struct AccessControl: Sendable {
     ) throws(Problem) {
         guard let (isEnforced, outdatedAt) = state else { return }
         let need = context.route.need(context.method)
-        if outdatedAt <= now, !need.outlastsCopy, rules.copiesGrowOld, let copy,
+        if outdatedAt <= now, !context.route.outlastsCopy(context.method), rules.copiesGrowOld,
+            let copy,
             !copy.isYounger(thanMilliseconds: staleness(), at: now)
         {
             throw copy.outdated(at: now)

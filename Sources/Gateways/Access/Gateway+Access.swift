@@ -13,14 +13,23 @@ extension Gateway {
     @inline(__always)
     mutating func admit(
         _ routed: Routed, _ context: consuming ExchangeContext, from sender: Sender,
-        bodyBytes: Int, at now: Now, into effects: inout Effects
+        _ headers: RequestHeaders, at now: Now, into effects: inout Effects
     ) -> Permitted? {
         var context = consume context
+        noteTime(now)
         do throws(Problem) {
-            context.caller = try access.caller(sender, of: context.route, context.method, at: now)
-            let permitted = try access.check(routed, context, at: now)
-            if context.caller != nil { try count(permitted, bodyBytes: bodyBytes, at: now.instant) }
-            if context.caller != nil || context.route == .token {
+            if access.hasTokens() {
+                context.caller = try access.caller(
+                    sender, of: context.route, context.method, at: now)
+            }
+            openRecord(of: &context, from: sender, headers)
+            let permitted = try access.permit(routed, context, at: now)
+            if context.caller != nil {
+                try count(permitted, bodyBytes: context.bodyBytes, at: now.instant)
+            }
+            if context.caller != nil || context.route == .token
+                || context.route.isRecorded(context.method)
+            {
                 audit(permitted, from: sender, into: &effects)
             }
             if context.route != .rawValue, context.route != .value,
@@ -28,8 +37,10 @@ extension Gateway {
             {
                 remember(operation, context)
             }
+            sample(context.bill, headers)
             return permitted
         } catch {
+            if !context.bill.hasClient { openRecord(of: &context, from: sender, headers) }
             let isDenied = error.code == .unauthenticated || error.code == .permissionDenied
             if isDenied || context.caller?.terms.isAudited == true {
                 effects.append(.access(.audit(context.exchange, context.note(from: sender))))
@@ -48,6 +59,7 @@ extension Gateway {
         guard let token = context.caller, token.terms.isLimited,
             context.route.need(context.method) != .nothing
         else { return }
+        if context.bill.isLimited { try checkWork(of: token, on: context.route, at: now) }
         guard case .success(let operation) = permitted.routed.result else {
             return try meter.admit(token, weight: 1, byteCount: bodyBytes, at: now)
         }
@@ -56,7 +68,7 @@ extension Gateway {
         try meter.open(context.exchange, of: token, isOpen: isOpen, at: now)
     }
 
-    /// A change of a token is written to the log also before requests need a token.
+    /// Changes by operators are recorded also before requests need a token.
     private func audit(
         _ permitted: borrowing Permitted, from sender: Sender, into effects: inout Effects
     ) {
@@ -67,8 +79,8 @@ extension Gateway {
         }
         var note = context.note(from: sender)
         note.isAdmitted = true
-        if case .success(.tokens(.change(let change), _)) = permitted.routed.result {
-            note.subject = change.name
+        if case .success(let operation) = permitted.routed.result {
+            note.subject = operation.subject
         }
         effects.append(.access(.audit(context.exchange, note)))
     }
@@ -76,6 +88,7 @@ extension Gateway {
     private mutating func remember(_ operation: Operation, _ context: ExchangeContext) {
         if access.remembersMany { access.forgetStreams(unless: isOpen) }
         access.remember(operation, context)
+        noteLasting(operation, context.bill)
     }
 
     /// Whether a response has not ended.
@@ -108,7 +121,9 @@ extension Gateway {
 
     // MARK: Changes of the tokens
 
-    var accessDeadline: Instant { min(access.nextDeadline, meter.nextDeadline) }
+    var accessDeadline: Instant {
+        min(min(access.nextDeadline, meter.nextDeadline), throttle.nextDeadline)
+    }
 
     mutating func receive(
         _ notice: AccessNotice, fromCore core: Int, at now: Now, into effects: inout Effects
@@ -120,6 +135,7 @@ extension Gateway {
             meter.tidy(isOpen: isOpen, at: now.instant)
             guard access.adopt(copy) else { break }
             endForbidden(at: now, into: &effects)
+            throttle.follow(copy.table, at: now.instant)
             endOpenOfChangedTokens(at: now, into: &effects)
             tellAccess(.adopted(revision: copy.table.revision), into: &effects)
         case .answer(let ticket, let answer): finishChange(ticket, answer, at: now, into: &effects)
@@ -161,7 +177,7 @@ extension Gateway {
         }
     }
 
-    private mutating func end(
+    mutating func end(
         stream exchange: ExchangeID, with problem: Problem, at now: Now, into effects: inout Effects
     ) {
         guard watches[exchange] == nil else {
@@ -182,7 +198,7 @@ extension ExchangeContext {
 
 extension TokenTerms {
     fileprivate var isLimited: Bool {
-        requestsPerSecond != nil || bytesPerSecond != nil || streams != nil
+        requestsPerSecond != nil || bytesPerSecond != nil || workPerSecond != nil || streams != nil
     }
 }
 

@@ -26,6 +26,11 @@ extension Gateway {
             if let problem = health.problemOfOutsider {
                 return refuse(context, problem, at: now, into: &effects)
             }
+            // The leader of region 1 checks all stores, unless it is outdated itself.
+            if change.limitsWork, let store = routing.levels.store(below: .zones) {
+                let problem = TokenAnswer.Refusal.storeOutdated.problem(of: change.name, store)
+                return refuse(context, problem, at: now, into: &effects)
+            }
             let question = TokenQuestion(change: change, pretty: pretty)
             let ticket = askHost(.token(question), context, within: timeout, at: now)
             return effects.append(.access(.draw(ticket)))
@@ -169,8 +174,9 @@ extension TokenAnswer.Refusal {
         case .storeOutdated:
             return Problem(
                 .storeOutdated,
-                "Store \(store) runs an earlier version of Martlet, which does not check tokens. "
-                    + "Nothing was done. Upgrade that node, then repeat the request.")
+                "Store \(store) runs an earlier version of Martlet, which does not check tokens "
+                    + "or their work. Nothing was done. Upgrade that node, then repeat the request."
+            )
         }
     }
 }

@@ -96,7 +96,7 @@ extension Gateway {
             backups.put(job)
             return failJob(client, error, failure: outcome.failure, at: now, into: &effects)
         }
-        if case .backup(let run, _) = job.work, !run.isResumed,
+        if case .backup(let run, _) = job.work, !run.isResumed, run.holdsVersion,
             case .transaction(let found) = outcome,
             case .settings? = found.results.first
         {
@@ -188,7 +188,7 @@ extension Gateway {
             return
         }
         let head = Response.headOfBackup(requestID: job.context.requestID)
-        streams.begin(client, with: head, at: now.instant, into: &effects)
+        beginStream(client, with: head, at: now.instant, into: &effects)
         guard job.context.method == .head else { return }
         backups.end(client)
         endStream(client, with: .end, into: &effects)
@@ -210,7 +210,9 @@ extension Gateway {
         case .complete(let line)?:
             backups.end(client)
             backups.lastSuccess = now.wall
-            report(VersionUse(.scanEnds, of: run.version), at: now, into: &effects)
+            if run.holdsVersion {
+                report(VersionUse(.scanEnds, of: run.version), at: now, into: &effects)
+            }
             streams.send(line, on: client, into: &effects)
             endStream(client, with: .end, into: &effects)
         }
@@ -251,12 +253,12 @@ extension Gateway {
 
     /// Ends a job whose client has left. A stream that has begun ends like any other.
     mutating func cancelJob(_ client: ExchangeID, into effects: inout Effects) {
-        guard !backups.isEmpty, endEarly(client) != nil, streams[client]?.begunAt == nil else {
+        guard !backups.isEmpty, let job = endEarly(client), streams[client]?.begunAt == nil else {
             return
         }
         _ = streams.close(client)
         counters.cancelled += 1
-        effects.append(.released(client))
+        release(job.context, into: &effects)
     }
 
     /// Ends all jobs, because a stopping node would wait for them without a limit.

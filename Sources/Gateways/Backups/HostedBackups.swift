@@ -25,8 +25,11 @@ struct HostedBackups: Sendable {
     private(set) var exchanges: [ExchangeID] = []
     /// When the last line of a backup was sent.
     var lastSuccess = WallTime(milliseconds: 0)
+    /// The newest moment that an archive has reported as restorable.
+    var archivedThrough = WallTime(milliseconds: 0)
 
     var isEmpty: Bool { exchanges.isEmpty }
+    var contexts: [ExchangeContext] { exchanges.compactMap { jobs[$0]?.context } }
 
     func isBackup(_ exchange: ExchangeID) -> Bool {
         if !isEmpty, case .backup? = jobs[exchange]?.work { true } else { false }

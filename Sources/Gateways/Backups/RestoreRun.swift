@@ -369,6 +369,8 @@ extension Problem {
             self.init(.noLeader, "A region has no leader; GET /v1/stores shows the stores.")
         case .deadlineExceeded, .locked:
             self.init(.deadlineExceeded, "A region has not answered within the request timeout.")
+        case .quotaExceeded(let name):
+            self.init(.quotaExceeded, "The quota \(name) is exceeded. Raise it, or remove it.")
         case .diskFull:
             self.init(.diskFull, "A disk is full. Enlarge it, or delete keys outside the range.")
         default: self.init(refusal)

@@ -17,12 +17,14 @@ extension Gateway {
             return answerCommit(exchange, .refused(.rangeTooLarge), at: now, into: &effects)
         }
         if routing.isActive, awaitsLookup(exchange, at: now, into: &effects) { return }
+        if throttles(coordinated: exchange, plan, at: now.instant) { return }
         // The parts of several large transactions would share log entries that stall the event
         // loop. The waiting ones hold no locks, so the running one never waits for them.
         let isLarge = plan.byteCount / Limits.partsInFlight > commitLimits.bytes
         guard
             let (handle, mustWait) = commits.admit(
-                TwoPhaseCommit(plan), of: exchange, until: deadline, isQueued: isLarge)
+                TwoPhaseCommit(plan, storesResults: routing.allowsAsyncOutcomes), of: exchange,
+                until: deadline, isQueued: isLarge)
         else {
             counters.commits.overloads += 1
             let refusal = Refusal.overloaded(resource: .commits)
@@ -31,6 +33,7 @@ extension Gateway {
         requests[exchange]?.worker = .commit(handle)
         guard !mustWait else { return }
         let start = plan.isSmall ? spare.take(at: now.instant) : nil
+        if plan.isSmall, routing.leader(of: .first) != .here { spare.keepFresh(at: now.instant) }
         stepCommit(handle, start.map { rules.start(at: $0) } ?? .started, at: now, into: &effects)
     }
 
@@ -70,6 +73,9 @@ extension Gateway {
             case .withdrawSteps: deliveries.withdrawAll(of: .commit(handle), into: &effects)
             case .answer(let outcome):
                 if isAsync { counters.commits.asyncCommits += 1 }
+                if let owner = requests[exchange]?.owner {
+                    open.hosted[owner.transaction]?.work.commitFreesLocks = isAsync
+                }
                 answerCommit(exchange, outcome, at: now, into: &effects)
             }
         }
@@ -82,6 +88,7 @@ extension Gateway {
         _ handle: CommandExchange.Handle, _ outcome: Outcome, at now: Now,
         into effects: inout Effects
     ) {
+        throttle.endCoordinated(handle, at: now.instant)
         guard let run = requests[handle]?.run else { return }
         requests[handle]?.worker = nil
         // A region has split inside a part. Nothing was committed, and the parts are cut anew.
@@ -154,6 +161,7 @@ extension Coordinators<TwoPhaseCommit>.Hosted {
         if case .answered = event { stepCount -= 1 }
         work.step(event, at: now, into: &effects)
         rules.keepRevisions(in: &effects, of: &work, at: now)
+        rules.recordFailures(in: &effects, after: event)
         effects.removeAll { effect in
             if case .send = effect { stepCount += 1 }
             // A withdrawal searches all parcels, so it is left out if it would find none.

@@ -11,10 +11,12 @@ extension Gateway {
         into effects: inout Effects
     ) {
         guard let deadline = requests[exchange]?.deadline else { return }
+        if throttles(coordinated: exchange, nil, at: now.instant) { return }
         let deletion = CrossRegionDeletion(range)
         guard let (handle, _) = deletions.admit(deletion, of: exchange, until: deadline) else {
             counters.commits.overloads += 1
             let refusal = Refusal.overloaded(resource: .rangeDeletes)
+            throttle.endCoordinated(exchange, at: now.instant)
             return proceed(exchange, coordinated: .refused(refusal), at: now, into: &effects)
         }
         requests[exchange]?.worker = .deletion(handle)
@@ -49,7 +51,9 @@ extension Gateway {
                 if step.action.isPrepare { deadline = max(deadline, client) }
                 send(.rangeDeletion(step), for: .deletion(handle), until: deadline, into: &effects)
             case .answer(let outcome):
-                if let exchange { proceed(exchange, coordinated: outcome, at: now, into: &effects) }
+                guard let exchange else { continue }
+                throttle.endCoordinated(exchange, at: now.instant)
+                proceed(exchange, coordinated: outcome, at: now, into: &effects)
             }
         }
     }

@@ -9,7 +9,7 @@ internal import Transactions
 extension Gateway {
     mutating func askOracle(_ call: OracleCall, at now: Now, into effects: inout Effects) {
         if !oracleCalls.add(call, at: now.instant) { answer(call, into: &effects) }
-        sendOracleCalls(into: &effects)
+        sendOracleCalls(at: now, into: &effects)
     }
 
     /// If the end of a scan does not reach region 1, its hold lasts for the whole time. If the
@@ -19,9 +19,19 @@ extension Gateway {
         askOracle(OracleCall(region: .first, number: 0, request: request), at: now, into: &effects)
     }
 
-    private mutating func sendOracleCalls(into effects: inout Effects) {
-        guard let (request, deadline) = oracleCalls.nextRequest() else { return }
-        send(.commitStep(.grant(request)), for: .leaders, until: deadline, into: &effects)
+    private mutating func sendOracleCalls(at now: Now, into effects: inout Effects) {
+        guard let (request, number, deadline) = oracleCalls.nextRequest(at: now.instant) else {
+            return
+        }
+        send(.commitStep(.grant(request)), for: .leaders(number), until: deadline, into: &effects)
+    }
+
+    mutating func requestDueTimestamps(at now: Now, into effects: inout Effects) {
+        sendOracleCalls(at: now, into: &effects)
+        guard let step = spare.takeRenewal(at: now.instant) else { return }
+        send(
+            .commitStep(step), for: .spare, until: now.instant + Limits.spareTimestampsLast,
+            into: &effects)
     }
 
     private func answer(_ call: OracleCall, into effects: inout Effects) {
@@ -30,13 +40,14 @@ extension Gateway {
         effects.append(.send(Envelope(from: address, to: leader, body: .oracle(call))))
     }
 
-    mutating func finishOracleCalls(with outcome: Outcome, at now: Now, into effects: inout Effects)
-    {
+    mutating func finishOracleCalls(
+        _ number: UInt64, with outcome: Outcome, at now: Now, into effects: inout Effects
+    ) {
         var grant: TimestampGrant?
         if case .commitStep(.granted(let granted)) = outcome { grant = granted }
-        for call in oracleCalls.finish(with: grant, at: now.instant) {
+        for call in oracleCalls.finish(number, with: grant, at: now.instant) {
             answer(call, into: &effects)
         }
-        sendOracleCalls(into: &effects)
+        sendOracleCalls(at: now, into: &effects)
     }
 }

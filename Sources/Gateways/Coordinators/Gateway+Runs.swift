@@ -29,7 +29,9 @@ extension Gateway {
             proceed(handle, with: [refusal], at: now, into: &effects)
         } else {
             chooseReplicas(across: run, of: handle)
-            let hosted = runs.begin(run, of: handle, rule: requests[handle]?.reads.rule)
+            let options = rules.optionsOfReads(hasOracle: routing.leader(of: .first) == .here)
+            let hosted = runs.begin(
+                run, of: handle, rule: requests[handle]?.reads.rule, options: options)
             requests[handle]?.worker = .run(hosted)
             continueRun(hosted, at: now, into: &effects)
         }
@@ -41,7 +43,7 @@ extension Gateway {
         into effects: inout Effects
     ) {
         guard let handle = ended.parent, let whole = runs.exchange(of: handle) else {
-            return invariant(false, "a run outlives its parts")
+            return invariant(!ended.request.commands[0].isWrite, "a run outlives its writes")
         }
         if let served = ended.reads.served {
             let region = ended.spansRegions ? nil : ended.region
@@ -79,6 +81,9 @@ extension Gateway {
             sendOrDefer(exchange.run, of: added, at: now, into: &effects)
         }
         guard let run = runs.conclude(handle) else { return }
+        for part in run.unneeded where requests[part]?.isExpired == false {
+            giveUp(part, at: now, into: &effects)
+        }
         proceed(
             run.exchange, with: run.outcomes, endsRequest: run.endsRequest, at: now, into: &effects)
     }

@@ -4,7 +4,7 @@
 ///
 /// Each part is an exchange of its own, which reports to its run and not to a client. So a part
 /// waits for a leader, follows a detour and expires like any other request. A run ends only after
-/// all of its parts, even if it is abandoned.
+/// all of its parts, even if it is abandoned. Only a full page leaves parts behind.
 internal import Base
 package import Commands
 package import Coordination
@@ -38,6 +38,8 @@ package struct HostedRuns: Sendable {
         package let outcomes: [Outcome]
         /// Whether a write may still be applied, so that no later run may be sent.
         package let endsRequest: Bool
+        /// The parts in flight, whose outcomes are not needed.
+        let unneeded: [CommandExchange.Handle]
     }
 
     private var hosted = Slab<HostedRun>()
@@ -51,11 +53,12 @@ package struct HostedRuns: Sendable {
     }
 
     package mutating func begin(
-        _ run: [Command], of exchange: CommandExchange.Handle, rule: ReadRule? = nil
+        _ run: [Command], of exchange: CommandExchange.Handle, rule: ReadRule? = nil,
+        options: CrossRegionRun.ReadOptions = .init()
     ) -> HostedRun.Handle {
         let hasGroups = run[0].hasGroups
         if hasGroups { groupingCount += 1 }
-        let coordinator = CrossRegionRun(run, rule: rule)
+        let coordinator = CrossRegionRun(run, rule: rule, options: options)
         return hosted.insert(
             HostedRun(coordinator: coordinator, exchange: exchange, hasGroups: hasGroups))
     }
@@ -105,7 +108,9 @@ package struct HostedRuns: Sendable {
         guard let outcomes = hosted[handle]?.coordinator.outcomes, let run = hosted.remove(handle)
         else { return nil }
         if run.hasGroups { groupingCount -= 1 }
-        return Conclusion(exchange: run.exchange, outcomes: outcomes, endsRequest: run.endsRequest)
+        return Conclusion(
+            exchange: run.exchange, outcomes: outcomes, endsRequest: run.endsRequest,
+            unneeded: run.parts.map(\.exchange))
     }
 }
 

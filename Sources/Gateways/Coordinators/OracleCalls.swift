@@ -1,5 +1,6 @@
-/// Joins the requests of the local leaders for timestamps, so that region 1 has one request in
-/// flight from each gateway instead of one from each region.
+/// Joins the requests of the local leaders for timestamps, so that region 1 has few requests in
+/// flight from each gateway instead of one from each region. Calls wait for the request in flight,
+/// but on a slow link another one leaves after `Limits.batchingWait`.
 ///
 /// A call gets only timestamps of a request that was sent after it arrived. History that this
 /// prevents: (1) region 1 grants 50 to 60, and the reply is delayed, (2) a write commits at 70
@@ -16,44 +17,61 @@ package import Transactions
 package struct OracleCalls: Sendable {
     private struct Waiting: Sendable {
         var call: OracleCall
-        let deadline: Instant
+        let cameAt: Instant
+
+        var deadline: Instant { cameAt + Limits.leaderWait }
     }
 
     private let rules: GatewayRules
     /// Oldest first.
     private var waiting: Deque<Waiting> = []
-    /// The calls of the request in flight, in the order of their timestamps.
-    private var asked: [Waiting] = []
+    /// The requests in flight, each with its calls in the order of their timestamps.
+    private var inFlight: [(number: UInt64, calls: [Waiting])] = []
+    private var lastNumber: UInt64 = 0
 
     package init(mutations: Mutations = Mutations()) { rules = GatewayRules(mutations: mutations) }
 
     /// - Returns: false if too many calls wait.
     package mutating func add(_ call: OracleCall, at now: Instant) -> Bool {
         guard waiting.count < Limits.regionsPerStore else { return false }
-        waiting.append(Waiting(call: call, deadline: now + Limits.leaderWait))
+        waiting.append(Waiting(call: call, cameAt: now))
         return true
     }
 
-    /// The request for the calls that wait; nil if none does, or if a request is in flight.
-    package mutating func nextRequest() -> (request: TimestampRequest, deadline: Instant)? {
-        guard asked.isEmpty, let first = waiting.popFirst() else { return nil }
+    /// When the next request is due.
+    package var deadline: Instant {
+        guard inFlight.count < Limits.grantsInFlight, let first = waiting.first?.cameAt else {
+            return .distantFuture
+        }
+        return inFlight.isEmpty ? first : first + Limits.batchingWait
+    }
+
+    /// The request for the calls that wait, if one is due.
+    package mutating func nextRequest(at now: Instant) -> (
+        request: TimestampRequest, number: UInt64, deadline: Instant
+    )? {
+        guard deadline <= now, let first = waiting.popFirst() else { return nil }
         var request = first.call.request
-        asked = [first]
+        var asked = [first]
         while let next = waiting.first, request.join(next.call.request) {
             asked.append(waiting.removeFirst())
         }
         request.writes = request.writes.map {
             NamedRanges.covering($0, limit: Limits.rangesPerMessage)
         }
-        return (request, first.deadline)
+        lastNumber += 1
+        inFlight.append((lastNumber, asked))
+        return (request, lastNumber, first.deadline)
     }
 
-    /// Ends the request in flight. If its time is over, the younger calls wait for the next one.
+    /// Ends a request in flight. If its time is over, the younger calls wait for the next one.
     /// - Parameter grant: nil if region 1 has not granted the request.
     /// - Returns: the calls to answer, each with its share of the grant.
-    package mutating func finish(with grant: TimestampGrant?, at now: Instant) -> [OracleCall] {
-        var ended = asked
-        asked = []
+    package mutating func finish(_ number: UInt64, with grant: TimestampGrant?, at now: Instant)
+        -> [OracleCall]
+    {
+        guard let place = rules.place(ofRequest: number, among: inFlight) else { return [] }
+        var ended = inFlight.remove(at: place).calls
         guard var grant else {
             if let oldest = ended.first, oldest.deadline <= now {
                 waiting.prepend(contentsOf: ended.filter { $0.deadline > now })
@@ -79,6 +97,7 @@ extension TimestampRequest {
             holds.count + other.holds.count <= Limits.timestampsPerGrant
         else { return false }
         count += other.count
+        isBackground = isBackground && other.isBackground
         holds += other.holds
         writes?.append(contentsOf: other.writes ?? [.all])
         return true

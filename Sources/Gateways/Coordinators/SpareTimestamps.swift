@@ -6,7 +6,8 @@
 /// `TwoPhaseCommit` allows for.
 ///
 /// A transaction that finds no spare one asks for many. Like a leader it asks for a grant, which
-/// seldom waits for a log entry of region 1, and it does so for its commit timestamp too.
+/// seldom waits for a log entry of region 1, and it does so for its commit timestamp too. If region
+/// 1 is led elsewhere, the gateway renews its timestamps in advance while it has commits.
 package import Base
 internal import Commands
 package import Coordination
@@ -24,7 +25,28 @@ package struct SpareTimestamps: Sendable {
     private var spare: Range<UInt64> = 0..<0
     private var usedUntil = Instant.origin
 
+    private var wantedUntil = Instant.origin
+    /// When the next renewal is due.
+    package private(set) var deadline = Instant.distantFuture
+
     package init() {}
+
+    /// A commit has begun for which a request to region 1 would be a round trip.
+    package mutating func keepFresh(at now: Instant) {
+        wantedUntil = now + Limits.timestampDemandLasts
+        let isHalfUsed = spare.count == Limits.spareTimestamps / 2
+        deadline = min(deadline, isHalfUsed ? now : now + Limits.spareTimestampsLast / 2)
+    }
+
+    package mutating func takeRenewal(at now: Instant) -> CommitStep? {
+        guard deadline <= now else { return nil }
+        deadline = .distantFuture
+        guard now < wantedUntil else { return nil }
+        deadline = now + Limits.spareTimestampsLast / 2
+        var request = TimestampRequest(count: Limits.spareTimestamps, holds: [], writes: [])
+        request.isBackground = true
+        return .grant(request)
+    }
 
     package mutating func take(at now: Instant) -> Timestamp? {
         guard now < usedUntil else { return nil }

@@ -65,6 +65,40 @@ struct GatewayRules: Sendable {
         return asked + later
     }
 
+    /// A grant belongs to its own request, although others are in flight.
+    func place<Calls>(ofRequest number: UInt64, among requests: [(number: UInt64, calls: Calls)])
+        -> Int?
+    {
+        mutations.has(.grantServesLaterRequest)
+            ? requests.indices.last : requests.firstIndex { $0.number == number }
+    }
+
+    /// A failure is reported only after the primary part has recorded it.
+    @inline(__always)
+    func recordFailures(
+        in effects: inout [TwoPhaseCommit.Effect], after event: TwoPhaseCommit.Event
+    ) {
+        if mutations.has(.conflictOvertakesPrimary),
+            case .answered(_, .commitStep(.prepared(let part))) = event,
+            !part.outcome.conflicts.isEmpty
+        {
+            effects.append(
+                .answer(.transaction(TransactionOutcome(conflicts: part.outcome.conflicts))))
+        }
+        if mutations.has(.failureIsNotRecorded),
+            case .send(.finish(let id, .failed(let version), _))? = effects.last
+        {
+            effects[effects.count - 1] = .send(.finish(id, .failed(version), outcome: []))
+        }
+    }
+
+    func optionsOfReads(hasOracle: Bool) -> CrossRegionRun.ReadOptions {
+        var options = CrossRegionRun.ReadOptions(hasOracle: hasOracle)
+        options.checksNamedVersions = !mutations.has(.namedVersionIsIssued)
+        options.joinsInOrder = !mutations.has(.piecesJoinAsTheyArrive)
+        return options
+    }
+
     /// The timestamps of the next call follow those of this one.
     func timestampsTaken(by call: OracleCall) -> UInt64 {
         mutations.has(.joinedCallsShareTimestamps) ? 0 : UInt64(call.request.count)
@@ -99,6 +133,7 @@ struct GatewayRules: Sendable {
     }
 
     var watchesSkipOwnVersions: Bool { !mutations.has(.mergedWatchRepeats) }
+    var archivesKeepToOneHistory: Bool { !mutations.has(.archiveJoinsHistories) }
 
     /// A commit checks each key from its first read, whether it has a lock or not.
     func checkingAllReads(_ commit: consuming Transaction) -> Transaction {
@@ -108,7 +143,7 @@ struct GatewayRules: Sendable {
         }
         if mutations.has(.lockedReadsAreTrusted) {
             commit.hold = KeyHold(
-                hold.purpose, hold.keys.map { LockedKey($0.key) }, by: hold.holder)
+                hold.purpose, hold.keys.map { LockedKey($0.key, $0.mode) }, by: hold.holder)
         }
         return commit
     }

@@ -22,6 +22,11 @@ extension Gateway {
     mutating func prepare(
         _ call: OpenCall, in request: inout CommandRequest, _ context: ExchangeContext, at now: Now
     ) -> Problem? {
+        if call.kind == .begin || call.level > .health,
+            let store = routing.levels.store(below: call.level)
+        {
+            return Problem(Refusal.notUnderstood(.outdated(store)))
+        }
         var call = call
         let problem =
             call.kind == .begin
@@ -37,9 +42,6 @@ extension Gateway {
     private mutating func begin(_ call: inout OpenCall, _ context: ExchangeContext, at now: Now)
         -> Problem?
     {
-        if let store = routing.levels.store(below: call.reserved.isEmpty ? .health : .zones) {
-            return Problem(Refusal.notUnderstood(.outdated(store)))
-        }
         guard !health.isStopping else {
             return Problem(
                 .notReady, "This node is stopping. Begin the transaction on another one.")
@@ -62,9 +64,12 @@ extension Gateway {
     mutating func addCoordinator(for call: OpenCall, _ context: ExchangeContext, at now: Now)
         -> Bool
     {
-        open.add(
+        let isAdded = open.add(
             OpenTransaction(call, limits: commitLimits.open, at: now.instant), of: context.caller,
             endingWith: call.endsWithConnection ? context.exchange : nil, callBytes: call.byteCount)
+        guard isAdded, let handle = open.handles[call.id] else { return false }
+        open.hosted[handle]?.bill = ledger.open(transactionOf: context.bill)
+        return true
     }
 
     /// Asks the record of the outcome, if the coordinator is gone or has forgotten the transaction.
@@ -117,11 +122,13 @@ extension Gateway {
     }
 
     private mutating func reply(
-        to caller: RequestName, _ outcome: Outcome, into effects: inout Effects
+        to caller: RequestName, _ outcome: Outcome, _ cost: CallCost = CallCost(),
+        into effects: inout Effects
     ) {
         open.callers[caller] = nil
         let outcome = lockWaits.leave(.call(caller), with: outcome)
-        let reply = RegionReply(number: caller.number, outcomes: [outcome])
+        var reply = RegionReply(number: caller.number, outcomes: [outcome])
+        reply.cost = cost
         effects.append(.send(Envelope(from: address, to: caller.requester, body: .reply(reply))))
     }
 
@@ -155,14 +162,18 @@ extension Gateway {
         var turn = OpenTransaction.Turn(
             now: now, date: time.earliest(at: now), regions: routing.regions)
         open.hosted[handle]?.work.step(event, &turn)
+        let own = open.hosted[handle]?.bill ?? Bill()
         for action in turn.actions {
             switch action {
-            case .reply(let caller, let outcome): reply(to: caller, outcome, into: &effects)
+            case .reply(let caller, var outcome):
+                let cost = cost(of: &outcome, after: event, own)
+                reply(to: caller, outcome, cost, into: &effects)
             case .send(let commands, let errand, let deadline):
                 var parcel = Parcel(
                     commands, of: .open(handle.number, errand), .step, until: deadline,
                     at: now.instant)
                 parcel.route = routing.regions.route(of: commands[0])
+                parcel.bill = bill(of: errand, own)
                 deliveries.send(parcel, by: routing, into: &effects)
             case .renew(let renewal): open.renewals.add(renewal)
             case .withdraw(let errand):
@@ -184,6 +195,7 @@ extension Gateway {
             }
         }
         open.settle(handle)
+        if !open.hosted.contains(handle) { ledger.close(own) }
     }
 
     private mutating func addRun(
@@ -191,9 +203,17 @@ extension Gateway {
         until deadline: Instant, at now: Now
     ) -> CommandExchange.Handle {
         open.hosted[handle]?.runNumber &+= 1
+        var bill = open.hosted[handle]?.bill ?? Bill()
+        // A step that only reads has taken its place at the gateway of its client. Any other step
+        // takes one here, because it may first wait for a lock whose holder needs a place.
+        if !throttle.lanes.isEmpty, open.hosted[handle]?.work.isCommitting == false,
+            open.hosted[handle]?.work.isOnlyReading == false
+        {
+            bill = throttle.limit(bill)
+        }
         var exchange = CommandExchange(
             CommandQuestion(
-                context: ExchangeContext(withoutClientAt: now.instant),
+                context: ExchangeContext(withoutClientAt: now.instant, on: bill),
                 request: CommandRequest(ofJob: command), deadline: deadline))
         exchange.owner = OpenTransactions.Run(
             transaction: handle, number: open.hosted[handle]?.runNumber ?? 0, isPlanned: isPlanned)
@@ -229,6 +249,7 @@ extension Gateway {
         _ draft: CommitDraft, of handle: OpenTransactions.Handle, until deadline: Instant,
         at now: Now, into effects: inout Effects
     ) {
+        open.hosted[handle]?.work.commitFreesLocks = !routing.levels.hasStore(below: .zones)
         guard !draft.isLarge(commitLimits) else {
             let large = LargeCommit(
                 handle: handle, deadline: deadline, draft: draft, routing: routing,

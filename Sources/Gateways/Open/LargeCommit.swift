@@ -14,7 +14,7 @@ package struct CommitDraft: Sendable {
 
     func transaction(by rules: GatewayRules) -> Transaction {
         guard call.kind == .adopt else {
-            var commit = buffer.commit(of: call.id, with: call.work)
+            var commit = buffer.commit(of: call.id, with: call.work, newKeys: call.newKeys)
             commit.identity?.body = body
             return rules.checkingAllReads(commit)
         }

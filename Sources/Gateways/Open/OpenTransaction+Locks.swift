@@ -75,6 +75,16 @@ extension OpenTransaction {
         }
     }
 
+    mutating func giveUp(_ locks: LockReturn, _ turn: inout Turn) {
+        release(locks.released, isEnd: false, &turn)
+        for mode in LockMode.allCases {
+            var rest = locks.weakened.filter { $0.mode == mode }[...]
+            while let piece = rest.takePiece(by: turn.regions) {
+                send([.open(.weaken(id, piece.range, piece.map(\.key), to: mode))], .release, &turn)
+            }
+        }
+    }
+
     mutating func reserve(_ turn: inout Turn) {
         let now = Now(instant: turn.now.instant, wall: turn.date)
         let waits = commitLocks != nil || !awaited.isEmpty
@@ -128,7 +138,7 @@ extension OpenTransaction {
     ) {
         switch (errand, command, outcome) {
         case (.search, .open(let step), _):
-            let found = outcome?.report.flatMap { $0.status == .open ? $0.uses.first : nil }
+            let found = outcome?.report.flatMap { $0.status == .open ? $0.uses : nil } ?? []
             switch search?.receive(found, after: step, at: turn.now.instant) {
             case .ask(let next)?: send([.open(next)], .search, &turn)
             case .cycle(let chain)?: fail(OpenReport(.deadlock, uses: chain), &turn)
@@ -141,7 +151,9 @@ extension OpenTransaction {
             fail(OpenReport(found), &turn)
         case (.retake, _, .transaction(let found)?):
             for taken in command.hold?.keys ?? [] {
-                guard var lock = buffer.lock(of: taken.key) else { continue }
+                guard var lock = buffer.lock(of: taken.key), lock.mode <= taken.mode else {
+                    continue
+                }
                 lock.since = max(lock.since ?? .zero, found.version)
                 buffer.note(lock)
             }

@@ -46,6 +46,8 @@ package struct OpenTransaction: Sendable {
     var renewalAt: Instant
     var errandCounts: [OpenErrand: Int] = [:]
     var keepsHistory = false
+    /// Whether the leaders end the locks with a commit: it has one phase, or is async.
+    var commitFreesLocks = false
 
     package init(_ begin: OpenCall, limits: OpenLimits, at now: Instant) {
         (id, self.limits, idleSeconds) = (begin.id, limits, begin.idleSeconds)
@@ -57,6 +59,7 @@ package struct OpenTransaction: Sendable {
 
     private var current: Call? { phase.call }
     var isCommitting: Bool { if case .committing = phase { true } else { false } }
+    var isOnlyReading: Bool { current?.content.isRead == true }
     var end: OpenReport? { if case .ended(let report) = phase { report } else { nil } }
     /// The locks that it has asked for.
     var awaited: ArraySlice<LockedKey> {
@@ -236,7 +239,7 @@ package struct OpenTransaction: Sendable {
         case .end(let report)? where report.status == .open:
             if let unlocked = withRun({ $0.unlock(in: &$1) }), !unlocked.isEmpty {
                 withdraw(.retake, &turn)
-                release(unlocked.map(\.key), isEnd: false, &turn)
+                giveUp(unlocked, &turn)
             }
             if call.isStep { complete(report, &turn) } else { commit(call, &turn) }
         case .end(let report)?: fail(report, &turn)
@@ -274,19 +277,21 @@ package struct OpenTransaction: Sendable {
         // The client of a failed `begin` has no id with which it could roll back.
         guard kind != .begin, kind != .adopt, report.status != .conflict, report.status != .deadlock
         else { return finish(report, &turn) }
-        release(stopRun(&turn) + endCommitLocks(&turn), isEnd: false, &turn)
+        var taken = stopRun(&turn)
+        taken.released += endCommitLocks(&turn)
+        giveUp(taken, &turn)
         complete(report, &turn)
     }
 
     /// Returns the locks of the run. The caller begins another phase.
-    private mutating func stopRun(_ turn: inout Turn) -> [Key] {
-        guard case .running(_, let stopped) = phase else { return [] }
+    private mutating func stopRun(_ turn: inout Turn) -> LockReturn {
+        guard case .running(_, let stopped) = phase else { return LockReturn() }
         awaitsReleases = false
         stopSearch(&turn)
         withdraw(.lock, &turn)
         withdraw(.retake, &turn)
         turn.actions.append(.stopRead)
-        return stopped.takeBack(in: &buffer).map(\.key)
+        return stopped.takeBack(in: &buffer)
     }
 
     // MARK: The end
@@ -301,7 +306,7 @@ package struct OpenTransaction: Sendable {
             guard buffer.fits(limits, with: body.then) else {
                 return fail(OpenReport(.tooLarge), &turn)
             }
-            self.body = body.fingerprintAsBody
+            self.body = body.fingerprintAsBody(newKeys: call.content.newKeys)
             // Reads of one snapshot need no check.
             if buffer.writes.isEmpty, buffer.locks.isEmpty, body == Transaction(then: []) {
                 var report = OpenReport(.committed)
@@ -319,22 +324,28 @@ package struct OpenTransaction: Sendable {
     private mutating func conclude(_ outcome: Outcome, _ turn: inout Turn) {
         guard let call = current else { return }
         switch outcome {
-        case .commitStep(.held(let key)) where isAdopted || buffer.lock(of: key) == nil:
-            if commitLocks == nil {
-                commitLocks = CommitLocks(of: call.content.work, in: buffer, limits: limits)
-                reserve(&turn)
-            }
+        case .commitStep(.held(let key)):
+            let needs =
+                commitLocks ?? CommitLocks(of: call.content.work, in: buffer, limits: limits)
+            guard
+                isAdopted || buffer.lock(of: key) == nil
+                    || needs.upgrade(of: key, in: buffer) != nil
+            else { return finish(OpenReport(.conflict, uses: [KeyUse(id, key)]), &turn) }
+            if exchange(&commitLocks, with: needs) == nil { reserve(&turn) }
             guard let (higher, keys) = commitLocks?.nextRound(after: key, in: &buffer) else {
                 return
             }
             release(higher, isEnd: false, &turn)
             phase = .running(
-                call, StepRun(locking: keys, for: id, until: call.waitEnd(at: turn.now)))
+                call, StepRun(taking: keys, for: id, until: call.waitEnd(at: turn.now)))
             advance(&turn)
-        case .commitStep(.held(let key)):
-            finish(OpenReport(.conflict, uses: [KeyUse(id, key)]), &turn)
         case .refused(.staleRoute): commit(call, &turn)
-        case .transaction(let ended) where !isAdopted: finish(OpenReport(ended), &turn)
+        case .transaction(let ended) where !isAdopted:
+            let areFree =
+                commitFreesLocks && ended.isCommitted && !ended.isReplayed && reserved == nil
+                && commitLocks == nil && errandCounts[.release, default: 0] == 0
+            finish(OpenReport(ended), &turn)
+            if areFree { turn.actions += exchange(&lastReplies, with: []).map(Action.reply) }
         case .refused(.versionExpired) where !isAdopted: finish(OpenReport(.expired), &turn)
         case .refused(let refusal) where !outcome.isUnknown: fail(OpenReport(refusal), &turn)
         default:
@@ -346,7 +357,7 @@ package struct OpenTransaction: Sendable {
 
     private mutating func finish(_ report: OpenReport, _ turn: inout Turn) {
         withdraw(.retake, &turn)
-        let taken = stopRun(&turn) + endCommitLocks(&turn)
+        let taken = stopRun(&turn).released + endCommitLocks(&turn)
         release(taken + buffer.locks.map(\.key), isEnd: true, &turn)
         endReserving(&turn)
         buffer = OpenBuffer()

@@ -37,6 +37,7 @@ struct OpenTransactions: Sendable {
         /// The read or the commit in progress, and its number.
         var exchange: CommandExchange.Handle?
         var runNumber: Int32 = 0
+        var bill = Bill()
         fileprivate var reservedBytes = 0
     }
 

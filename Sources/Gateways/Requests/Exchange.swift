@@ -18,6 +18,7 @@ package struct ExchangeContext: Sendable {
     let bodyBytes: Int
     /// The token of the request; nil if it needs none.
     @Rare package var caller: Token?
+    var bill = Bill()
 
     package init(
         exchange: ExchangeID, method: Method, route: Route, requestID: Bytes, startedAt: Instant,
@@ -34,9 +35,10 @@ package struct ExchangeContext: Sendable {
 
 extension ExchangeContext {
     /// For work that the gateway does by itself, and that sends no response.
-    init(withoutClientAt start: Instant) {
+    init(withoutClientAt start: Instant, on bill: Bill? = nil) {
         self.init(
             exchange: .noClient, method: .post, route: .commit, requestID: [], startedAt: start)
+        self.bill = bill ?? Bill()
     }
 }
 
@@ -71,7 +73,7 @@ package struct CommandExchange: Sendable {
 
     let context: ExchangeContext
     var request: CommandRequest
-    let deadline: Instant
+    var deadline: Instant
     var batch: BatchCoordinator
     var reads: ReadProgress
     /// With that of a job, the outcome goes to a backup or a restore.
@@ -125,7 +127,9 @@ package struct CommandExchange: Sendable {
 
     /// It is `mutating` only so that the exchange is read in place.
     mutating func pack(_ run: [Command], as handle: Handle, at now: Instant) -> Parcel {
-        Parcel(run, of: .request(handle), patience, until: deadline, at: now)
+        var parcel = Parcel(run, of: .request(handle), patience, until: deadline, at: now)
+        parcel.bill = context.bill
+        return parcel
     }
 
     mutating func unpack(_ parcel: Parcel) {

@@ -22,6 +22,11 @@ extension Gateway {
         _ question: consuming CommandQuestion, _ found: ShardRead, at now: Now,
         into effects: inout Effects
     ) {
+        ledger.now = now
+        charge(work: found.work, on: question.context.bill)
+        if ledger.isNotable(question.context.bill, since: question.context.startedAt) {
+            noteInlineRead(question.request.commands[0], of: question.context)
+        }
         let served = Served(ReplicaStamp(role: found.role), store: info.store)
         let byteCount = found.outcome.byteCount
         let isRefused = if case .refused = found.outcome { true } else { false }

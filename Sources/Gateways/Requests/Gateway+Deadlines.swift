@@ -1,6 +1,7 @@
-/// When a gateway gives up a request: its deadline has passed, or its client has left.
+/// The timer of a gateway, and when it gives up a request: its deadline has passed, or its client
+/// has left.
 internal import API
-internal import Base
+package import Base
 internal import Commands
 internal import Coordination
 internal import DequeModule
@@ -9,11 +10,45 @@ internal import Messages
 extension Gateway {
     private static let timeoutDefault = Limits.requestTimeoutDefault.wholeNanoseconds
 
+    /// When the gateway wants `deadlineReached`; nil if nothing waits for a time.
+    package var nextDeadline: Instant? {
+        guard accessDeadline < .distantFuture else { return workDeadline }
+        return min(accessDeadline, workDeadline ?? .distantFuture)
+    }
+
+    private var workDeadline: Instant? {
+        if requests.isEmpty, streams.isEmpty, watches.isEmpty {
+            return isCoordinating || spare.deadline < .distantFuture ? coordinatorsDeadline : nil
+        }
+        let waiting = min(turn.nextDeadline, streams.nextDeadline)
+        let watching = min(watches.nextDeadline, feed.nextDeadline)
+        let next = min(min(requests.nextDeadline, coordinatorsDeadline), min(waiting, watching))
+        // Streams that wait for their clients have no deadline.
+        return requests.isEmpty && next == .distantFuture ? nil : next
+    }
+
+    /// Coordinators and their steps may outlive all requests.
+    private var isCoordinating: Bool {
+        !(commits.isEmpty && deletions.isEmpty && deliveries.isEmpty && open.isEmpty)
+    }
+
+    /// Whether every request has its answer.
+    package var isIdle: Bool {
+        requests.isEmpty && streams.isEmpty && watches.isEmpty && backups.isEmpty
+            && !isCoordinating && ledger.entries.isEmpty
+    }
+
     // Hot path: nearly every request has the default, and `Duration` counts in 128 bits.
     func deadline(_ timeout: Duration, at now: Now) -> Instant {
         timeout == Limits.requestTimeoutDefault
             ? Instant(nanoseconds: now.instant.nanoseconds + Self.timeoutDefault)
             : now.instant + timeout
+    }
+
+    var coordinatorsDeadline: Instant {
+        let owners = min(min(commits.nextDeadline, deletions.nextDeadline), open.nextDeadline)
+        let timestamps = min(oracleCalls.deadline, spare.deadline)
+        return min(min(owners, timestamps), min(deliveries.nextDeadline, lockWaits.deadline))
     }
 
     /// Expires overdue requests. Their shard replies at once with the outcomes that it knows.
@@ -22,7 +57,9 @@ extension Gateway {
             switch place {
             case .commands(let handle):
                 // The parts of a run are given up with their request, and the reverse.
-                if requests[handle]?.isExpired == false { giveUp(handle, at: now, into: &effects) }
+                if requests[handle]?.isExpired == false, !outlastsDeadline(handle, at: now) {
+                    giveUp(handle, at: now, into: &effects)
+                }
             case .scrape(let handle):
                 guard let exchange = requests.remove(scrape: handle) else { continue }
                 let (context, problem) = (exchange.context, exchange.question.expired)
@@ -45,8 +82,7 @@ extension Gateway {
         switch place {
         case .commands(let handle): abandon(handle, at: now, into: &effects)
         case .scrape(let handle):
-            _ = requests.remove(scrape: handle)
-            effects.append(.released(exchange))
+            if let left = requests.remove(scrape: handle) { release(left.context, into: &effects) }
         }
     }
 
@@ -72,6 +108,7 @@ extension Gateway {
             pass(report, at: now, into: &effects)
         case nil:
             guard var exchange = requests.remove(handle) else { return }
+            endThrottle(of: handle, Throttle.LaneID(exchange.context.bill))
             exchange.batch.abandon(.deadlineExceeded)
             finish(exchange, at: now, into: &effects)
         }

@@ -11,6 +11,7 @@ package struct LargeTransaction: Sendable {
     package struct Parsed: Sendable {
         let method: Method
         let sender: Sender
+        let headers: RequestHeaders
         let bodyBytes: Int
         let routed: Routed
         let plan: CommitPlan?
@@ -33,7 +34,8 @@ package struct LargeTransaction: Sendable {
             plan = limits.plan(of: raw.commands, in: regions)
         }
         return Parsed(
-            method: request.method, sender: request.sender, bodyBytes: request.body?.count ?? 0,
+            method: request.method, sender: request.sender, headers: request.headers,
+            bodyBytes: request.body?.count ?? 0,
             routed: routed, plan: plan, arrival: arrival)
     }
 }
@@ -56,7 +58,7 @@ extension Gateway {
             requestID: routed.requestID, startedAt: parsed.arrival.instant,
             bodyBytes: parsed.bodyBytes)
         let permitted = admit(
-            routed, context, from: parsed.sender, bodyBytes: parsed.bodyBytes, at: now,
+            routed, context, from: parsed.sender, parsed.headers, at: now,
             into: &effects)
         guard let permitted, var question = begin(permitted, at: now, into: &effects) else {
             return

@@ -34,6 +34,11 @@ package struct OpenRequests: Sendable {
     /// Finds the request of a client; nil if it has been answered.
     package func place(of client: ExchangeID) -> Place? { places[client] }
 
+    var contexts: [ExchangeContext] {
+        exchanges.handles.compactMap { exchanges[$0]?.context }
+            + scrapes.handles.compactMap { scrapes[$0]?.context }
+    }
+
     // MARK: Requests for keys
 
     /// The exchange; nil if the handle is stale.
@@ -118,6 +123,11 @@ package struct OpenRequests: Sendable {
             if hasPassed(scrapes[handle]?.deadline, at: now) { found.append(.scrape(handle)) }
         }
         return found
+    }
+
+    mutating func postpone(_ handle: CommandExchange.Handle, until deadline: Instant) {
+        exchanges[handle]?.deadline = deadline
+        nextDeadline = min(nextDeadline, deadline)
     }
 
     /// A deadline that has not passed lowers `nextDeadline`.

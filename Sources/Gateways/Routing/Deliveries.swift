@@ -32,7 +32,7 @@ package struct Deliveries: Sendable {
 
     private let address: UnitAddress
     private let rules: GatewayRules
-    private var parcels = Slab<Parcel>()
+    private(set) var parcels = Slab<Parcel>()
     /// The writes for local shards that have not left yet.
     private var runs = Runs()
     private var paused: [Parcel.Handle] = []
@@ -43,6 +43,9 @@ package struct Deliveries: Sendable {
     private(set) var forwarded: [GatewayCounters.Forwarding: UInt64] = [:]
     /// How often a request has paused for a leader.
     private(set) var leaderWaits: UInt64 = 0
+    /// The time of the gateway's current step.
+    var now = Instant.origin
+    private(set) var lateBills = LateBills()
 
     /// - Parameter address: the gateway, to which the replies go.
     package init(address: UnitAddress, mutations: Mutations = Mutations()) {
@@ -71,7 +74,9 @@ package struct Deliveries: Sendable {
         _ handle: Parcel.Handle, to other: UnitAddress? = nil, by routing: RoutingTable,
         into effects: inout Effects
     ) {
-        guard let (request, target) = parcels[handle]?.request(as: handle, to: other, by: routing)
+        guard
+            let (request, target) = parcels[handle]?.request(
+                as: handle, to: other, by: routing, at: now)
         else { return }
         // An unknown command would close the connection, and leave every write on it in doubt.
         guard let (store, level) = routing.outdatedProgram(at: target),
@@ -100,7 +105,7 @@ package struct Deliveries: Sendable {
 
     package mutating func sendRuns(into effects: inout Effects) { runs.send(into: &effects) }
 
-    fileprivate static func number(_ handle: Parcel.Handle, _ sendingCount: UInt8) -> UInt64 {
+    static func number(_ handle: Parcel.Handle, _ sendingCount: UInt8) -> UInt64 {
         handle.number | UInt64(sendingCount &- 1) << countShift
     }
 
@@ -200,6 +205,20 @@ package struct Deliveries: Sendable {
 
     // MARK: Replies
 
+    @inline(__always)
+    func parcel(awaiting reply: RegionReply, from store: StoreID?) -> Parcel.Handle? {
+        let handle = Parcel.Handle(number: reply.number & ~(0xFF << Self.countShift))
+        guard let (target, count) = parcels[handle]?.sending, target.store == store,
+            Self.number(handle, count) == reply.number, !reply.outcomes.isEmpty
+        else { return nil }
+        return handle
+    }
+
+    @inline(__always)
+    mutating func endCall(of handle: Parcel.Handle, on store: StoreID) -> (Bill, TimedCall)? {
+        parcels[handle]?.endCall(on: store, at: now)
+    }
+
     /// - Parameter store: the sender; nil for this store.
     /// - Returns: nil if the reply is late, or the parcel goes on.
     // Hot path: every reply.
@@ -210,10 +229,7 @@ package struct Deliveries: Sendable {
         if !reply.locations.isEmpty { routing.learn(reply.locations, from: store) }
         let hasRefusal = reply.outcomes.contains(where: \.isRefused)
         if hasRefusal { routing.learn(staleRoutesIn: reply.outcomes, from: store) }
-        let handle = Parcel.Handle(number: reply.number & ~(0xFF << Self.countShift))
-        guard let (target, count) = parcels[handle]?.sending, target.store == store,
-            Self.number(handle, count) == reply.number
-        else { return nil }
+        guard let handle = parcel(awaiting: reply, from: store) else { return nil }
         if store != nil {
             note(
                 hasRefusal && reply.outcomes.allSatisfy(\.isRefused) ? .refused : .answered, handle)
@@ -346,6 +362,7 @@ package struct Deliveries: Sendable {
 
     private mutating func tellToGiveUp(_ handle: Parcel.Handle, into effects: inout Effects) {
         guard let (target, count) = parcels[handle]?.sending else { return }
+        lateBills.keep(parcels[handle]?.bill, of: Self.number(handle, count))
         // It must not overtake its request.
         sendRuns(into: &effects)
         let body = Envelope.Body.expire(Self.number(handle, count))
@@ -362,20 +379,5 @@ package struct Deliveries: Sendable {
     ) -> Report? {
         guard let parcel = parcels.remove(handle) else { return nil }
         return Report(parcel: parcel, outcomes: outcomes, stamp: stamp)
-    }
-}
-
-extension Parcel {
-    fileprivate var sending: (UnitAddress, count: UInt8)? { target.map { ($0, sendingCount) } }
-
-    fileprivate mutating func request(
-        as handle: Handle, to other: UnitAddress?, by routing: RoutingTable
-    ) -> (RegionRequest, UnitAddress) {
-        let receiver = other ?? routing.target(of: commands[0], by: route, rule: rule)
-        (target, sendingCount) = (receiver, sendingCount &+ 1)
-        let request = RegionRequest(
-            number: Deliveries.number(handle, sendingCount), deadline: deadline, commands: commands,
-            rule: rule, route: route)
-        return (request, receiver)
     }
 }

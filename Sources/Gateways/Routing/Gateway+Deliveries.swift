@@ -25,6 +25,7 @@ extension Gateway {
             run = requests[handle]?.batch.refuse(refusal) { $0.level > level } ?? run
         }
         guard var parcel = requests[handle]?.pack(run, as: handle, at: now.instant) else { return }
+        if parcel.bill.isLimited, throttles(&parcel, of: handle, at: now.instant) { return }
         if run.count > 1 { turn.spend(weight: BatchCoordinator.weight(of: run)) }
         parcel.route = route
         if let id = run[0].call?.id, let since = lostStores.loss(ofCoordinator: id) {
@@ -57,6 +58,7 @@ extension Gateway {
         // The time of the start matters only for reads with a consistency option.
         var parcel = Parcel([step], of: owner, .step, until: deadline, at: .origin)
         parcel.route = routing.regions.route(of: step)
+        (parcel.bill, parcel.unbilledSince) = (bill(of: owner), deliveries.now)
         return deliveries.send(parcel, by: routing, into: &effects)
     }
 
@@ -117,6 +119,7 @@ extension Gateway {
     mutating func receive(
         _ reply: RegionReply, from store: StoreID?, at now: Now, into effects: inout Effects
     ) {
+        bill(reply, from: store, into: &effects)
         let report = deliveries.receive(
             reply, from: store, by: &routing, at: now.instant, into: &effects)
         pass(report, at: now, into: &effects)
@@ -124,6 +127,11 @@ extension Gateway {
 
     mutating func pass(_ report: Deliveries.Report?, at now: Now, into effects: inout Effects) {
         guard let report else { return }
+        if report.parcel.unbilledSince < now.instant { bill(unanswered: report.parcel) }
+        if report.parcel.throttledReads > 0 {
+            throttle.endReads(
+                Int(report.parcel.throttledReads), in: .init(report.parcel.bill), at: now.instant)
+        }
         if case .request(let handle) = report.parcel.owner {
             return pass(report, to: handle, at: now, into: &effects)
         }
@@ -147,9 +155,14 @@ extension Gateway {
             stepOpen(.init(number: number), event, at: now, into: &effects)
         case (.leases, .open(.renew(_, let renewals))):
             follow(renewals, after: outcome, at: now, into: &effects)
+        case (.holders(let list), .open(.call(let call))):
+            nameHolder(call.id, by: outcome, in: list, at: now, into: &effects)
         case (.inserts(let handle), .commitStep(.grant(let asked))):
             receiveKeys(outcome, count: asked.count, for: handle, at: now, into: &effects)
-        case (.leaders, _): finishOracleCalls(with: outcome, at: now, into: &effects)
+        case (.spare, .commitStep(let step)):
+            _ = spare.receive(.answered(step, outcome), at: now.instant)
+        case (.leaders(let number), _):
+            finishOracleCalls(number, with: outcome, at: now, into: &effects)
         default: invariant(false, "a step is of the same kind as its owner")
         }
     }

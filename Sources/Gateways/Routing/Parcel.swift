@@ -23,12 +23,16 @@ package struct Parcel: Sendable {
         /// A request whose inserts need keys.
         case inserts(CommandExchange.Handle)
         /// The leaders of regions on this core, which need timestamps (`OracleCalls`).
-        case leaders
+        case leaders(UInt64)
+        /// The renewal of the `SpareTimestamps`.
+        case spare
         case feed(ChangeFeed.GroupNumber)
         /// The number of the handle of an open transaction.
         case open(UInt64, OpenErrand)
         /// The renewals of several open transactions.
         case leases
+        /// A list of locks that asks for the clients of their holders.
+        case holders(CommandExchange.Handle)
     }
 
     package enum Patience: Hashable, Sendable {
@@ -86,6 +90,12 @@ package struct Parcel: Sendable {
     var sendingCount: UInt8 = 0
     /// Whether the next reply is final.
     var isExpired = false
+    /// The places of its token that it has in the `Throttle`.
+    var throttledReads: UInt16 = 0
+    var bill = Bill()
+    /// When it began or had its last reply, and when it was sent last.
+    var unbilledSince: Instant
+    var sentAt = Instant.origin
     /// The stored keys that have to be looked up before a transaction is cut into parts.
     var soughtKeys: [Key] = []
     /// Why the last attempt of a job has failed, or why a replica has found its data too old.
@@ -100,6 +110,7 @@ package struct Parcel: Sendable {
         self.owner = owner
         self.patience = patience
         self.deadline = deadline
+        unbilledSince = now
         attempts = Attempts(begunAt: now)
     }
 
@@ -299,5 +310,21 @@ extension Refusal {
         case .replicaTooStale, .noLeader, .notFollower: true
         default: false
         }
+    }
+}
+
+extension Parcel {
+    var sending: (UnitAddress, count: UInt8)? { target.map { ($0, sendingCount) } }
+
+    mutating func request(
+        as handle: Handle, to other: UnitAddress?, by routing: RoutingTable, at now: Instant
+    ) -> (RegionRequest, UnitAddress) {
+        let receiver = other ?? routing.target(of: commands[0], by: route, rule: rule)
+        (target, sendingCount) = (receiver, sendingCount &+ 1)
+        var request = RegionRequest(
+            number: Deliveries.number(handle, sendingCount), deadline: deadline, commands: commands,
+            rule: rule, route: route)
+        (request.payer, sentAt) = (bill.isLimited ? bill.payer.limited : bill.payer, now)
+        return (request, receiver)
     }
 }

@@ -29,6 +29,8 @@ package struct RoutingTable: Sendable {
     private var leaders: [GroupID: LeaderPlace] = [:]
     /// Whether the cluster may have regions without a local replica. It is never reset.
     package private(set) var isActive = false
+    /// Whether every store can finish an async commit that records its outcome. It is never reset.
+    package var allowsAsyncOutcomes = false
     /// Follows all news, and is consulted only when `isActive` is set.
     private var known: KnownRegions
     private var zones: [StoreID: String] = [:]

@@ -75,6 +75,8 @@ extension Gateway {
         let duration = now.instant.nanoseconds - context.startedAt.nanoseconds
         counters.count(context, response, nanoseconds: duration)
         charge(context, byteCount: response.body.count, at: now.instant)
+        addTiming(of: context.bill, to: &response)
+        closeRecord(of: context, status: response.status, into: &effects)
         let record = AccessRecord(
             method: context.method, route: context.route, status: response.status,
             code: response.problem, failure: failure, requestID: context.requestID,

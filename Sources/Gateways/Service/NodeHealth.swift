@@ -145,7 +145,7 @@ package struct NodeHealth: Sendable {
             case .store(let store): store
             case .unknown: nil
             }
-        return NodeReport(
+        var report = NodeReport(
             version: info.version, revision: info.revision, nodeID: info.nodeID,
             store: info.store, leader: leading,
             startedAt: info.startedAt.wall,
@@ -153,5 +153,7 @@ package struct NodeHealth: Sendable {
             memoryBoundBytes: info.memoryBoundBytes,
             diskFreeBytes: disk?.freeBytes ?? 0,
             diskCapacityBytes: disk?.capacityBytes ?? 0, checks: checks(leader: leader))
+        report.encryptionKeyID = info.encryptionKeyID
+        return report
     }
 }

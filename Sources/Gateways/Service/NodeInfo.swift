@@ -1,6 +1,7 @@
 /// Information about a node that is constant while it runs.
 package import Base
 package import Replication
+package import Telemetry
 
 package struct NodeInfo: Sendable {
     package var version: String
@@ -12,9 +13,13 @@ package struct NodeInfo: Sendable {
     package var engine: String
     /// Memory that the engine stays below; nil if nothing bounds it.
     package var memoryBoundBytes: UInt64?
+    /// The id of the master key; nil if the store is not encrypted.
+    package var encryptionKeyID: UInt64?
     package var startedAt: Now
     /// Whether `/v1/debug/failpoints` is served.
     package var hasFailpoints: Bool
+    /// nil if the node exports no traces.
+    package var sampler: TraceSampler?
 
     package init(
         version: String, revision: String, nodeID: String, store: StoreID, engine: String,

@@ -84,11 +84,11 @@ extension Gateway {
         switch (response.problem, hasBegun) {
         case (nil, false) where context.method == .head:
             scans[exchange] = nil
-            streams.begin(exchange, with: response, at: now.instant, into: &effects)
+            beginStream(exchange, with: response, at: now.instant, into: &effects)
             endStream(exchange, with: .end, into: &effects)
         case (nil, false):
             scans[exchange]?.receive(outcome)
-            streams.begin(exchange, with: response, at: now.instant, into: &effects)
+            beginStream(exchange, with: response, at: now.instant, into: &effects)
         case (nil, true):
             scans[exchange]?.receive(outcome)
             guard let request = scans[exchange]?.readAhead() else {

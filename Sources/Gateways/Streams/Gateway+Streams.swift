@@ -49,6 +49,7 @@ extension Gateway {
         var head = Response(status: 200, contentType: nil)
         head.problem = problem
         counters.count(context, head, streamedBytes: stream.byteCount, nanoseconds: duration)
+        closeRecord(of: context, status: head.status, into: &effects)
         let record = AccessRecord(
             method: context.method, route: context.route, status: head.status, code: problem,
             failure: failure, requestID: context.requestID, nanoseconds: duration,

@@ -13,7 +13,7 @@ extension ChangeFeed {
         _ outcome: Outcome, of step: FeedStep, for number: GroupNumber, in turn: inout Turn
     ) {
         var refusal = if case .refused(let refusal) = outcome { refusal } else { Refusal.noLeader }
-        // Steps go to leaders. One that has stepped down while a step waited answers as a follower.
+        // A leader with an earlier program answers so if it has stepped down while a step waited.
         if case .replicaTooStale = refusal { refusal = .noLeader }
         switch (step, outcome) {
         case (.poll(let poll), _) where groups[number]?.poll != poll: break
@@ -88,6 +88,9 @@ extension ChangeFeed {
             } else if version > news.version {
                 fail([watch], .unissued(last: news.version), in: &turn)
             } else {
+                if groups[number]?.poll?.isForArchive == true {
+                    turn.outputs.append(.archiving(watch, news))
+                }
                 turn.outputs.append(.accepted(watch, at: version))
             }
         }

@@ -34,6 +34,8 @@ package struct ChangeFeed: Sendable {
         case send(FeedStep, GroupNumber)
         /// The outcomes of the group's steps so far are no longer needed.
         case withdraw(GroupNumber)
+        /// A round of an archive begins with these news, before any of its deliveries.
+        case archiving(ExchangeID, FeedNews)
         /// Region 1 has accepted the version from which the watch follows.
         case accepted(ExchangeID, at: Timestamp)
         /// The watch has all commits from before it began to follow.

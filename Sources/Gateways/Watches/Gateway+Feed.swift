@@ -46,7 +46,7 @@ extension Gateway {
                     ? watches.limits.pollWait + Limits.leaderWait : Limits.requestTimeoutDefault
                 send(.feed(step), for: .feed(group), until: now.instant + timeout, into: &effects)
             case .withdraw(let group): deliveries.withdrawAll(of: .feed(group), into: &effects)
-            case .accepted, .caughtUp, .deliver, .failed: break
+            case .archiving, .accepted, .caughtUp, .deliver, .failed: break
             }
         }
         for output in turn.outputs { pass(output, at: now, into: &effects) }
@@ -57,6 +57,8 @@ extension Gateway {
     ) {
         switch output {
         case .send, .withdraw: break
+        case .archiving(let exchange, let news):
+            checkArchive(exchange, with: news, at: now, into: &effects)
         case .accepted(let exchange, let version):
             beginWatch(exchange, at: version, at: now, into: &effects)
         case .caughtUp(let exchange):
@@ -80,6 +82,7 @@ extension Gateway {
             if let version { watches[exchange]?.version = version }
             let problem: Problem =
                 switch failure {
+                case _ where request.format.detail.isForArchive: self.problem(ofArchive: failure)
                 case .refused(let refusal): Problem(ofWatch: refusal)
                 case .unissued(let last): request.unissuedVersion(last: last)
                 case .foreign(let next): .watchOfAnotherHistory(next: next)

@@ -69,7 +69,7 @@ extension Gateway {
     ) {
         guard streams[exchange]?.begunAt == nil, let watch = watches[exchange] else { return }
         let head = watch.request.format.head(requestID: watch.context.requestID)
-        streams.begin(exchange, with: head, at: now.instant, into: &effects)
+        beginStream(exchange, with: head, at: now.instant, into: &effects)
     }
 
     /// The caller feeds the streams afterwards.
@@ -202,12 +202,12 @@ extension Gateway {
     /// The client has left. The caller cancels the stream, and a page in progress.
     mutating func cancelWatch(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
         defer { continueWaitingWatches(at: now, into: &effects) }
-        guard removeWatch(exchange, at: now, into: &effects) != nil,
+        guard let watch = removeWatch(exchange, at: now, into: &effects),
             streams[exchange]?.begunAt == nil, requests.place(of: exchange) == nil
         else { return }
         _ = streams.close(exchange)
         counters.cancelled += 1
-        effects.append(.released(exchange))
+        release(watch.context, into: &effects)
     }
 
     mutating func stopWatches(at now: Now, into effects: inout Effects) {

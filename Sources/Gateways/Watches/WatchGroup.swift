@@ -83,7 +83,10 @@ package struct WatchGroup: Sendable {
     package func poll(waits: Bool) -> FeedPoll? {
         let own = ownVersions.values.min()
         let after = ownVersions.count == count ? own : version.map { min($0, own ?? $0) }
-        return tree.hull().map { FeedPoll(range: $0, after: after, waits: waits) }
+        return tree.hull().map {
+            FeedPoll(
+                range: $0, after: after, waits: waits, isForArchive: detail.isForArchive && !waits)
+        }
     }
 
     /// Every member has all its commits up to this version.

@@ -26,7 +26,7 @@ package struct Watch: Sendable {
     }
 
     package let context: ExchangeContext
-    package let request: WatchRequest
+    package var request: WatchRequest
     /// The time for the beginning, and for each page of the snapshot.
     package let timeout: Duration
     package var stage: Stage

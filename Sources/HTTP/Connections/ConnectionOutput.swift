@@ -65,6 +65,12 @@ extension Connection {
         if session.wantsOutput { markDirty() }
     }
 
+    func widen(_ stream: Int32, to window: Int) {
+        guard case .http2(let session) = mode else { return }
+        session.widenAccepted(stream, to: window)
+        markDirty()
+    }
+
     /// Schedules this connection for the front's next flush.
     func markDirty() {
         guard !isDirty else { return }

@@ -177,6 +177,11 @@ package final class Front {
         connection(of: exchange)?.consume(exchange.stream, count)
     }
 
+    /// Lets another store send so many bytes ahead on its stream.
+    package func widen(_ exchange: ExchangeID, to window: Int) {
+        connection(of: exchange)?.widen(exchange.stream, to: window)
+    }
+
     func connection(of exchange: ExchangeID) -> Connection? {
         let slot = Int(exchange.slot)
         guard slot < slots.count, slots[slot].generation == exchange.generation else { return nil }

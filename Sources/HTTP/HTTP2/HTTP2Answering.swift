@@ -72,14 +72,16 @@ extension HTTP2Session {
         invariant(code == 0, "nghttp2 has memory for a frame")
     }
 
-    func submit(_ index: Int, _ response: Response, isPreferred: Bool = false) {
-        var response = response
+    func submit(_ index: Int, _ response: consuming Response, isPreferred: Bool = false) {
+        var response = consume response
         if !state.responses.admits(response.body, isPreferred: isPreferred),
             slab[index].method != .head
         {
             response = state.shed(response, ofSafeMethod: slab[index].method.isSafe)
         }
-        if let origin = state.origins.allowed(slab[index].origin) { response.share(with: origin) }
+        if let asked = slab[index].origin, let origin = state.origins.allowed(asked) {
+            response.share(with: origin)
+        }
         layOut(response)
         let sendsBody =
             response.mayHaveBody && slab[index].method != .head && !response.body.isEmpty

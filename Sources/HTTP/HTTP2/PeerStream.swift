@@ -38,6 +38,13 @@ extension HTTP2Session {
         events.append(.opened(stream: id))
     }
 
+    /// Widens the window of a stream whose store the core has accepted, and that of its connection.
+    func widenAccepted(_ id: Int32, to window: Int) {
+        guard let index = index(of: id), slab[index].phase == .streaming else { return }
+        widen(0, window)
+        widen(id, window)
+    }
+
     private func widen(_ stream: Int32, _ window: Int) {
         let code = nghttp2_session_set_local_window_size(
             session, UInt8(NGHTTP2_FLAG_NONE.rawValue), stream, Int32(window))

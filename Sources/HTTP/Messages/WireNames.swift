@@ -32,7 +32,9 @@ extension ResponseHeaderName {
         case .requestID: "martlet-request-id"
         case .retryAfter: "retry-after"
         case .servedBy: "martlet-served-by"
+        case .serverTiming: "server-timing"
         case .staleness: "martlet-staleness-ms"
+        case .timingAllowOrigin: "timing-allow-origin"
         case .vary: "vary"
         }
     }
@@ -42,7 +44,7 @@ extension ResponseHeaderName {
     var isUnique: Bool {
         switch self {
         case .entityTag, .expiresAt, .nextCursor, .readVersion, .requestID, .staleness: true
-        case .contentRange, .location: true
+        case .contentRange, .location, .serverTiming: true
         default: false
         }
     }

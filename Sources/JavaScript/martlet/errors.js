@@ -68,6 +68,8 @@ export function interpret({ ok, status, url }, body, as = "json") {
  * @param {any} error
  */
 export function classify({ code, status, problem, cause }) {
+  // Its status is that of a full disk, but every node would say the same, also a moment later.
+  if (code === "quota_exceeded") return { isUncertain: false, isLocal: false, isTemporary: false };
   // A removed store responds with 503 too, but never recovers.
   const isRemoved = code === "not_ready" && problem.retry === "no";
   const isTemporary = code === "change_in_progress" || TEMPORARY_STATUSES.includes(status);

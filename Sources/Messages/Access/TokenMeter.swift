@@ -1,4 +1,4 @@
-/// The limits of tokens on one node: requests and bytes per second, and open streams.
+/// The limits of tokens on one node: requests, bytes and work per second, and open streams.
 ///
 /// A rate is a bucket that holds one second's worth, kept as the time until which its use is paid.
 /// A request passes while the bucket is not empty and may overdraw it, so a batch of any size can
@@ -8,11 +8,13 @@ package import API
 package import Base
 
 package struct TokenMeter: Sendable {
+    fileprivate enum Unit { case requests, bytes, work }
+
     /// A new rate begins with a full bucket.
     fileprivate struct Bucket: Hashable, Sendable {
         let token: UInt64
         let rate: UInt64
-        let isOfBytes: Bool
+        let unit: Unit
     }
 
     /// What one core tells the others.
@@ -45,19 +47,34 @@ package struct TokenMeter: Sendable {
         _ token: Token, weight: @autoclosure () -> Int, byteCount: Int, at now: Instant
     ) throws(Problem) {
         if let rate = token.terms.bytesPerSecond {
-            try refuseIfEmpty(Bucket(token: token.id, rate: rate, isOfBytes: true), token, at: now)
+            try refuseIfEmpty(Bucket(token: token.id, rate: rate, unit: .bytes), token, at: now)
         }
         if let rate = token.terms.requestsPerSecond {
-            let bucket = Bucket(token: token.id, rate: rate, isOfBytes: false)
+            let bucket = Bucket(token: token.id, rate: rate, unit: .requests)
             try refuseIfEmpty(bucket, token, at: now)
             use(weight(), of: bucket, at: now)
         }
         charge(token, byteCount: byteCount, at: now)
+        charge(token, work: Limits.workPerRequest, at: now)
     }
 
     package mutating func charge(_ token: Token, byteCount: Int, at now: Instant) {
         guard let rate = token.terms.bytesPerSecond, byteCount > 0 else { return }
-        use(byteCount, of: Bucket(token: token.id, rate: rate, isOfBytes: true), at: now)
+        use(byteCount, of: Bucket(token: token.id, rate: rate, unit: .bytes), at: now)
+    }
+
+    package mutating func charge(_ token: Token, work: Int, at now: Instant) {
+        guard let rate = token.terms.workPerSecond, work > 0 else { return }
+        use(work, of: Bucket(token: token.id, rate: rate, unit: .work), at: now)
+    }
+
+    /// Until when the token's bucket of work is empty; nil if it is not.
+    package func endOfDebt(of token: Token, at now: Instant) -> Instant? {
+        guard let rate = token.terms.workPerSecond,
+            let fullAt = paidUntil[Bucket(token: token.id, rate: rate, unit: .work)],
+            fullAt.nanoseconds > now.nanoseconds + Self.second
+        else { return nil }
+        return Instant(nanoseconds: fullAt.nanoseconds - Self.second)
     }
 
     /// Counts a stream, unless its token has too many.
@@ -79,7 +96,7 @@ package struct TokenMeter: Sendable {
     private func refuseIfEmpty(_ bucket: Bucket, _ token: Token, at now: Instant) throws(Problem) {
         let fullAt = paidUntil[bucket] ?? now
         guard fullAt.nanoseconds >= now.nanoseconds + Self.second else { return }
-        let name = bucket.isOfBytes ? "bytes_per_second" : "requests_per_second"
+        let name = bucket.unit == .bytes ? "bytes_per_second" : "requests_per_second"
         throw .rateLimited(token, name, bucket.rate, wait: fullAt.since(now) - .seconds(1))
     }
 

@@ -198,6 +198,7 @@ extension TokenTerms {
         bytes.appendField(4, varint: bytesPerSecond ?? 0)
         bytes.appendField(5, varint: streams ?? 0)
         bytes.appendField(6, bool: isAudited)
+        bytes.appendField(7, varint: workPerSecond ?? 0)
     }
 
     init(reading reader: WireReader) throws(DecodeError) {
@@ -215,6 +216,7 @@ extension TokenTerms {
             case 4: bytesPerSecond = max(1, try reader.varint(field))
             case 5: streams = try reader.varint(field)
             case 6: isAudited = try reader.bool(field)
+            case 7: workPerSecond = max(1, try reader.varint(field))
             default: try reader.skip(field)
             }
         }

@@ -32,7 +32,8 @@ extension Mutation {
     package var isOfRestores: Bool {
         switch self {
         case .cutBackupIsRestored, .restoreClosesNothing, .childForgetsRestore, .lateBlockIsLoaded,
-            .lostVersionsAreRead, .futureBackupIsRestored, .chainIsNotChecked:
+            .lostVersionsAreRead, .futureBackupIsRestored, .chainIsNotChecked,
+            .archiveJoinsHistories, .archivePassesRestore:
             true
         default: false
         }
@@ -185,6 +186,7 @@ extension Mutation {
         .lockHidesEarlierRead, .lockedReadsAreTrusted, .commitNeedsNoLocks,
         .prewritesWaitForKeyLocks, .keyLocksStopReads, .lostStepIsRefusal, .eventsHoldOneRequest,
         .unwrittenLocksLeaveNoTrace, .changesDropLocks, .changesDropQueues,
-        .rangeWritesReserveNothing,
+        .rangeWritesReserveNothing, .sharedLocksLeaveNoTrace, .upgradesPassHolders,
+        .deletesCountAsUpdates, .searchFollowsOneHolder, .changesKeepOneHolder,
     ]
 }

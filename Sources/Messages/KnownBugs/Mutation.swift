@@ -279,6 +279,10 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case futureBackupIsRestored
     /// An incremental backup is restored after any other file.
     case chainIsNotChecked
+    /// An archive continues in any cluster that could have issued the version of its cursor.
+    case archiveJoinsHistories
+    /// An archive gets the blocks of a restore within its cluster as ordinary commits.
+    case archivePassesRestore
     /// A node that restarts allows everything until region 1 has sent it the tokens.
     case restartForgetsTokens
     /// The first token does not wait for stores that are absent or run an earlier program.
@@ -295,6 +299,10 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case runningStoresCount
     /// A failure is called tolerated although the followers cannot reach each other.
     case onlyLinksOfLeadersCount
+    /// An exceeded quota also refuses the second phase of a commit.
+    case quotaStopsCommit
+    /// A survey without the answer of a store lowers the usage of a quota.
+    case partialSurveyClearsQuota
     /// A delayed message creates a destroyed replica again.
     case destroyedReplicaReturns
     /// A membership from before a replica was added counts as proof of its removal.
@@ -345,6 +353,16 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case changesDropQueues
     /// New transactions lock keys in a range for which a write waits.
     case rangeWritesReserveNothing
+    /// A commit leaves no trace of a `shared` or `exists` lock.
+    case sharedLocksLeaveNoTrace
+    /// A holder gets a stronger mode without waiting for the other holders.
+    case upgradesPassHolders
+    /// A delete passes an `exists` lock, as a put does.
+    case deletesCountAsUpdates
+    /// A search for deadlocks follows only the first holder of a key.
+    case searchFollowsOneHolder
+    /// A transfer, a split or a merge keeps only one holder of each key.
+    case changesKeepOneHolder
     /// When one write of a run is cancelled, the others are reported as not carried out.
     case runSharesCancellation
     /// When one write of a run is refused, all of them are sent again.

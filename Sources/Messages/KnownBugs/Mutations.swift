@@ -3,14 +3,20 @@
 package struct Mutations: Hashable, Sendable {
     #if MARTLET_MUTATIONS
         private let active: Mutation?
+        package var shortcut: ShortcutBug?
 
         package init(_ active: Mutation? = nil) { self.active = active }
 
         package func has(_ mutation: Mutation) -> Bool { active == mutation }
+
+        package func has(_ bug: ShortcutBug) -> Bool { shortcut == bug }
     #else
         package init() {}
 
         @inline(__always)
         package func has(_ mutation: Mutation) -> Bool { false }
+
+        @inline(__always)
+        package func has(_ bug: ShortcutBug) -> Bool { false }
     #endif
 }

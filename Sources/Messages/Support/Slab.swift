@@ -58,7 +58,8 @@ package struct Slab<Item: Sendable>: Sendable {
             places = Places(capacity: 2 * places.capacity, copying: places)
         }
         let handle = Handle(index: index, generation: generations[Int(index)])
-        self[handle] = consume item
+        // A free place contains nil. An assignment would copy the item, and the old value too.
+        ownAddress(of: handle).initialize(to: consume item)
         return handle
     }
 
@@ -92,10 +93,19 @@ package struct Slab<Item: Sendable>: Sendable {
 
     @inlinable @discardableResult
     package mutating func remove(_ handle: Handle) -> Item? {
-        guard let item = self[handle].take() else { return nil }
+        guard let place = vacate(handle) else { return nil }
+        defer { place.initialize(to: nil) }
+        return place.move()
+    }
+
+    /// Makes a handle stale, and returns the place that the caller has to empty.
+    @inlinable @inline(__always)
+    mutating func vacate(_ handle: Handle) -> UnsafeMutablePointer<Item?>? {
+        guard contains(handle) else { return nil }
+        let place = ownAddress(of: handle)
         generations[Int(handle.index)] &+= 1
         free.append(handle.index)
-        return item
+        return place
     }
 
     /// Every handle in use, in the order of their places.

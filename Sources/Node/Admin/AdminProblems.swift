@@ -29,7 +29,7 @@ extension AdminAnswer {
             return Self.unknown(
                 "No leader of region 1 has answered in time, and the change may have happened. "
                     + "Check GET /v1/stores, then repeat the request.")
-        case .done, .joined, .settings, .overview, .regions:
+        case .done, .joined, .settings, .overview, .regions, .quotas:
             return Problem(.internal, "The leader of region 1 has answered another question.")
         }
     }
@@ -51,6 +51,9 @@ extension AdminAnswer.Refusal {
         case .busy: .changeInProgress
         case .tooManyJoining: .storesJoining
         case .outdated: .storeOutdated
+        case .quotaNotFound: .quotaNotFound
+        case .tooManyQuotas: .invalidArgument
+        case .invalid: .invalidArgument
         }
     }
 }
@@ -60,6 +63,7 @@ extension AdminRequest {
         switch self {
         case .overview, .regions, .region: true
         case .configure(let change): change.isEmpty
+        case .quotas(let request): request == .list
         case .join, .remove, .setEmptying, .move, .merge: false
         }
     }

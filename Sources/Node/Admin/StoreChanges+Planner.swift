@@ -17,7 +17,7 @@ extension StoreChanges {
             [.call(PlannerCall(request: request, wait: wait, command: command, asker: asker))]
         }
         switch command {
-        case .list, .regions, .region, .load, .sizes:
+        case .list, .regions, .region, .load, .sizes, .inquire, .profile:
             throw Problem(.internal, "A command that only collects reports is no change.")
         case .mayStop(let store):
             try mustBeListed(store, view)
@@ -28,6 +28,7 @@ extension StoreChanges {
         case .settings(let change, _):
             let wait = change.isEmpty ? Limits.adminElectionWait : Limits.adminChangeWait
             return call(.configure(change), wait: wait)
+        case .quotas(let request): return call(.quotas(request))
         case .move(let region, let from, let to):
             return call(.move(GroupID(region), from: from, to: to))
         case .merge(let border):
@@ -70,8 +71,15 @@ extension StoreChanges {
         case (.move(let region, _, _), .done): return done(.region(GroupID(region)))
         case (.merge(let border), .done): return done(.merged(at: border))
         case (.remove, .done), (.undrain, .done), (.setEmptying, .done): return done(.stores())
+        case (.quotas, .quotas(let quotas)): return done(.complete(.quotas(quotas)))
         case (.moves, .overview(let overview)): return done(.complete(.moves(overview)))
         case (.settings(let change, let rest), .settings(let settings)):
+            guard change.level < .zones || settings.applying(change) == settings else {
+                throw Problem(
+                    .outcomeUnknown,
+                    "A store with an earlier version of Martlet has begun to lead region 1, and "
+                        + "has ignored a part of the change. Upgrade it, and repeat the request.")
+            }
             let rest = rest.adding(settings, hasChanged: !change.isEmpty)
             return done(.complete(.settings(then: rest)))
         case (.settings(let change, let rest), _) where change.isEmpty:

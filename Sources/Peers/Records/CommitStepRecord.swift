@@ -22,6 +22,7 @@ enum CommitStepRecord {
                     bytes.appendField(14, packed: request.holds.map(\.kind.rawValue))
                 }
                 bytes.appendField(40, writes: request.writes)
+                bytes.appendField(15, bool: request.isBackground)
             case .prewrite(let prewrite):
                 bytes.appendField(2, varint: Kind.prewrite.rawValue)
                 bytes.appendField(3, lock: prewrite.primary)
@@ -31,6 +32,8 @@ enum CommitStepRecord {
                 for key in prewrite.secondaries { bytes.appendField(12, optionalBytes: key.bytes) }
                 bytes.appendField(13, optionalVarint: prewrite.revisedAt?.rawValue)
                 bytes.appendField(40, writes: prewrite.writes)
+                bytes.appendField(16, bool: prewrite.positions != nil)
+                bytes.appendField(17, packed: prewrite.positions ?? [])
             case .heartbeat: bytes.appendField(2, varint: Kind.heartbeat.rawValue)
             case .status: bytes.appendField(2, varint: Kind.status.rawValue)
             case .check: bytes.appendField(2, varint: Kind.check.rawValue)
@@ -39,10 +42,11 @@ enum CommitStepRecord {
                 bytes.appendField(6, varint: verdict.kind)
                 bytes.appendField(7, varint: verdict.version?.rawValue ?? 0)
                 bytes.appendField(8, bytes: outcome)
-            case .finishLater(_, let version):
+            case .finishLater(_, let version, let outcome):
                 bytes.appendField(2, varint: Kind.finish.rawValue)
                 bytes.appendField(6, varint: Verdict.committed(version).kind)
                 bytes.appendField(7, varint: version.rawValue)
+                bytes.appendField(8, bytes: outcome)
                 bytes.appendField(105, bool: true)
             }
         }
@@ -60,6 +64,7 @@ enum CommitStepRecord {
         var revisedAt: Timestamp?
         var outcome = Bytes()
         var count = 0
+        var (isBackground, storesResults, positions) = (false, false, [UInt64]())
         var (holds, uses): ([UInt64], [UInt64]) = ([], [])
         var writes: [KeyRange]?
         while let field = try reader.next() {
@@ -78,6 +83,9 @@ enum CommitStepRecord {
             case 11: isAsync = try reader.bool(field)
             case 12: secondaries.append(Key(try reader.copied(field)))
             case 13: revisedAt = Timestamp(rawValue: try reader.varint(field))
+            case 15: isBackground = try reader.bool(field)
+            case 16: storesResults = try reader.bool(field)
+            case 17: try reader.numbers(field, into: &positions)
             case 40: writes = try reader.writes(field)
             case 105: isLater = try reader.bool(field)
             default: try reader.skip(field)
@@ -89,18 +97,23 @@ enum CommitStepRecord {
             let held = zip(holds, uses + repeatElement(0, count: holds.count)).map {
                 VersionUse(.init(rawValue: $1) ?? .named, of: Timestamp(rawValue: $0))
             }
-            return .grant(TimestampRequest(count: count, holds: held, writes: writes))
+            var request = TimestampRequest(count: count, holds: held, writes: writes)
+            request.isBackground = isBackground
+            return .grant(request)
         case (.prewrite, let id?, let primary?) where !work.isUndo:
             var prewrite = Prewrite(id: id, primary: primary, work: work, canWait: canWait)
             (prewrite.isAsync, prewrite.secondaries) = (isAsync, secondaries)
             (prewrite.revisedAt, prewrite.writes) = (revisedAt, writes)
+            if storesResults { prewrite.positions = positions }
             return .prewrite(prewrite)
         case (.heartbeat, let id?, _): return .heartbeat(id)
         case (.status, let id?, _): return .status(id)
         case (.check, let id?, _): return .check(id)
         case (.finish, let id?, _):
             let verdict = try Verdict(kind: verdict, version: version)
-            if isLater, case .committed = verdict { return .finishLater(id, version) }
+            if isLater, case .committed = verdict {
+                return .finishLater(id, version, outcome: outcome)
+            }
             return .finish(id, verdict, outcome: outcome)
         default: throw DecodeError(expected: "a complete step of a known kind", offset: start)
         }
@@ -130,10 +143,16 @@ enum StepOutcomeRecord {
                 bytes.appendField(5, optionalVarint: part.validUntil?.milliseconds)
                 bytes.appendField(6, varint: part.excess?.rawValue ?? 0)
                 bytes.appendField(8, optionalVarint: part.minCommit?.rawValue)
-            case .locked(let minCommit, let secondaries):
+            case .locked(let minCommit, let secondaries, let results):
                 bytes.appendField(1, varint: Kind.locked.rawValue)
                 bytes.appendField(8, optionalVarint: minCommit?.rawValue)
                 for key in secondaries { bytes.appendField(9, optionalBytes: key.bytes) }
+                bytes.appendField(10, bytes: results)
+            case .committed(let version, let results):
+                bytes.appendField(1, varint: Kind.finished.rawValue)
+                bytes.appendField(2, varint: version.rawValue)
+                bytes.appendField(3, varint: Verdict.committed(version).kind)
+                bytes.appendField(10, bytes: results)
             case .recorded(let outcome):
                 bytes.appendField(1, varint: Kind.recorded.rawValue)
                 TransactionOutcomeRecord.append(outcome, 4, to: &bytes)
@@ -155,6 +174,7 @@ enum StepOutcomeRecord {
         var (kind, verdict, excess): (UInt64, UInt64, UInt64) = (0, 0, 0)
         var version = Timestamp.zero
         var part = PreparedPart()
+        var results = Bytes()
         var grant = TimestampGrant(first: .zero, safePoint: .zero)
         var secondaries: [Key] = []
         while let field = try reader.next() {
@@ -168,6 +188,7 @@ enum StepOutcomeRecord {
             case 7: grant.safePoint = Timestamp(rawValue: try reader.varint(field))
             case 8: part.minCommit = Timestamp(rawValue: try reader.varint(field))
             case 9: secondaries.append(Key(try reader.copied(field)))
+            case 10: results = try reader.copied(field)
             case 40: grant.isIndexed = try reader.bool(field)
             default: try reader.skip(field)
             }
@@ -182,7 +203,9 @@ enum StepOutcomeRecord {
         case .prepared where excess == 0 || part.excess != nil: return .prepared(part)
         case .recorded: return .recorded(part.outcome)
         case .blocked: return secondaries.first.map { .held($0) } ?? .blocked
-        case .locked: return .locked(minCommit: part.minCommit, secondaries: secondaries)
+        case .locked:
+            return .locked(minCommit: part.minCommit, secondaries: secondaries, results: results)
+        case .finished where !results.isEmpty: return .committed(version, results: results)
         case .finished: return .finished(try Verdict(kind: verdict, version: version))
         case .prepared, nil:
             throw DecodeError(expected: "a step's outcome of a known kind", offset: start)

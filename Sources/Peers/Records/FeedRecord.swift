@@ -21,6 +21,7 @@ enum FeedStepRecord {
                 bytes.appendField(9, bool: query.needsProgress)
                 bytes.appendField(10, optionalVarint: query.indexedFrom?.rawValue)
             }
+            bytes.appendField(11, bool: step.isForArchive)
         }
     }
 
@@ -43,6 +44,7 @@ enum FeedStepRecord {
             case 8: query.byteLimit = try reader.count(field)
             case 9: query.needsProgress = try reader.bool(field)
             case 10: query.indexedFrom = Timestamp(rawValue: try reader.varint(field))
+            case 11: poll.isForArchive = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
@@ -50,6 +52,7 @@ enum FeedStepRecord {
         else { throw DecodeError(expected: "a step of the feed within its limits", offset: start) }
         guard let from else { return .poll(poll) }
         (query.range, query.from) = (poll.range, from)
+        query.detail.isForArchive = poll.isForArchive
         return .changes(query)
     }
 }

@@ -6,7 +6,7 @@ internal import Transactions
 
 enum OpenStepRecord {
     private enum Kind: UInt64 {
-        case call, renew, release, findBlocker, renewSeveral, reserve, unreserve
+        case call, renew, release, findBlocker, renewSeveral, reserve, unreserve, weaken
     }
 
     /// The purposes by their numbers. `wait` is a `pass` with a flag, which earlier programs skip.
@@ -26,6 +26,10 @@ enum OpenStepRecord {
                     unlocks.append(UInt64(place))
                 }
                 bytes.appendField(10, packed: unlocks)
+                let modes = call.modes.sorted { $0.key < $1.key }
+                bytes.appendField(13, packed: modes.map { UInt64($0.key) })
+                bytes.appendField(14, packed: modes.map(\.value.rawValue))
+                bytes.appendField(15, packed: call.creations.sorted().map { UInt64($0) })
             case .renew(_, let renewals) where renewals.count == 1:
                 bytes.appendField(1, varint: Kind.renew.rawValue)
                 append(renewals[0], to: &bytes)
@@ -45,6 +49,12 @@ enum OpenStepRecord {
                 bytes.appendField(2, use: KeyUse(id, .least))
                 bytes.appendField(7, range: range)
                 for key in keys { bytes.appendField(9, optionalBytes: key.bytes) }
+            case .weaken(let id, let range, let keys, let mode):
+                bytes.appendField(1, varint: Kind.weaken.rawValue)
+                bytes.appendField(2, use: KeyUse(id, .least))
+                bytes.appendField(7, range: range)
+                for key in keys { bytes.appendField(9, optionalBytes: key.bytes) }
+                bytes.appendField(14, packed: [mode.rawValue])
             case .findBlocker(let waiter):
                 bytes.appendField(1, varint: Kind.findBlocker.rawValue)
                 bytes.appendField(2, use: waiter)
@@ -80,6 +90,7 @@ enum OpenStepRecord {
         var (renewals, reservation): ([LeaseRenewal], RangeReservation?) = ([], nil)
         var (work, wait, range, count) = (Transaction(then: []), Duration.zero, KeyRange.all, 0)
         var (places, unlocks, keys): ([UInt64], [UInt64], [Key]) = ([], [], [])
+        var (modePlaces, modes, creations): ([UInt64], [UInt64], [UInt64]) = ([], [], [])
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = try reader.varint(field)
@@ -94,14 +105,21 @@ enum OpenStepRecord {
             case 10: try reader.numbers(field, into: &unlocks)
             case 11: renewals.append(try renewal(reader.message(field)))
             case 12: reservation = try reader.reservation(field)
+            case 13: try reader.numbers(field, into: &modePlaces)
+            case 14: try reader.numbers(field, into: &modes)
+            case 15: try reader.numbers(field, into: &creations)
             default: try reader.skip(field)
             }
         }
         switch (Kind(rawValue: kind), use, OpenCall.Kind(rawValue: callKind)) {
-        case (.call, let use?, let callKind?):
+        case (.call, let use?, let callKind?) where creations.allSatisfy { $0 < work.then.count }:
             var call = OpenCall(callKind, use.id)
             (call.work, call.wait) = (work, wait)
             call.lockingReads = Set(places.map { Int(clamping: $0) })
+            call.creations = Set(creations.map { Int($0) })
+            for (place, mode) in zip(modePlaces, modes) {
+                call.modes[Int(clamping: place)] = try reader.lockMode(mode)
+            }
             for place in unlocks.map({ Int(clamping: $0) }) where place < work.then.count {
                 if case .count(let only) = work.then[place] {
                     call.work.then[place] = .unlock(only.start)
@@ -115,6 +133,8 @@ enum OpenStepRecord {
             return .reserve(try RestoreStepRecord.required(reservation, at: reader.offset))
         case (.unreserve, let use?, _) where !range.isEmpty: return .unreserve(use.id, range)
         case (.release, let use?, _) where !range.isEmpty: return .release(use.id, range, keys)
+        case (.weaken, let use?, _) where !range.isEmpty && modes.count == 1:
+            return .weaken(use.id, range, keys, to: try reader.lockMode(modes[0]))
         case (.findBlocker, let use?, _): return .findBlocker(use)
         default:
             throw DecodeError(expected: "a complete step of a known kind", offset: reader.offset)
@@ -129,6 +149,7 @@ enum OpenStepRecord {
             bytes.appendField(4, optionalVarint: report.expiresAt?.milliseconds)
             TransactionOutcomeRecord.append(.init(conflicts: report.conflicts), 5, to: &bytes)
             for use in report.uses { bytes.appendField(6, use: use) }
+            bytes.appendField(15, optionalBytes: report.client.map { Bytes($0.utf8) })
         }
     }
 
@@ -149,6 +170,7 @@ enum OpenStepRecord {
                 report.conflicts = try TransactionOutcomeRecord.read(reader.message(field))
                     .conflicts
             case 6: report.uses.append(try reader.use(field))
+            case 15: report.client = try reader.text(field)
             default: try reader.skip(field)
             }
         }
@@ -167,6 +189,12 @@ enum OpenStepRecord {
                 bytes.appendField(6, packed: hold.keys.map { $0.since?.rawValue ?? 0 })
             }
             bytes.appendField(7, bool: hold.purpose == .wait)
+            if hold.keys.contains(where: { $0.mode != .exclusive }) {
+                bytes.appendField(8, packed: hold.keys.map(\.mode.rawValue))
+            }
+            if hold.keys.contains(where: { $0.upgradedFrom != nil }) {
+                bytes.appendField(9, packed: hold.keys.map { $0.upgradedFrom?.rawValue ?? 0 })
+            }
         }
     }
 
@@ -175,6 +203,7 @@ enum OpenStepRecord {
         var (purpose, holder): (KeyHold.Purpose?, OpenID?) = (.take, nil)
         var (keys, seen, wait): ([Key], [UInt64], Duration) = ([], [], .zero)
         var (since, isTicket): ([UInt64], Bool) = ([], false)
+        var (modes, upgradedFrom): ([UInt64], [UInt64]) = ([], [])
         while let field = try reader.next() {
             switch field.number {
             case 1: purpose = purposes.dropFirst(try reader.count(field)).first
@@ -184,6 +213,8 @@ enum OpenStepRecord {
             case 5: wait = try reader.wait(field)
             case 6: try reader.numbers(field, into: &since)
             case 7: isTicket = try reader.bool(field)
+            case 8: try reader.numbers(field, into: &modes)
+            case 9: try reader.numbers(field, into: &upgradedFrom)
             default: try reader.skip(field)
             }
         }
@@ -193,6 +224,12 @@ enum OpenStepRecord {
         var locks = zip(keys, seen).map { LockedKey($0, seen: Timestamp(rawValue: $1)) }
         for (place, version) in zip(locks.indices, since) where version != 0 {
             locks[place].since = Timestamp(rawValue: version)
+        }
+        for (place, mode) in zip(locks.indices, modes) {
+            locks[place].mode = try reader.lockMode(mode)
+        }
+        for (place, mode) in zip(locks.indices, upgradedFrom) where mode != 0 {
+            locks[place].upgradedFrom = try reader.lockMode(mode)
         }
         return KeyHold(isTicket ? .wait : purpose, locks, by: holder, wait: wait)
     }

@@ -50,7 +50,8 @@ package struct PeerEnvelope: Sendable {
         case .access(let message): own = .access(message)
         case .shard, .leader, .region, .caughtUp, .drained, .slowDisk, .hungDisk, .time, .oracle,
             .serving,
-            .servingSeen, .overdueLock, .overdueIntent, .located, .zones, .accessNotice, .run,
+            .servingSeen, .overdueLock, .overdueIntent, .located, .zones, .asyncOutcomes,
+            .accessNotice, .run,
             .replies:
             return nil
         }
@@ -68,6 +69,7 @@ package struct PeerEnvelope: Sendable {
             request.rule != nil && request.commands.first?.kind == .transaction
                 ? .services : request.commands.reduce(request.route.level) { max($0, $1.level) }
         case .raft(let message): message.message.body.level
+        case .placement(.exceeded), .placement(.ask(_, .quotas)): .zones
         case .mark: .health
         case .placement, .access, .proof: .services
         case .survey(let message): message.level
@@ -108,6 +110,11 @@ package struct PeerEnvelope: Sendable {
                 }
                 if let rule = request.rule { ReadRuleRecord.append(rule, 4, to: &bytes) }
                 RegionRecord.append(request.route, 5, to: &bytes)
+                if request.payer.isToken {
+                    bytes.appendField(14, fixed64: request.payer.number)
+                } else {
+                    bytes.appendField(15, bool: request.payer.isClient)
+                }
                 bytes.appendField(62, bool: request.isRunOfVersionedWrites)
             }
         case .reply(let reply):
@@ -116,6 +123,7 @@ package struct PeerEnvelope: Sendable {
                 for outcome in reply.outcomes { PeerOutcomeRecord.append(outcome, 2, to: &bytes) }
                 if let stamp = reply.stamp { ReplicaStampRecord.append(stamp, 3, to: &bytes) }
                 for location in reply.locations { location.append(4, to: &bytes) }
+                CallCostRecord.append(reply.cost, 15, to: &bytes)
             }
         case .placement(let message): message.append(10, to: &bytes)
         case .access(let message): message.append(50, to: &bytes)
@@ -175,6 +183,7 @@ package struct PeerEnvelope: Sendable {
         var rule: ReadRule?
         var route = RegionRoute.first
         var givesTickets = false
+        var payer = Payer.cluster
         while let field = try reader.next() {
             switch field.number {
             case 1: number = try reader.varint(field)
@@ -182,6 +191,8 @@ package struct PeerEnvelope: Sendable {
             case 3: commands.append(try PeerCommandRecord.read(reader.message(field)))
             case 4: rule = try ReadRuleRecord.read(reader.message(field))
             case 5: route = try RegionRecord.read(reader.message(field)).route
+            case 14: payer = Payer(number: try reader.fixed64(field))
+            case 15: if try reader.bool(field) { payer = Payer(nil) }
             case 62: givesTickets = try reader.bool(field)
             default: try reader.skip(field)
             }
@@ -198,6 +209,7 @@ package struct PeerEnvelope: Sendable {
             number: number, deadline: now + .nanoseconds(Int64(min(left, longest))),
             commands: commands, rule: rule, route: route)
         request.lacksTickets = !givesTickets && request.isRunOfVersionedWrites
+        request.payer = payer
         return request
     }
 
@@ -210,6 +222,7 @@ package struct PeerEnvelope: Sendable {
             case 2: reply.outcomes.append(try PeerOutcomeRecord.read(reader.message(field)))
             case 3: reply.stamp = try ReplicaStampRecord.read(reader.message(field))
             case 4: reply.locations.append(try RegionLocation(reading: reader.message(field)))
+            case 15: reply.cost = try CallCostRecord.read(reader.message(field))
             default: try reader.skip(field)
             }
         }

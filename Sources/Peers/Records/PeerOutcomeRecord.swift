@@ -113,6 +113,7 @@ enum PeerOutcomeRecord {
             bytes.appendField(14, varint: shortage.needed)
             bytes.appendField(15, bool: shortage.refusesDeletes)
             bytes.appendField(16, varint: shortage.unit.rawValue)
+        case .quotaExceeded(let name): bytes.appendField(12, bytes: Bytes(name.utf8))
         case .overloaded(let resource):
             bytes.appendField(11, varint: 1)
             bytes.appendField(12, bytes: Bytes(resource.label.utf8))
@@ -290,6 +291,7 @@ enum PeerOutcomeRecord {
         _ fields: Fields, at offset: Int
     ) throws(DecodeError) -> Refusal {
         switch fields.refusal {
+        case 0 where !fields.text.isEmpty: return .quotaExceeded(fields.text)
         case 0: return .diskFull(fields.shortage)
         case 1:
             let resource =

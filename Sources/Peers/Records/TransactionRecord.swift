@@ -14,6 +14,7 @@ enum TransactionRecord {
                 append(operation, 3, to: &bytes)
             }
             bytes.appendField(11, varint: transaction.use.rawValue)
+            bytes.appendField(20, bool: transaction.isIssued)
             switch transaction.asOf {
             case .latest: break
             case .version(let version): bytes.appendField(4, optionalVarint: version.rawValue)
@@ -100,6 +101,7 @@ enum TransactionRecord {
             bytes.appendField(9, bool: scan.keysOnly)
             bytes.appendField(10, optionalBytes: scan.delimiter)
             bytes.appendField(11, varint: UInt64(scan.prefixCount))
+            bytes.appendField(25, optionalVarint: scan.byteLimit.map { UInt64($0) })
         case .count(let range):
             bytes.begin(.count, range)
         case .unlock(let key):
@@ -171,6 +173,7 @@ enum TransactionRecord {
             case 8: readSet.keys.append(Key(try reader.copied(field)))
             case 9: readSet.ranges.append(try reader.range(field))
             case 10: transaction.identity = try identity(reader.message(field))
+            case 20: transaction.isIssued = try reader.bool(field)
             case 12: transaction.hold = try OpenStepRecord.hold(reader.message(field))
             case 11: transaction.use = .init(rawValue: try reader.varint(field)) ?? .named
             default: try reader.skip(field)
@@ -290,6 +293,7 @@ private struct OperationFields {
             case 9: scan.keysOnly = try reader.bool(field)
             case 10: scan.delimiter = try reader.copied(field)
             case 11: scan.prefixCount = try reader.count(field)
+            case 25: scan.byteLimit = try reader.count(field)
             case 12: dryRun = try reader.bool(field)
             case 13: delta = try reader.zigzag(field)
             case 14: until = Timestamp(rawValue: try reader.varint(field))

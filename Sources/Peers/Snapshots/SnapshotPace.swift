@@ -1,8 +1,7 @@
 /// Limits the total rate at which a store sends snapshots: the next chunk is sent when the previous
 /// one would be complete at that rate.
 ///
-/// The rest of the disk and network bandwidth remains for requests. On the connection itself a
-/// chunk delays nothing, because its frames alternate with those of other streams.
+/// The rest of the disk and network bandwidth remains for requests.
 package import Base
 
 package struct SnapshotPace: Sendable {

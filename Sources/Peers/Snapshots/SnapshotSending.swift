@@ -1,19 +1,19 @@
-/// Controls the transfer of a snapshot to another store. Chunks are sent one at a time, each after
-/// the previous one is on disk there, and not faster than `SnapshotPace` allows. A broken transfer
-/// continues later.
+/// Controls the transfer of a snapshot to another store. Several chunks are in flight, as fast as
+/// `SnapshotPace` allows. A broken transfer continues later.
 ///
-/// This is a value without sockets and disks. The receiver answers each chunk with the number of
-/// the next one that it needs. A stream starts with the first chunk and continues with the
-/// requested one, which is never one that was not sent before. The transfer ends after too many
-/// restarts; only a response that is further than all earlier ones resets their number.
+/// This is a value without sockets and disks. The receiver answers each chunk, in order and when it
+/// is on disk, with the number of the next one that it needs. A stream starts with the first chunk
+/// alone and continues with the requested one, which is never one that was not sent before. The
+/// transfer ends after too many restarts; only a response that is further than all earlier ones
+/// resets their number.
 package import Base
 
 package struct SnapshotSending: Sendable {
     package enum Event: Hashable, Sendable {
-        /// The other store has accepted the stream.
-        case welcomed
+        /// The other store has accepted the stream, and so many chunks may be in flight.
+        case welcomed(window: Int = 1)
         /// The chunk was read and may be sent at the given time.
-        case read(UInt64, goesAt: Instant)
+        case read(UInt64, goesAt: Instant, byteCount: Int = 0, isLast: Bool = false)
         case answered(SnapshotAnswer)
         /// The stream has ended or could not be opened.
         case lost
@@ -39,15 +39,22 @@ package struct SnapshotSending: Sendable {
         case opening(until: Instant)
         case reading
         /// The chunk was read and waits for its time.
-        case held(until: Instant)
-        case awaiting(until: Instant)
+        case held(until: Instant, byteCount: Int)
+        /// Nothing is read before the next answer.
+        case awaiting
         case over
     }
 
     package let origin: UInt64
     private var state: State
     private var losses = 0
-    /// The current chunk, and the first one that was never sent.
+    private var window = 1
+    /// The unanswered chunks, the oldest first.
+    private var inFlight: [(number: UInt64, byteCount: Int)] = []
+    /// It counts from the last answer, because a slow link needs long for a whole window.
+    private var answerDueAt = Instant.origin
+    private var lastNumber: UInt64?
+    /// The chunk that is sent next, and the first one that was never sent.
     private var number: UInt64 = 0
     private var unsent: UInt64 = 0
     /// The highest number that the other store has requested.
@@ -59,10 +66,12 @@ package struct SnapshotSending: Sendable {
     }
 
     package var nextDeadline: Instant? {
+        let due = inFlight.isEmpty ? nil : answerDueAt
         switch state {
-        case .resting(let until), .opening(let until), .held(let until), .awaiting(let until):
-            until
-        case .reading, .over: nil
+        case .resting(let until), .opening(let until): return until
+        case .held(let until, _): return min(until, due ?? until)
+        case .reading, .awaiting: return due
+        case .over: return nil
         }
     }
 
@@ -79,11 +88,14 @@ package struct SnapshotSending: Sendable {
     ) {
         switch (event, state) {
         case (_, .over): break
-        case (.welcomed, .opening): read(0, into: &effects)
-        case (.read(number, let time), .reading):
-            state = .held(until: time)
-            if time <= now { send(at: now, into: &effects) }
-        case (.answered(let answer), .awaiting) where answer.origin == origin:
+        case (.welcomed(let granted), .opening):
+            window = granted
+            read(0, into: &effects)
+        case (.read(number, let time, let byteCount, let isLast), .reading):
+            if isLast { lastNumber = number }
+            state = .held(until: time, byteCount: byteCount)
+            if time <= now { send(byteCount, at: now, into: &effects) }
+        case (.answered(let answer), _) where answer.origin == origin && !inFlight.isEmpty:
             answered(answer, at: now, into: &effects)
         case (.stopped, _):
             if hasStream { effects.append(.close) }
@@ -103,15 +115,19 @@ package struct SnapshotSending: Sendable {
             effects.append(.close)
             return end(answer.isComplete, into: &effects)
         }
-        guard answer.wanted <= unsent else {
-            // The other store cannot have chunks that were never sent.
+        let answered = inFlight.removeFirst().number
+        answerDueAt = now + Limits.snapshotPatience
+        let isInOrder = answer.wanted == answered + 1
+        // The other store cannot have chunks that were never sent. After a gap it would refuse each
+        // chunk in flight, which together are one loss.
+        guard answer.wanted <= unsent, isInOrder || inFlight.isEmpty else {
             effects.append(.close)
             return rest(at: now, into: &effects)
         }
         if answer.wanted > reached {
             reached = answer.wanted
             losses = 0
-        } else if answer.wanted <= number {
+        } else if answer.wanted <= answered {
             // The other store has lost chunks, or has started to receive another snapshot.
             losses += 1
             guard losses < Limits.snapshotLosses else {
@@ -119,7 +135,17 @@ package struct SnapshotSending: Sendable {
                 return end(false, into: &effects)
             }
         }
-        read(answer.wanted, into: &effects)
+        guard isInOrder else { return read(answer.wanted, into: &effects) }
+        if state == .awaiting { readAhead(into: &effects) }
+    }
+
+    private mutating func readAhead(into effects: inout [Effect]) {
+        if let newest = inFlight.last?.number {
+            guard newest != 0, newest != lastNumber, inFlight.count < window,
+                inFlight.reduce(0, { $0 + $1.byteCount }) < Limits.snapshotBytesInFlight
+            else { return }
+        }
+        read(number, into: &effects)
     }
 
     private mutating func read(_ wanted: UInt64, into effects: inout [Effect]) {
@@ -134,21 +160,26 @@ package struct SnapshotSending: Sendable {
         case .resting:
             state = .opening(until: now + Limits.snapshotPatience)
             effects.append(.open)
-        case .held: send(at: now, into: &effects)
-        case .opening, .awaiting:
+        case .held(let until, let byteCount) where until <= now:
+            send(byteCount, at: now, into: &effects)
+        case .opening, .reading, .held, .awaiting:
             effects.append(.close)
             rest(at: now, into: &effects)
-        case .reading, .over: break
+        case .over: break
         }
     }
 
-    private mutating func send(at now: Instant, into effects: inout [Effect]) {
-        state = .awaiting(until: now + Limits.snapshotPatience)
-        unsent = max(unsent, number + 1)
+    private mutating func send(_ byteCount: Int, at now: Instant, into effects: inout [Effect]) {
+        if inFlight.isEmpty { answerDueAt = now + Limits.snapshotPatience }
+        inFlight.append((number, byteCount))
+        (state, number) = (.awaiting, number + 1)
+        unsent = max(unsent, number)
         effects.append(.send)
+        readAhead(into: &effects)
     }
 
     private mutating func rest(at now: Instant, into effects: inout [Effect]) {
+        inFlight = []
         losses += 1
         guard losses < Limits.snapshotLosses else { return end(false, into: &effects) }
         state = .resting(until: now + Limits.snapshotPause)

@@ -23,6 +23,9 @@ package struct Director: Sendable {
         package var data: any EngineView
         /// Whether splits have made so many regions by themselves that some may have to merge.
         package var needsMerges = false
+        package var isSplit = false
+        /// See `StoreDistances`.
+        package var zones: [StoreID: String] = [:]
 
         package init(
             own: StoreID, system: Membership, isChanging: Bool, levels: ClusterLevel,
@@ -62,6 +65,8 @@ package struct Director: Sendable {
     private var admissions = Admissions()
     /// nil until an active state is applied.
     private var cluster: ActiveCluster?
+    /// The stores that have confirmed `OutcomeFormat.raising` in this term.
+    private var raisedStores: Set<StoreID> = []
     private var isWriting = false
     /// When the director writes again after a failure.
     private var retryAt: Instant?
@@ -111,6 +116,7 @@ package struct Director: Sendable {
             if request.onlyReads || !ledger.hold(due) {
                 effects.append(.send(.answer(number: number, answer), to: store))
             }
+        case .received(.formatRaised, let store): raisedStores.insert(store)
         case .received: break
         case .surveyed(let copies): cluster?.follow(copies)
         case .written(let isApplied):
@@ -128,6 +134,10 @@ package struct Director: Sendable {
 
     /// Makes the changes of the state that need no request.
     private mutating func updateState(_ surroundings: Surroundings) throws(StorageError) {
+        let rules = SettingRules(state: ledger.draft, surroundings: surroundings)
+        if let format = rules.nextFormat(confirmed: raisedStores) {
+            ledger.change { $0.outcomeFormat = format }
+        }
         guard isActive else {
             guard let replicas = ledger.draft.settings.replicas, retryAt == nil,
                 surroundings.system.everyone.count > replicas
@@ -223,7 +233,7 @@ extension Director {
         _ request: AdminRequest, _ surroundings: Surroundings, at now: Instant,
         into effects: inout [Effect]
     ) throws(StorageError) -> AdminAnswer {
-        if case .configure(let change) = request { return configure(change) }
+        if case .configure(let change) = request { return configure(change, surroundings) }
         if !isActive, let answer = try answerBeforeActivation(request, surroundings) {
             return answer
         }
@@ -231,8 +241,10 @@ extension Director {
         case .join(let address, let nonce):
             let liveness = cluster?.liveness ?? StoreLiveness(options: options, start: now)
             return admissions.join(at: address, nonce: nonce, &ledger, liveness, at: now)
-        case .configure(let change): return configure(change)
+        case .configure(let change): return configure(change, surroundings)
         case .setEmptying(let store, let isEmptying): return setEmptying(store, isEmptying)
+        // The shard passes these to its `QuotaKeeper`.
+        case .quotas: return .unanswered
         case _ where cluster?.isLoaded != true: return Self.starting
         case .remove(let store): return remove(store, at: now)
         case .move(let region, let source, let target):
@@ -283,15 +295,20 @@ extension Director {
                     "Regions merge only in a cluster with a number of replicas. Set it first "
                         + "(martlet settings --replicas \(min(members.count, 5))).")
             }
-        case .remove, .setEmptying, .configure, .overview, .regions, .region: return .notActive
+        case .remove, .setEmptying, .configure, .overview, .regions, .region, .quotas:
+            return .notActive
         }
         if let obstacle = activation.obstacle(for: ledger.draft) { return obstacle }
         ledger.change(activation.activate)
         return nil
     }
 
-    private mutating func configure(_ change: PlacementSettings.Change) -> AdminAnswer {
+    private mutating func configure(
+        _ change: PlacementSettings.Change, _ surroundings: Surroundings
+    ) -> AdminAnswer {
         if let problem = change.problem { return .refused(.conflict, problem) }
+        let rules = SettingRules(state: ledger.draft, surroundings: surroundings)
+        if let refusal = rules.refusal(of: change) { return refusal }
         ledger.storeFounding()
         guard !change.isEmpty else { return .settings(ledger.applied.settings) }
         let settings = ledger.draft.settings.applying(change)
@@ -352,7 +369,7 @@ extension AdminRequest {
         switch self {
         case .overview, .regions, .region, .move, .merge: true
         case .configure(let change): change.isEmpty
-        case .join, .remove, .setEmptying: false
+        case .join, .remove, .setEmptying, .quotas: false
         }
     }
 }

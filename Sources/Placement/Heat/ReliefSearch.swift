@@ -109,7 +109,7 @@ struct ReliefSearch {
             .map {
                 Step(entry: entry, rates: rates, target: $0, leaving: nil, transfersLeader: true)
             }
-            .filter { helps($0, source) && mayLead($0, rule) }
+            .filter { helps($0, source) && mayLead($0, after: source, chart, rule) }
     }
 
     private mutating func move(
@@ -142,7 +142,7 @@ struct ReliefSearch {
                 entry: entry, rates: rates, target: target, leaving: leaving, transfersLeader: leads
             )
             guard helps(step, source) else { break }
-            if !leads || mayLead(step, rule) { return step }
+            if !leads || mayLead(step, after: source, chart, rule) { return step }
         }
         return nil
     }
@@ -156,8 +156,11 @@ struct ReliefSearch {
             && work[step.target] + step.gain + step.loss / 2 <= work[source]
     }
 
-    private func mayLead(_ step: Step, _ rule: HeatRule) -> Bool {
+    private func mayLead(_ step: Step, after source: Int, _ chart: StoreChart, _ rule: HeatRule)
+        -> Bool
+    {
         !loads.avoidsLeading(ids[step.target])
+            && (chart.stores[step.target].isInLeaderZone || !chart.stores[source].isInLeaderZone)
             && !rule.hasLeft(ids[step.target], region: step.entry.id, asLeader: true)
     }
 
@@ -173,7 +176,7 @@ struct ReliefSearch {
         store.isServing && store.isSteady
     }
 
-    /// Whether the region needs no more urgent move. Only an operator moves the leader of region 1.
+    /// Whether the region needs no more urgent move. No load moves the leader of region 1.
     private static func isSettled(_ region: PlacedRegion, in chart: StoreChart) -> Bool {
         region.entry.id != .first && region.entry.isMovable
             && region.entry.record.membership.learners.isEmpty

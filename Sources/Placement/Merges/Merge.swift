@@ -66,7 +66,9 @@ struct Merge: Sendable {
             case .answer(region.route, nil): sources[place].isWilling = true
             case .answer(region.route, let obstacle?), .answer(frozen.route, let obstacle?):
                 sources[place].obstacle = obstacle
-            case .part(let part) where part.region == frozen: sources[place].part = part
+            case .part(let part) where part.region == frozen:
+                // A late order of a dropped attempt may have frozen it before it could answer.
+                (sources[place].part, sources[place].isWilling) = (part, true)
             default: break
             }
         }
@@ -124,7 +126,7 @@ struct Merge: Sendable {
         {
             throw Failure(regions: [sources[largest].id], obstacle: .tooLarge)
         }
-        guard now < deadline || parts != nil else {
+        guard now < deadline || isFreezing && parts != nil else {
             let silent = awaited.map { sources[$0].id }
             throw Failure(regions: silent.isEmpty ? [.first] : silent, obstacle: .silent)
         }

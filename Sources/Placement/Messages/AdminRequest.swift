@@ -22,6 +22,8 @@ package enum AdminRequest: Hashable, Sendable {
     /// The regions from the one with this stored key on.
     case regions(from: Key, limit: Int)
     case region(GroupID)
+    /// For the `QuotaKeeper`. It needs `ProgramLevel.zones`.
+    indirect case quotas(QuotaRequest)
 }
 
 package enum AdminAnswer: Hashable, Sendable {
@@ -34,6 +36,7 @@ package enum AdminAnswer: Hashable, Sendable {
     case settings(PlacementSettings)
     case overview(ClusterOverview)
     case regions([ListedRegion])
+    case quotas([Quota])
     /// Nothing was done. The text is a sentence that says what to do next.
     case refused(Refusal, String)
     /// No leader of region 1 has answered in time. A change may have happened.
@@ -47,6 +50,10 @@ package enum AdminAnswer: Hashable, Sendable {
         case tooManyJoining
         /// A store runs an earlier program.
         case outdated
+        /// The request cannot succeed in this cluster. Only for those of `ProgramLevel.zones`.
+        case invalid
+        case quotaNotFound = 120
+        case tooManyQuotas
     }
 }
 

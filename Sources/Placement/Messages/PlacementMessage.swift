@@ -13,6 +13,8 @@ package enum PlacementMessage: Hashable, Sendable {
     case ask(number: UInt64, AdminRequest)
     /// Requests the id for a split. The grant returns in a `PeerMessage`.
     case allocate(RegionAllocation)
+    /// Confirms `OutcomeFormat.raising`. It needs `ProgramLevel.zones`.
+    case formatRaised
 
     // From the leader of region 1.
     case reply(ReportReply)
@@ -20,6 +22,8 @@ package enum PlacementMessage: Hashable, Sendable {
     case order(MoveOrder)
     /// Committed memberships that lack a replica of the receiver.
     case removed([GroupID: Membership])
+    /// It needs `ProgramLevel.zones`. Core 0 passes it on to the other cores.
+    case exceeded(QuotaNotice)
 
     /// In both directions.
     indirect case merge(MergeMessage)

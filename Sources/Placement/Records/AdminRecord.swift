@@ -9,6 +9,8 @@ extension AdminRequest {
         case join = 1
         case remove, setEmptying, move, configure, overview, regions, region
         case merge = 90
+        case listQuotas = 120
+        case setQuota, removeQuota
     }
 
     private var kind: Kind {
@@ -22,6 +24,9 @@ extension AdminRequest {
         case .overview: .overview
         case .regions: .regions
         case .region: .region
+        case .quotas(.list): .listQuotas
+        case .quotas(.set): .setQuota
+        case .quotas(.remove): .removeQuota
         }
     }
 
@@ -42,7 +47,9 @@ extension AdminRequest {
                 bytes.appendField(7, store: target)
             case .merge(let border): bytes.appendField(9, bytes: border.bytes)
             case .configure(let change): bytes.appendMessage(8) { change.appendFields(to: &$0) }
-            case .overview: break
+            case .overview, .quotas(.list): break
+            case .quotas(.set(let quota)): quota.append(120, to: &bytes)
+            case .quotas(.remove(let name)): bytes.appendField(121, text: name)
             case .regions(let key, let limit):
                 bytes.appendField(9, bytes: key.bytes)
                 bytes.appendField(10, count: limit)
@@ -56,6 +63,7 @@ extension AdminRequest {
         var (kind, address, nonce) = (Kind?.none, "", String?.none)
         var (store, target, region) = (StoreID(0), StoreID(0), GroupID(0))
         var (isEmptying, change, key, limit) = (false, PlacementSettings.Change(), Key.least, 0)
+        var (quota, name) = (Quota?.none, "")
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = Kind(rawValue: try reader.varint(field))
@@ -68,6 +76,8 @@ extension AdminRequest {
             case 8: change = try PlacementSettings.Change(reading: reader.message(field))
             case 9: key = Key(try reader.copied(field))
             case 10: limit = Int(clamping: try reader.varint(field))
+            case 120: quota = try Quota(reading: reader.message(field))
+            case 121: name = try reader.text(field)
             default: try reader.skip(field)
             }
         }
@@ -81,6 +91,9 @@ extension AdminRequest {
         case .overview: self = .overview
         case .regions: self = .regions(from: key, limit: limit)
         case .region: self = .region(region)
+        case .listQuotas: self = .quotas(.list)
+        case .setQuota: self = .quotas(.set(try reader.require(quota, "a quota")))
+        case .removeQuota: self = .quotas(.remove(name))
         }
     }
 }
@@ -103,6 +116,8 @@ extension AdminAnswer {
                 bytes.appendMessage(6) { bytes in
                     for region in regions { region.append(1, to: &bytes) }
                 }
+            case .quotas(let quotas):
+                bytes.appendMessage(120) { for quota in quotas { quota.append(2, to: &$0) } }
             case .refused(let refusal, let text):
                 bytes.appendField(7, optionalVarint: refusal.rawValue)
                 bytes.appendField(8, text: text)
@@ -124,6 +139,7 @@ extension AdminAnswer {
             case 6: answer = .regions(try ListedRegion.readList(reader.message(field)))
             case 7: refusal = Refusal(rawValue: try reader.varint(field)) ?? .conflict
             case 8: text = try reader.text(field)
+            case 120: answer = .quotas(try Quota.readList(reader.message(field)))
             default: try reader.skip(field)
             }
         }

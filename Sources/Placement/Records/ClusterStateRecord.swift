@@ -47,6 +47,7 @@ extension ClusterState {
             }
         }
         system.append(8, to: &bytes)
+        bytes.appendField(9, varint: outcomeFormat.rawValue)
         return bytes
     }
 
@@ -62,6 +63,9 @@ extension ClusterState {
             case 6: table = try StoreTable(decoding: reader.copied(field))
             case 7: try readStore(reader.message(field))
             case 8: system = try Membership(reading: reader.message(field))
+            case 9:
+                let format = OutcomeFormat(rawValue: try reader.varint(field))
+                outcomeFormat = try reader.require(format, "a known stage of the data format")
             default: try reader.skip(field)
             }
         }
@@ -98,6 +102,8 @@ extension PlacementSettings {
         all.replaceAfterSeconds = replaceAfterSeconds
         all.moveBytesPerSecond = moveBytesPerSecond
         all.balances = balances
+        if !leaderZone.isEmpty { all.leaderZone = leaderZone }
+        if asyncOutcomes { all.asyncOutcomes = true }
         if mergeAfterSeconds != Self().mergeAfterSeconds {
             all.mergeAfterSeconds = mergeAfterSeconds
         }
@@ -119,6 +125,8 @@ extension PlacementSettings.Change {
         bytes.appendField(4, optionalVarint: replaceAfterSeconds)
         bytes.appendField(5, optionalVarint: moveBytesPerSecond)
         bytes.appendField(6, optionalVarint: balances.map { $0 ? 1 : 0 })
+        bytes.appendField(7, optionalBytes: leaderZone.map { Bytes($0.utf8) })
+        bytes.appendField(8, optionalVarint: asyncOutcomes.map { $0 ? 1 : 0 })
         bytes.appendField(90, optionalVarint: mergeAfterSeconds)
     }
 
@@ -132,6 +140,8 @@ extension PlacementSettings.Change {
             case 4: replaceAfterSeconds = try reader.varint(field)
             case 5: moveBytesPerSecond = try reader.varint(field)
             case 6: balances = try reader.bool(field)
+            case 7: leaderZone = try reader.text(field)
+            case 8: asyncOutcomes = try reader.bool(field)
             case 90: mergeAfterSeconds = try reader.varint(field)
             default: try reader.skip(field)
             }

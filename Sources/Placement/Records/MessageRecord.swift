@@ -22,7 +22,9 @@ extension PlacementMessage {
             case .state(let state): bytes.appendField(8, bytes: state.encoded)
             case .notLeader(let leader): bytes.appendMessage(9) { $0.appendField(1, store: leader) }
             case .allocate(let request): request.append(12, to: &bytes)
+            case .formatRaised: bytes.appendField(13, bool: true)
             case .merge(let message): message.append(90, to: &bytes)
+            case .exceeded(let notice): notice.append(120, to: &bytes)
             case .lookUp(let key): bytes.appendField(10, optionalBytes: key.bytes)
             case .located(let key, let locations):
                 bytes.appendMessage(11) { bytes in
@@ -53,7 +55,9 @@ extension PlacementMessage {
             case 10: message = .lookUp(Key(try reader.copied(field)))
             case 11: message = try Self.readLocated(reader.message(field))
             case 12: message = .allocate(try RegionAllocation(reading: reader.message(field)))
+            case 13: if try reader.bool(field) { message = .formatRaised }
             case 90: message = .merge(try MergeMessage(reading: reader.message(field)))
+            case 120: message = .exceeded(try QuotaNotice(reading: reader.message(field)))
             default: try reader.skip(field)
             }
         }

@@ -27,6 +27,8 @@ extension SurveyMessage {
                 var copies = CopyCount()
                 copies.absent = stores
                 copies.append(7, to: &bytes)
+            case .question(.inquiry(let inquiry)):
+                bytes.appendMessage(9) { inquiry.appendFields(to: &$0) }
             case .answer(let answer?): bytes.appendMessage(4) { answer.appendFields(to: &$0) }
             case .answer(nil): bytes.appendField(5, bool: true)
             }
@@ -52,6 +54,7 @@ extension SurveyMessage {
                 let stores = try CopyCount(reading: reader.message(field)).absent
                 body = .question(.leaders(among: stores))
             case 8: examinesFiles = try reader.bool(field)
+            case 9: body = .question(.inquiry(try Inquiry(reading: reader.message(field))))
             default: try reader.skip(field)
             }
         }
@@ -92,6 +95,7 @@ extension Survey.Answer {
             bytes.appendField(2, varint: counts.reads)
             bytes.appendField(3, varint: counts.writes)
             bytes.appendField(7, varint: counts.staysWhole?.rawValue ?? 0)
+            bytes.appendField(8, varint: counts.work)
         }
         for (region, counts) in load.busiestRegions {
             bytes.appendMessage(1) { append(counts, of: region, to: &$0) }
@@ -109,6 +113,16 @@ extension Survey.Answer {
         if copies != CopyCount() { copies.append(5, to: &bytes) }
         for (leader, follower) in followers.sorted(by: { $0.key < $1.key }) {
             bytes.appendPair(6, UInt64(leader.number), UInt64(follower.number))
+        }
+        for finding in findings { bytes.appendMessage(7) { finding.appendFields(to: &$0) } }
+        for (number, callers) in [(14 as UInt32, load.tokens), (15, load.clients)] {
+            for (name, use) in LoadReport.byWork(callers) {
+                bytes.appendMessage(number) { bytes in
+                    bytes.appendField(1, text: name)
+                    bytes.appendField(2, varint: use.requests)
+                    bytes.appendField(3, varint: use.work)
+                }
+            }
         }
     }
 
@@ -129,9 +143,27 @@ extension Survey.Answer {
             case 6:
                 let (leader, follower) = try reader.stores(field)
                 followers[leader] = follower
+            case 14: try Self.readCaller(reader.message(field), into: &load.tokens)
+            case 15: try Self.readCaller(reader.message(field), into: &load.clients)
+            case 7: findings.append(try Finding(reading: reader.message(field)))
             default: try reader.skip(field)
             }
         }
+    }
+
+    private static func readCaller(
+        _ reader: WireReader, into callers: inout [String: LoadReport.Use]
+    ) throws(DecodeError) {
+        var (reader, name, use) = (reader, "", LoadReport.Use())
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: name = try reader.text(field)
+            case 2: use.requests = try reader.varint(field)
+            case 3: use.work = try reader.varint(field)
+            default: try reader.skip(field)
+            }
+        }
+        callers[name] = use
     }
 
     private static func readCounts(
@@ -149,6 +181,7 @@ extension Survey.Answer {
             case 5: target.space = try reader.bool(field) ? .versioned : .raw
             case 6: target.isRange = try reader.bool(field)
             case 7: counts.staysWhole = SplitObstacle(rawValue: try reader.varint(field))
+            case 8: counts.work = try reader.varint(field)
             default: try reader.skip(field)
             }
         }
@@ -178,6 +211,10 @@ extension CopyCount {
                     bytes.appendField(3, bool: problem.blocksConnections)
                 }
             }
+            for (store, report) in links.sorted(by: { $0.key < $1.key }) {
+                report.append(20, of: store, to: &bytes)
+            }
+            bytes.appendField(21, count: leadersOutsideZone)
         }
     }
 
@@ -199,6 +236,8 @@ extension CopyCount {
                 let (one, other) = try reader.stores(field)
                 brokenLinks.insert(StoreLink(one, other))
             case 9: try readProblem(reader.message(field))
+            case 20: try LinkReport.read(reader.message(field), into: &links)
+            case 21: leadersOutsideZone = try reader.count(field)
             default: try reader.skip(field)
             }
         }

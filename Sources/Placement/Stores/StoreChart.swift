@@ -24,6 +24,7 @@ struct StoreChart: Sendable {
         var isStuck = false
         /// Whether one of its voters does not keep up with its leader.
         var isBehind = false
+        var isInLeaderZone = false
         /// The size of its disk, or 0 if that is unknown.
         var capacityBytes: UInt64 = 0
         var usedBytes: UInt64 = 0
@@ -88,6 +89,8 @@ struct StoreChart: Sendable {
             holders.contains { !$0.isPresent } && pausesRepair(absent: unsteady, of: holders.count)
         countVoters()
         for index in stores.indices {
+            let zone = state.stores[stores[index].id]?.labels["zone"]
+            stores[index].isInLeaderZone = zone == settings.leaderZone
             stores[index].isStuck = moves.hasStalled(on: stores[index].id, at: now)
         }
         moves.forEachUnordered { count($0) }

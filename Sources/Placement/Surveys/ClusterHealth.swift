@@ -38,9 +38,12 @@ package struct CopyCount: Hashable, Sendable {
     /// The links that have failed between stores with a common region.
     package var brokenLinks: Set<StoreLink> = []
     package var restartProblems: [StoreID: RestartProblem] = [:]
+    package var links: [StoreID: LinkReport] = [:]
+    package var leadersOutsideZone = 0
 
     // The store that has asked adds the rest.
 
+    package var leaderZone = ""
     /// The stores that have not answered.
     package var absent: Set<StoreID> = []
     /// The running stores whose programs cannot answer.
@@ -103,6 +106,9 @@ package struct CopyCount: Hashable, Sendable {
         behind.merge(other.behind, uniquingKeysWith: +)
         brokenLinks.formUnion(other.brokenLinks)
         restartProblems.merge(other.restartProblems) { $1 }
+        links.merge(other.links) { $1 }
+        leadersOutsideZone += other.leadersOutsideZone
+        if leaderZone.isEmpty { leaderZone = other.leaderZone }
     }
 }
 

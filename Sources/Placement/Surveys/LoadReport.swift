@@ -1,4 +1,4 @@
-/// The reads and writes of the last seconds, by region and by key.
+/// The reads and writes of the last seconds, by region and by key, and the work by caller.
 ///
 /// Each core counts what it serves itself, so the reports of cores and of stores are added up.
 package import Base
@@ -8,6 +8,8 @@ package struct LoadReport: Hashable, Sendable {
     package struct Counts: Hashable, Sendable {
         package var reads: UInt64
         package var writes: UInt64
+        /// Always 0 for a key.
+        package var work: UInt64 = 0
         /// Only the leader of a region that fills its event loop sets it.
         package var staysWhole: SplitObstacle?
 
@@ -21,7 +23,18 @@ package struct LoadReport: Hashable, Sendable {
         package mutating func add(_ other: Counts) {
             reads &+= other.reads
             writes &+= other.writes
+            work &+= other.work
             staysWhole = staysWhole ?? other.staysWhole
+        }
+    }
+
+    /// What a token or a client address has caused.
+    package struct Use: Hashable, Sendable {
+        package var requests: UInt64
+        package var work: UInt64
+
+        package init(requests: UInt64 = 0, work: UInt64 = 0) {
+            (self.requests, self.work) = (requests, work)
         }
     }
 
@@ -47,6 +60,11 @@ package struct LoadReport: Hashable, Sendable {
     package var regions: [GroupID: Counts] = [:]
     /// Estimates from samples.
     package var keys: [Target: Counts] = [:]
+    package var tokens: [String: Use] = [:]
+    package var clients: [String: Use] = [:]
+
+    /// The tokens, and the clients, that a report keeps.
+    private static let callersMax = 100
 
     package init() {}
 
@@ -54,6 +72,8 @@ package struct LoadReport: Hashable, Sendable {
     package mutating func add(_ other: LoadReport) {
         for (group, counts) in other.regions { regions[group, default: Counts()].add(counts) }
         for (target, counts) in other.keys { keys[target, default: Counts()].add(counts) }
+        tokens = Self.sum(tokens, other.tokens)
+        clients = Self.sum(clients, other.clients)
         if regions.count > Limits.busyRegionsMax {
             let kept = busiestRegions.prefix(Limits.busyRegionsMax)
             regions = Dictionary(uniqueKeysWithValues: kept.map { ($0.key, $0.value) })
@@ -62,6 +82,17 @@ package struct LoadReport: Hashable, Sendable {
             let kept = busiestKeys.prefix(Limits.busyKeysMax)
             keys = Dictionary(uniqueKeysWithValues: kept.map { ($0.key, $0.value) })
         }
+    }
+
+    private static func sum(_ some: [String: Use], _ more: [String: Use]) -> [String: Use] {
+        let all = some.merging(more) {
+            Use(requests: $0.requests &+ $1.requests, work: $0.work &+ $1.work)
+        }
+        return Dictionary(uniqueKeysWithValues: byWork(all).prefix(callersMax).map { ($0, $1) })
+    }
+
+    package static func byWork(_ callers: [String: Use]) -> [(key: String, value: Use)] {
+        callers.sorted { ($1.value.work, $0.key) < ($0.value.work, $1.key) }
     }
 
     package var busiestRegions: [(key: GroupID, value: Counts)] {

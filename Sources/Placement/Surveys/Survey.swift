@@ -14,6 +14,7 @@ package struct Survey: Sendable {
         case copies(CopyQuestion)
         /// Which of these stores each store reaches and follows in some region.
         case leaders(among: Set<StoreID>)
+        indirect case inquiry(Inquiry)
     }
 
     package struct Answer: Hashable, Sendable {
@@ -25,6 +26,7 @@ package struct Survey: Sendable {
         package var copies = CopyCount()
         /// For each leader that was asked about, a store that follows it.
         package var followers: [StoreID: StoreID] = [:]
+        package var findings: [Finding] = []
 
         package init() {}
     }
@@ -59,6 +61,9 @@ package struct Survey: Sendable {
         sum.followers.merge(answer.followers) { first, _ in first }
         sum.sizes = zip(sum.sizes, answer.sizes).map { $0 &+ $1 }
         sum.coverage.checksum &+= answer.coverage.checksum
+        if case .inquiry(let inquiry) = question {
+            sum.findings = inquiry.select(sum.findings + answer.findings)
+        }
     }
 }
 
@@ -117,7 +122,7 @@ package struct SurveyMessage: Hashable, Sendable {
 
     package var level: ProgramLevel {
         switch body {
-        case .question(.leaders): .zones
+        case .question(.leaders), .question(.inquiry): .zones
         case .question(.copies): .health
         case .question(.load), .question(.sizes), .answer: .services
         }

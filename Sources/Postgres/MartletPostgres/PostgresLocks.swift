@@ -14,16 +14,18 @@ final class PostgresLocks: MirrorTable {
     func take(_ name: LockName, milliseconds: Int?) throws(SQLError) -> Bool {
         var isTaken = false
         let succeeded = martlet_host_lock(
-            hash(name), name.isShared, Int32(clamping: milliseconds ?? -1),
+            hash(name), name.strength.rawValue, Int32(clamping: milliseconds ?? -1),
             sockets.waitingSocket ?? -1, &isTaken)
         // The C layer raises the error of PostgreSQL in place of this one.
         guard succeeded else { throw SQLError(.queryCanceled, "canceling statement") }
         return isTaken
     }
 
-    func release(_ name: LockName) { martlet_host_unlock(hash(name), name.isShared) }
+    func release(_ name: LockName) { martlet_host_unlock(hash(name), name.strength.rawValue) }
 
-    func hasExclusiveHolder(_ name: LockName) -> Bool { martlet_host_is_excluded(hash(name)) }
+    func hasHolder(against name: LockName) -> Bool {
+        martlet_host_is_excluded(hash(name), name.strength.rawValue)
+    }
 
     private func hash(_ name: LockName) -> UInt64 { Fingerprint(of: name.key.bytes).low }
 }

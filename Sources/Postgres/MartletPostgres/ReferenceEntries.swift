@@ -76,26 +76,16 @@ func hasForeignKey(
     }
 }
 
-@_cdecl("martlet_lock_reference")
-func lockReference(
-    _ pointer: UnsafePointer<MartletLink>, _ cells: UnsafePointer<MartletCell>, _ isShared: Bool
-) -> Bool {
-    succeeds { backend throws(SQLError) in
-        let (link, transaction) = try backend.open(pointer.pointee)
-        try transaction.lockReference(pointer.pointee.values(cells), in: link, isShared: isShared)
-    }
-}
-
 @_cdecl("martlet_hold_parents")
-func holdParents(
-    _ pointer: UnsafePointer<MartletLink>, _ references: UnsafePointer<UnsafePointer<MartletCell>>,
-    _ count: Int32
-) -> Bool {
+func holdParents(_ pointer: UnsafePointer<MartletReferences>, _ count: Int32) -> Bool {
     succeeds { backend throws(SQLError) in
-        let (link, transaction) = try backend.open(pointer.pointee)
-        let values = UnsafeBufferPointer(start: references, count: Int(count))
-            .map(pointer.pointee.values)
-        try transaction.holdParents(of: values, in: link, at: Stamp(current: 0))
+        var groups: [SQLTransaction.Parents] = []
+        for group in UnsafeBufferPointer(start: pointer, count: Int(count)) {
+            let (link, _) = try backend.open(group.link)
+            let references = UnsafeBufferPointer(start: group.values, count: Int(group.count))
+            groups.append((link, references.map { link.parentKey(group.link.values($0)) }))
+        }
+        try backend.current?.transaction.hold(groups, at: Stamp(current: 0))
     }
 }
 

@@ -17,7 +17,11 @@ func openScan(
             before: options.command, isReverse: options.is_reverse,
             limit: options.limit > 0 ? Int(options.limit) : nil)
         rows.sortsText = options.sorts_text
-        if options.is_only_read { rows.company = options.is_written ? .writeOfItsRows : .nothing }
+        if options.is_only_read {
+            rows.company =
+                options.is_written
+                ? .writeOfItsRows(options.is_deleted ? .removal : .write) : .nothing
+        }
         result.pointee = MartletRef(statement: owner, number: backend.newNumber())
         let columns = positions(options.columns, count: options.column_count)
         rows.noteUse(of: columns)
@@ -159,6 +163,11 @@ func applyChange(_ reference: MartletRef) -> Bool {
     }
 }
 
+@_cdecl("martlet_writer_postpone_checks")
+func postponeChecks(_ reference: MartletRef) -> Bool {
+    succeeds { backend throws(SQLError) in try backend.writer(reference).1.postponesChecks = true }
+}
+
 @_cdecl("martlet_writer_finish")
 func finishChanges(_ reference: MartletRef, _ commits: Bool) -> Bool {
     succeeds { backend throws(SQLError) in
@@ -182,10 +191,13 @@ extension MartletRowLock {
 }
 
 @_cdecl("martlet_rows_lock_ahead")
-func lockAhead(_ reference: MartletRef, _ handles: UnsafePointer<Int64>, _ count: Int32) -> Bool {
+func lockAhead(
+    _ reference: MartletRef, _ handles: UnsafePointer<Int64>, _ count: Int32, _ deletes: Bool
+) -> Bool {
     succeeds { backend throws(SQLError) in
         let (statement, writer) = try backend.writer(reference)
-        try writer.lockAhead(count: Int(count)) { position throws(SQLError) in
+        try writer.lockAhead(count: Int(count), for: deletes ? .removal : .write) {
+            position throws(SQLError) in
             try statement.handles.row(Int(handles[position]))
         }
     }

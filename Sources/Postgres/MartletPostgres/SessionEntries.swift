@@ -30,6 +30,9 @@ func isRunning() -> Bool { Backend.shared.runningCalls > 0 }
 @_cdecl("martlet_has_writes")
 func hasWrites() -> Bool { Backend.shared.current?.transaction.buffer.hasWrites == true }
 
+@_cdecl("martlet_has_strict_row_lock")
+func hasStrictRowLock() -> Bool { Backend.shared.current?.transaction.locks?.isStrict == true }
+
 @_cdecl("martlet_has_strict_table_lock")
 func hasStrictTableLock() -> Bool { Backend.shared.current?.transaction.hasStrictTableLock == true }
 

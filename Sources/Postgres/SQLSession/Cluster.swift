@@ -66,11 +66,12 @@ package final class Cluster {
     var sizes: [Key: (rows: Int64, expiry: Int)] = [:]
     /// The migration of the session, while it has something to renew.
     weak var migration: Migration?
-    /// The keys that announce shared locks, each with the time at which it is written again.
-    var announcements: [Key: Int] = [:]
+    /// Whether an open transaction has outlasted its first request since the last one was lost.
+    var keepsTransactions = false
     /// The number of writes so far of which a copy has had no outcome.
     private(set) var uncertainWrites = 0
     private var outdatedUntil = Int.min
+    private var lacksModesUntil = Int.min
 
     package init(_ access: ClusterAccess, transport: any Transport) throws(SQLError) {
         nodes = try NodeAddress.list(access)
@@ -83,6 +84,19 @@ package final class Cluster {
 
     func noteLackOfOpenTransactions() {
         outdatedUntil = transport.milliseconds + Limits.sqlOutdatedMilliseconds
+    }
+
+    /// `compare` in steps and `must_be_absent` came with the modes.
+    var mayHaveLockModes: Bool { transport.milliseconds >= lacksModesUntil }
+
+    /// Whether a request that may use these has met an earlier program, which is then remembered.
+    func refusesLockModes(by reply: Reply) -> Bool {
+        guard
+            reply.status == 400 && !reply.exceedsLimit
+                || reply.status == 503 && Self.isOutdated(reply)
+        else { return false }
+        lacksModesUntil = transport.milliseconds + Limits.sqlOutdatedMilliseconds
+        return true
     }
 
     /// The body of a successful response.
@@ -217,11 +231,16 @@ package final class Cluster {
     private static func isTemporary(_ reply: Reply, to call: HTTPCall, _ isUncertain: Bool) -> Bool
     {
         if isUncertain { return ![200, 409, 410, 413].contains(reply.status) }
-        if call.isBegin, reply.status == 503, isOutdated(reply) { return false }
+        if isAboveQuota(reply) { return false }
+        if call.isRecent, reply.status == 503, isOutdated(reply) { return false }
         if call.isOptional {
             return reply.status == 429 || (reply.status == 503 && !isOutdated(reply))
         }
         return reply.status >= 500 || reply.status == 429 || reply.status == 408
+    }
+
+    private static func isAboveQuota(_ reply: Reply) -> Bool {
+        reply.status == 507 && member("code", of: reply) == "quota_exceeded"
     }
 
     static func isOutdated(_ reply: Reply) -> Bool {
@@ -255,6 +274,10 @@ package final class Cluster {
                 .insufficientPrivilege, "Martlet has refused the request",
                 hint: "Give martlet.attach a token_file whose token may read and write the keys "
                     + "that begin with the schema's name and a slash.")
+        case _ where isAboveQuota(reply):
+            error = SQLError(
+                .diskFull, "a storage quota of Martlet is exceeded",
+                hint: "Delete rows, or raise the quota with martlet quota set.")
         case _ where reply.exceedsLimit:
             error = WriteBuffer.tooLarge("exceeds a limit of Martlet")
         default: error = .unexpectedResponse("status \(reply.status)")

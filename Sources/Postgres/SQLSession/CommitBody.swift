@@ -12,6 +12,8 @@ struct CommitBody {
     var clears: [Key] = []
     var writes: [Write] = []
     var comparisons: [Comparison] = []
+    /// The keys whose puts carry `must_be_absent`, in place of a comparison.
+    var newKeys: Set<Key> = []
     /// The version from which each prefix has to be unchanged.
     var watched: [Key: UInt64] = [:]
     /// Further keys and ranges that have to be unchanged since the read version.
@@ -43,6 +45,18 @@ struct CommitBody {
             clears.append(prefix)
         }
         writes.removeAll { $0.value == nil && buffer.isCleared($0.key) }
+    }
+
+    /// A large commit at a version would send each new key twice more: to confirm and to read it.
+    func separatingNewKeys() -> CommitBody {
+        guard comparisons.count > Limits.sqlComparisonsAtOnce else { return self }
+        var plan = self
+        plan.newKeys = Set(comparisons.lazy.filter { $0.expectation == .absent }.map(\.key))
+            .intersection(writes.lazy.filter { $0.value != nil }.map(\.key))
+        plan.comparisons = comparisons.filter {
+            $0.expectation != .absent || !plan.newKeys.contains($0.key)
+        }
+        return plan
     }
 
     var writtenBytes: Int { writes.reduce(0) { $0 + $1.key.bytes.count + ($1.value?.count ?? 0) } }
@@ -98,6 +112,7 @@ struct CommitBody {
             json.member("op", isRange ? "delete_range" : value == nil ? "delete" : "put")
             if isRange { json.twin("prefix", "prefix_base64", key.bytes) } else { json.key(key) }
             if let value { json.twin("value", "value_base64", value) }
+            if value != nil, newKeys.contains(key) { json.member("must_be_absent", true) }
         }
     }
 }
@@ -133,22 +148,24 @@ extension SQLTransaction {
     /// History: (1) a row is read; (2) another client changes it; (3) the commit waits for its
     /// lock, and the cluster checks it only from then on. So written keys are named as read too.
     func send(_ plan: CommitBody, at version: UInt64) throws(SQLError) -> Reply {
-        let keys = Set(plan.reads.keys).sorted()
         let reply = try sendOpen(plan) { carrier throws(SQLError) in
-            var rest = plan
+            var rest = cluster.mayHaveLockModes ? plan : try readingNewKeys(of: plan)
+            let keys = Set(rest.reads.keys).sorted()
             rest.reads.keys = keys
             guard !rest.fitsRequest else { return rest.call(at: version).body }
             // A step does not add a locked key to the read set.
             rest.reads.keys = keys.filter(carrier.holds)
             try replaceRefilledClears(in: &rest)
             guard try carrier.stage(reads: keys.filter { !carrier.holds($0) }[...]),
-                try carrier.stage(writes: exchange(&rest.writes, with: []), mirrors: locks?.mirrors)
+                try carrier.stage(
+                    writes: exchange(&rest.writes, with: []), creating: rest.newKeys,
+                    mirrors: locks?.mirrors)
             else { return nil }
             return rest.call(at: version).body
         }
         if let reply { return reply }
-        var plain = plan
-        plain.reads.keys = Set(keys).subtracting(plan.writes.map(\.key)).sorted()
+        var plain = try readingNewKeys(of: plan)
+        plain.reads.keys = Set(plain.reads.keys).subtracting(plan.writes.map(\.key)).sorted()
         guard plain.fitsRequest else {
             throw WriteBuffer.tooLarge(
                 "writes more than \(Limits.operationsPerBatch) keys or "
@@ -157,14 +174,32 @@ extension SQLTransaction {
         return try sendOnce(plain.call(at: version))
     }
 
+    /// The plan for a cluster without `must_be_absent`.
+    private func readingNewKeys(of original: CommitBody) throws(SQLError) -> CommitBody {
+        var plan = original
+        let keys = exchange(&plan.newKeys, with: []).sorted()
+        try confirm(keys.map { Comparison(key: $0, expectation: .absent) })
+        plan.reads.keys += keys
+        return plan
+    }
+
     private func sendOpen(
         _ plan: CommitBody, prepare: (ClusterTransaction) throws(SQLError) -> Bytes?
     ) throws(SQLError) -> Reply? {
         guard let carrier, !plan.isProbe, let anchor = plan.writes.first?.key ?? plan.clears.first
         else { return nil }
-        return try carrier.commit(near: anchor, mirrors: locks?.mirrors) {
-            () throws(SQLError) in try prepare(carrier)
+        let reply = try carrier.commit(
+            near: anchor, beside: surplusParents, mirrors: locks?.mirrors
+        ) {
+            () throws(SQLError) -> Bytes? in
+            guard locks?.hasLostStrictLocks != true else { throw .lostLock }
+            guard try carrier.stage(parents: unlockedParents, mirrors: locks?.mirrors) else {
+                return nil
+            }
+            return try prepare(carrier)
         }
+        if reply == nil, locks?.hasLostStrictLocks == true { throw .lostLock }
+        return reply
     }
 
     /// Sends a write that takes effect at most once.

@@ -134,7 +134,8 @@ package enum Encoding: String, CaseIterable, Sendable {
 
     /// 19 digits; for a negative n, `-` and the digits of 2^63 + n.
     private static func digits(_ value: Int64) -> Bytes {
-        var text: Bytes = value < 0 ? [ascii("-")] : []
+        var text = Bytes(capacity: 20)
+        if value < 0 { text.append(ascii("-")) }
         text.append(UInt64(bitPattern: value) & ~(1 << 63), digits: 19)
         return text
     }

@@ -84,14 +84,24 @@ package struct JSONMembers: Sendable {
     }
 
     var json: JSON {
-        var text = [ascii("{")]
-        for member in members {
+        // Hot path: once for each written row. A member takes two quotes, a colon and a comma.
+        var text = Bytes(
+            capacity: members.reduce(2) { $0 + $1.name.count + $1.value.text.count + 4 })
+        text.append(ascii("{"))
+        for (name, value) in members {
             if text.count > 1 { text.append(ascii(",")) }
-            text += JSON(string: Bytes(member.name)).text
+            if name.withUnsafeBytes({ TextScan.plainPrefix($0) }) == name.count {
+                text.append(ascii("\""))
+                text += name
+                text.append(ascii("\""))
+            } else {
+                text += JSON(string: Bytes(name)).text
+            }
             text.append(ascii(":"))
-            text += member.value.text
+            text += value.text
         }
-        return JSON(text + [ascii("}")])
+        text.append(ascii("}"))
+        return JSON(text)
     }
 }
 

@@ -9,12 +9,20 @@ extension Limits {
     /// Keys in one step of an open transaction. The longest ones still fit into a request.
     static let sqlKeysPerStep = 1_000
     /// Locks up to which `FOR UPDATE` and `FOR SHARE` take more. The rest of the cluster's 10,000
-    /// is for slots and for the waits of the commit.
+    /// is for the waits of the commit.
     static let sqlLocksForClauses = 9_900
     /// The same for written rows, which leaves some to these clauses.
     static let sqlLocksForWrites = 9_000
-    /// The same for unique keys and referenced values, so that a bulk load leaves most to rows.
+    /// The same for unique keys, so that a bulk load leaves most to rows.
     static let sqlLocksForKeys = 2_000
+    /// Parents that a transaction locks, for the same reason. Its commit locks further ones.
+    static let sqlLockedParents = 2_000
+    /// Bytes of these further locks: about 50,000, and a fifth of the room in one region.
+    static let sqlSurplusParentBytes = 12 << 20
+    /// Bytes that the cluster counts for a lock beside its key.
+    static let sqlBytesPerLock = 192
+    /// How often a child follows a unique value to another row before it gives up.
+    static let sqlParentMoves = 100
     /// Locks that the steps of a large commit leave for its waits.
     static let sqlSpareLocks = 64
     /// Further time for a request of an open transaction. If the node on which that began has
@@ -28,24 +36,18 @@ extension Limits {
     /// How long a wait that involves the mirror of a lost lock may stay hidden from the cluster at
     /// first: longer than PostgreSQL's default `deadlock_timeout`.
     static let sqlLostMirrorMilliseconds = 2_000
-    /// Slots of a shared lock. The removal of a parent locks all. This number is frozen.
-    static let sqlSharedHolders = 16
-    /// Slots that a child tries one by one. Trying all at once takes as many requests.
-    static let sqlSlotAttempts = 3
     /// How often a waiting session asks whether its node still answers. That also renews leases.
     static let sqlLockProbeMilliseconds = sqlLeaseRenewalMilliseconds
-    /// Bytes of a key that its slots repeat, which leaves room for a hash. This number is frozen.
+    /// Bytes of a key that a spare lock repeats, which leaves room for a hash.
     static let sqlLockStemBytes = 1_024
     /// How long the cluster keeps locks: the life of an open transaction.
     static let sqlLockSeconds = 600
     /// How long one request waits for a lock: the most that it may ask for.
     static let sqlLockWaitSeconds = 300
-    /// How often a session with shared locks announces them. Each time costs a commit.
-    static let sqlAnnouncementSeconds = 60
     /// Open transactions that a SQL transaction, or its commit, loses before it begins no more.
     /// Behind a proxy that closes connections, each is lost at once.
     static let sqlLockLosses = 4
-    /// How long a session remembers that its cluster has no open transactions.
+    /// How long a session remembers that its cluster has no open transactions or lock modes.
     static let sqlOutdatedMilliseconds = 10_000
     /// Bytes of the write buffer. Swift ends the process when memory runs out, and PostgreSQL then
     /// ends all sessions.

@@ -65,6 +65,14 @@ package struct SQLError: Error, Sendable {
             hint: "Repeat the transaction.", showing: key)
     }
 
+    static var lostLock: SQLError {
+        SQLError(
+            .serializationFailure, "the transaction has lost the lock of a selected row",
+            detail: "Martlet ends locks after a failure, after ten minutes, and when a commit has "
+                + "to begin again.",
+            hint: "Repeat the transaction.")
+    }
+
     static var guardChange: SQLError {
         var error = SQLError(
             .serializationFailure, "other transactions keep locking a table that this one writes",

@@ -9,7 +9,14 @@ internal import Base
 
 extension SQLTransaction {
     /// Commits the buffer. The transaction then continues as a new one.
-    package func commit() throws(SQLError) { try commit(isPart: false) }
+    package func commit() throws(SQLError) {
+        defer { unchecked = [] }
+        if !buffer.hasWrites { try locks?.confirmStrictLocks() }
+        do { try commit(isPart: false) } catch  where error.state == .serializationFailure {
+            throw unchecked.first { $0.key == error.shownKey }?.duplicate ?? error
+        }
+        locks?.noteCommit()
+    }
 
     private func commit(isPart: Bool) throws(SQLError) {
         if buffer.hasWrites, let begunMigration {
@@ -123,12 +130,14 @@ extension SQLTransaction {
         guard written.allSatisfy({ earlier.change(of: $0.key) == nil }) else { return false }
         // The part has an open transaction of its own, so that the other locks remain.
         if let remote = locks?.remote, remote.count > 0 {
-            try remote.unlock(CommitBody(part).writes.map(\.key))
+            try remote.unlock(after: 0, among: Set(CommitBody(part).writes.map(\.key)))
         }
-        (buffer, carrier) = (part, carrier.map { ClusterTransaction(on: $0.cluster) })
+        (buffer, carrier) = (part, carrier.map { ClusterTransaction(on: $0.cluster, within: $0) })
         defer { (buffer, links, carrier) = (earlier, LinkMemory(), locks?.remote) }
         unlockedReads.forgetTables(writtenBy: part)
+        let parents = part.parents.subtracting(earlier.parents)
         try commit(isPart: true)
+        try locks?.forget(parents: parents)
         return true
     }
 
@@ -137,8 +146,17 @@ extension SQLTransaction {
         while let failure = try send(plan, if: comparisons) {
             let (sent, meant) = (comparisons[failure].key, plan.comparisons[failure].key)
             guard sent != meant, let table = tables[meant] else { throw conflict(on: [meant]) }
+            if carrier?.isBesideLocks == true, try cluster.newest([sent])[0]?.isLease == true {
+                releaseRowsForLease()
+            }
             try cluster.restoreGuard(sent, of: table)
         }
+    }
+
+    /// The holder of a lease may need the locked rows, and no search for deadlocks sees this wait.
+    private func releaseRowsForLease() {
+        carrier?.rollBack()
+        carrier?.outer?.rollBack()
     }
 
     /// A commit at a version would not notice a lease that is older, so it reads its guards first.
@@ -151,8 +169,7 @@ extension SQLTransaction {
         let found = try cluster.newest(keys)
         for (key, row) in zip(keys, found) where row?.isLease != false {
             guard let table = tables[guards.original(of: key)] else { continue }
-            // The holder of the lease may need the locked rows.
-            if row != nil { carrier?.rollBack() }
+            if row != nil { releaseRowsForLease() }
             try cluster.restoreGuard(key, of: table)
         }
         return found.allSatisfy { $0?.isLease == false && $0?.version ?? .max <= version }
@@ -169,8 +186,10 @@ extension SQLTransaction {
         if !references.hasRemovals, reads.isEmpty, direct.fitsComparisons {
             return try commitByComparison(direct, guards)
         }
+        // Strict locks allow one attempt. Its open transaction checks the parents that it holds.
+        let holder = locks?.isStrict == true && carrier === locks?.remote ? carrier : nil
         let triesSnapshot =
-            canCommitAtSnapshot && !references.hasRemovals
+            holder == nil && canCommitAtSnapshot && !references.hasRemovals
             && references.parents.count <= Limits.sqlReferencesPerCommit
         var failure = SQLError.conflict(on: nil)
         for attempt in 0..<Limits.sqlReferenceAttempts {
@@ -179,12 +198,14 @@ extension SQLTransaction {
                 let view = ReadView()
                 version = try advance(plan, to: view, guards)
                 checked.reads = try references.confirm(in: view)
+                if let holder { checked.reads.keys.removeAll(where: holder.holds) }
             }
             do throws(SQLError) {
                 guard let version else { return try commitAtSnapshot(direct, guards) }
                 return try commit(checked, at: version, guards)
             } catch  where error.state == .serializationFailure && error.staleTable == nil {
                 failure = error
+                if locks?.hasLostStrictLocks == true { break }
             }
         }
         failure.hint = references.hint ?? failure.hint
@@ -197,7 +218,7 @@ extension SQLTransaction {
         _ plan: CommitBody, to newest: ReadView, _ guards: GuardChoice
     ) throws(SQLError) -> UInt64 {
         let version = try fix(newest)
-        try confirm(plan.comparisons)
+        try confirm(plan.separatingNewKeys().comparisons)
         for (prefix, start) in plan.watched.sorted(by: { $0.key < $1.key }) {
             var probe = probe(inSchemaOf: prefix)
             probe.watched = [prefix: start]
@@ -252,8 +273,8 @@ extension SQLTransaction {
         _ plan: CommitBody, at version: UInt64, _ guards: GuardChoice
     ) throws(SQLError) {
         guard try waitForLeases(plan, guards, since: version) else { throw .guardChange }
-        var whole = plan
-        whole.reads.keys += reads.keys.union(plan.comparisons.map { guards.replace($0).key })
+        var whole = plan.separatingNewKeys()
+        whole.reads.keys += reads.keys.union(whole.comparisons.map { guards.replace($0).key })
         whole.reads.ranges.formUnion(reads.ranges + plan.watched.keys.map { KeyRange(prefix: $0) })
         let reply = try send(whole, at: version)
         if reply.status == 409, Cluster.member("code", of: reply) == "txn_conflict" {

@@ -35,6 +35,8 @@ package final class SQLTransaction {
     /// nil until the transaction locks a table or changes a schema.
     var begunMigration: Migration?
     var unlockedReads = UnlockedReads()
+    /// The new keys of a `COPY` whose duplicates the commit reports.
+    var unchecked: [NewKey] = []
     var links = LinkMemory()
     private var snapshot = ReadView()
     /// nil for the transactions that the extension runs beside that of its user.

@@ -104,7 +104,10 @@ package final class RowScan {
     }
 
     /// What the statement does beside this scan.
-    package enum Company: Sendable { case otherReads, nothing, writeOfItsRows }
+    package enum Company: Equatable, Sendable {
+        case otherReads, nothing
+        case writeOfItsRows(RowLocks.Mode)
+    }
 
     package let table: Table
     package var company = Company.otherReads
@@ -206,7 +209,9 @@ package final class RowScan {
             transaction.canReadLatest(key, of: table)
         {
             (keys, isStarted) = ([], true)
-            if company == .writeOfItsRows { return try transaction.latestForWrite(key, of: table) }
+            if case .writeOfItsRows(let mode) = company {
+                return try transaction.latest(key, of: table, for: mode)
+            }
             return try transaction.latest(key, of: table, isWritten: false)
         }
         start()

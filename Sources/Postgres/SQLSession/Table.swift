@@ -3,17 +3,26 @@
 package import Base
 
 package final class Table: Sendable {
-    /// A way to find rows: the row key, or an index.
-    package struct Path: Sendable {
+    /// A way to find rows: the row key, or an index. Each written key refers to one.
+    package final class Path: Sendable {
         package let name: Bytes
         /// Positions in the columns of the description.
         package let columns: [Int]
         package let isUnique: Bool
         package let isReady: Bool
         let prefix: Key
-        package var clauses = IndexClauses()
+        package let clauses: IndexClauses
         /// The positions of the columns on which the entries of an index depend.
-        package var inputs: [Int] = []
+        package let inputs: [Int]
+
+        init(
+            name: Bytes, columns: [Int], isUnique: Bool, isReady: Bool, prefix: Key,
+            clauses: IndexClauses = IndexClauses(), inputs: [Int] = []
+        ) {
+            (self.name, self.columns, self.prefix) = (name, columns, prefix)
+            (self.isUnique, self.isReady) = (isUnique, isReady)
+            (self.clauses, self.inputs) = (clauses, inputs)
+        }
 
         /// Whether a foreign key can refer to it.
         var isKey: Bool { isUnique && !clauses.isPartial }
@@ -204,9 +213,11 @@ package final class Table: Sendable {
 
     func members(of cells: [SQLCell]) -> JSONMembers {
         var row = JSONMembers()
-        for (position, (column, cell)) in zip(description.columns, cells).enumerated() {
+        row.members.reserveCapacity(cells.count)
+        for (position, cell) in zip(description.columns.indices, cells) {
+            let encoding = description.columns[position].encoding
             let null = initialValues[position] == nil ? nil : JSON(literal: "null")
-            guard let member = column.encoding.member(cell) ?? null else { continue }
+            guard let member = encoding.member(cell) ?? null else { continue }
             row.members.append((memberNames[position][...], member))
         }
         return row

@@ -44,6 +44,12 @@ package final class TableLink: Equatable, Sendable {
         parent.key(parentPath, leading: parentOrder.map { values[$0] })
     }
 
+    var refersToIndex: Bool { parentPath.prefix != parent.rowPrefix }
+
+    func isParent(_ row: StoredRow, of key: Key) throws(SQLError) -> Bool {
+        try key == (refersToIndex ? parent.entry(in: parentPath, of: row) : row.key)
+    }
+
     /// Whether a search reads only the children of the given parents.
     var isIndexed: Bool { search.order.count >= Set(columns).count }
 
@@ -99,6 +105,8 @@ struct LinkMemory {
 }
 
 extension SQLTransaction {
+    package typealias Parents = (link: TableLink, keys: [Key])
+
     /// When the removal of a parent's key is checked.
     package enum RemovalCheck: Sendable {
         /// An action is about to change the children, so only the commit searches for them.
@@ -115,7 +123,9 @@ extension SQLTransaction {
         _ values: [SQLCell], in link: TableLink, at stamp: Stamp
     ) throws(SQLError) -> Bool {
         let key = link.parentKey(values)
-        if try holdParent(key, in: link, at: stamp) { return true }
+        let exists = isUnknownParent(key) ? try lockParent(key, in: link) : nil
+        if exists == true { try buffer.append(.parent(link, key), at: stamp) }
+        if exists != false, try holdParent(key, in: link, at: stamp) { return true }
         if links.written[link.key.id]?.revision != buffer.revision {
             var parents = Set<Key>()
             let rows = buffer.changes(in: KeyRange(prefix: link.child.rowPrefix), before: .max)
@@ -130,18 +140,34 @@ extension SQLTransaction {
 
     /// Locks and finds the parents of many references, so that their checks need no requests. It
     /// stops at a parent that is missing or needs a wait, and leaves the rest to these checks.
-    package func holdParents(
-        of references: [[SQLCell]], in link: TableLink, at stamp: Stamp
-    ) throws(SQLError) {
-        var seen = Set<Key>()
-        var keys = references.map(link.parentKey).filter {
-            $0.bytes.count <= Limits.keyBytes && buffer.change(of: $0) == nil
-                && !buffer.parents.contains($0) && seen.insert($0).inserted
+    ///
+    /// History with two foreign keys: (1) A locks all parents of the first; (2) its first row waits
+    /// for B in the second; (3) B locks the parent of a later row. So A then keeps none of them.
+    package func hold(_ parents: [Parents], at stamp: Stamp) throws(SQLError) {
+        let groups = parents.compactMap { link, keys -> Parents? in
+            var seen = Set<Key>()
+            let unknown = keys.filter { isUnknownParent($0) && seen.insert($0).inserted }
+            return unknown.isEmpty ? nil : (link, unknown)
         }
-        guard keys.count > 1 else { return }
-        if let locks = locks(of: link.parent) {
-            keys = Array(keys.prefix(try locks.shareAhead(references: keys)))
+        guard groups.contains(where: { $0.keys.count > 1 }) else { return }
+        let start = locks?.mark()
+        var counts: [(passed: Int, found: Int)] = []
+        for (link, keys) in groups {
+            counts.append(try lockParents(keys, in: link))
+            if groups.count > 1, counts.last?.passed != keys.count, let locks, let start {
+                return try locks.release(parents: groups.flatMap(\.keys), since: start)
+            }
         }
+        for ((link, keys), (passed, found)) in zip(groups, counts) {
+            for key in keys[..<found] where !buffer.parents.contains(key) {
+                try buffer.append(.parent(link, key), at: stamp)
+            }
+            try holdExisting(keys[found..<passed].filter(isUnknownParent), in: link, at: stamp)
+        }
+    }
+
+    /// Makes the commit depend on these parents, up to the first that is missing.
+    private func holdExisting(_ keys: [Key], in link: TableLink, at stamp: Stamp) throws(SQLError) {
         guard !keys.isEmpty else { return }
         let missing: Int?
         if isolation == .readCommitted {
@@ -153,6 +179,11 @@ extension SQLTransaction {
         for key in keys.prefix(missing ?? keys.count) {
             try buffer.append(.parent(link, key), at: stamp)
         }
+    }
+
+    private func isUnknownParent(_ key: Key) -> Bool {
+        key.bytes.count <= Limits.keyBytes && buffer.change(of: key) == nil
+            && !buffer.parents.contains(key)
     }
 
     /// Reads a few rows at a time, because they may be large.

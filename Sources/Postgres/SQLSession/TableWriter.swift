@@ -35,15 +35,19 @@ package final class TableWriter {
     }
 
     package let table: Table
+    /// Whether the commit follows the command at once, and can report its duplicates.
+    package var postponesChecks = false
     private let transaction: SQLTransaction
     private let command: UInt32
     private var prepared: Change?
     /// New unique keys that the cluster has not been asked about.
-    private var unchecked: [(key: Key, path: Table.Path, cells: [SQLCell])] = []
+    private var unchecked: [NewKey] = []
     /// The keys of the prepared change that `findConflict` has found free.
     private var free: Set<Key> = []
     /// The unique keys that the command has taken or freed since its last check.
     private var unlocked: [Key] = []
+    /// The rows whose unique keys it has changed since then.
+    private var rekeyed: [Key] = []
     /// A part is committed at once, so locks on its new keys would only cost time.
     private var commitsParts = false
     /// Whether a part has depended on earlier statements, so that all rows wait for the commit.
@@ -133,10 +137,10 @@ package final class TableWriter {
     package func apply(subtransaction: UInt32) throws(SQLError) {
         guard let change = prepared else { return }
         prepared = nil
-        if let old = change.old,
+        if let old = change.old, change.new != nil,
             change.moves.contains(where: { $0.path.isKey && $0.from != $0.to })
         {
-            try transaction.excludeKeySharers(of: old.key, in: table, waits: true)
+            rekeyed.append(old.key)
         }
         let stamp = try stamp(subtransaction)
         if let old = change.old, let version = old.version {
@@ -158,12 +162,19 @@ package final class TableWriter {
             try transaction.buffer.append(
                 .write(to, number == 0 ? new.value : new.key.bytes), at: stamp)
         }
-        if unlocked.count >= Limits.sqlUniqueChecksAtOnce { try checkUniqueness() }
+        if max(unlocked.count, rekeyed.count) >= Limits.sqlUniqueChecksAtOnce {
+            try checkUniqueness()
+        }
     }
 
     /// Locks unique keys, and asks the cluster about the new ones. Every command ends with this.
     package func checkUniqueness() throws(SQLError) {
         let keys = exchange(&unlocked, with: [])
+        try transaction.locks(of: table)?.excludeKeySharers(
+            of: exchange(&rekeyed, with: []), waits: true)
+        guard !postponesChecks else {
+            return transaction.unchecked += exchange(&unchecked, with: [])
+        }
         // The commit of a part finds duplicates too, but only after a missing parent.
         if commitsParts, table.description.foreignKeys.isEmpty { return }
         if !commitsParts, let stored = try transaction.lock(keys: keys, of: table) {
@@ -176,7 +187,7 @@ package final class TableWriter {
             unchecked = []
             return
         }
-        let (key, path, cells) = unchecked[failure]
+        let key = unchecked[failure].key
         // History: (1) A loses its lock on a counter, and B reads the same number; (2) B commits a
         // row with that key; (3) A reports a duplicate, which its client does not repeat.
         try transaction.confirm(
@@ -191,12 +202,13 @@ package final class TableWriter {
             }
             transaction.noteRead(.get(key), of: table)
         }
-        throw table.duplicate(in: path, cells)
+        throw unchecked[failure].duplicate
     }
 
     /// Locks the rows that the command changes next, as far as they are free.
-    package func lockAhead(count: Int, rowAt: (Int) throws(SQLError) -> StoredRow) throws(SQLError)
-    {
+    package func lockAhead(
+        count: Int, for mode: RowLocks.Mode, rowAt: (Int) throws(SQLError) -> StoredRow
+    ) throws(SQLError) {
         var (keys, bytes) = ([Key](), 0)
         // The response contains the rows.
         for position in 0..<count where bytes < Limits.valueBytes {
@@ -204,7 +216,7 @@ package final class TableWriter {
             keys.append(row.key)
             bytes += row.value.count
         }
-        try transaction.lockAhead(keys, of: table)
+        try transaction.lockAhead(keys, of: table, for: mode)
     }
 
     /// Finds out what has happened to a row since it was read, and updates its version.
@@ -215,11 +227,15 @@ package final class TableWriter {
         if let change = transaction.buffer.change(of: row.key) {
             if change.command == command { return .changedByThisCommand }
             if change.command > command { return .changedByLaterCommand }
-            guard mode?.excludesKeySharers == true else { return .unchanged }
-            return try transaction.excludeKeySharers(of: row.key, in: table, waits: waits)
-                ? .unchanged : .busy
+            guard mode?.strength == .exclusive, let locks = transaction.locks(of: table) else {
+                return .unchanged
+            }
+            return try locks.excludeKeySharers(of: [row.key], waits: waits) ? .unchanged : .busy
         }
-        guard let mode, transaction.locks?.remote.rowVersions[row.key] != row.version else {
+        guard let mode, row.version != nil else { return .unchanged }
+        if let remote = transaction.locks?.remote, remote.held.contains(row.key, mode.strength),
+            remote.held.versions[row.key] == row.version
+        {
             return .unchanged
         }
         let start = transaction.locks?.mark()
@@ -227,7 +243,7 @@ package final class TableWriter {
         switch try transaction.lock(row: row.key, of: table, mode, waits: waits) {
         case .busy: return .busy
         case .unlocked: return .unchanged
-        case .read(let found, _): newest = found
+        case .read(let found): newest = found
         case .locked where transaction.canReadLatest(row.key, of: table):
             newest = try transaction.latest(row.key, of: table, isWritten: true)
         case .locked: newest = try transaction.newest([row.key], of: table)[0]
@@ -246,11 +262,12 @@ package final class TableWriter {
         return isEqual ? .unchanged : .changed
     }
 
-    /// Records `FOR UPDATE` or `FOR SHARE`. Shared holders compare values instead of versions, so
-    /// that they do not conflict with each other.
+    /// Records a `FOR` clause. Sharers without a lock in the cluster write the row again, and
+    /// compare values instead of versions, so that they do not conflict with each other.
     package func hold(_ row: StoredRow, as mode: RowLocks.Mode, subtransaction: UInt32)
         throws(SQLError)
     {
+        let isStrict = mode.isExplicit ? try transaction.locks?.insist(on: row.key) == true : false
         guard let version = row.version else { return }
         let stamp = try stamp(subtransaction)
         guard mode != .forKeyShare else {
@@ -260,7 +277,8 @@ package final class TableWriter {
             return
         }
         try transaction.buffer.append(
-            .expect(row.key, mode.isShared ? .value(row.value) : .version(version)), at: stamp)
+            .expect(row.key, mode == .forShare ? .value(row.value) : .version(version)), at: stamp)
+        if mode == .forShare, isStrict, transaction.cluster.mayHaveLockModes { return }
         try transaction.buffer.append(.hold(row.key, row.value), at: stamp)
     }
 
@@ -271,8 +289,7 @@ package final class TableWriter {
         do { keepsParts = try !transaction.commitEntries(from: start) } catch
             where error.state == .serializationFailure
         {
-            let taken = unchecked.first { $0.key == error.shownKey }
-            throw taken.map { table.duplicate(in: $0.path, $0.cells) } ?? error
+            throw unchecked.first { $0.key == error.shownKey }?.duplicate ?? error
         }
         commitsParts = !keepsParts
         guard commitsParts else { return try checkUniqueness() }
@@ -308,7 +325,7 @@ package final class TableWriter {
         }
         try transaction.buffer.append(.expect(key, .absent), at: stamp)
         guard !free.contains(key) else { return }
-        unchecked.append((key, path, cells))
+        unchecked.append(NewKey(key: key, table: table, path: path, cells: cells))
         unlocked.append(key)
     }
 
@@ -329,6 +346,16 @@ package final class TableWriter {
     }
 
     private func generateKey() -> Key { Key(table.rowPrefix.bytes + generatedKeys.next()) }
+}
+
+/// A unique key that may be taken already.
+struct NewKey {
+    let key: Key
+    let table: Table
+    let path: Table.Path
+    let cells: [SQLCell]
+
+    var duplicate: SQLError { table.duplicate(in: path, cells) }
 }
 
 /// The keys of rows without a primary key: a unique name and a number, in the order of insertion.

@@ -21,6 +21,15 @@ package enum KeyDemand: Hashable, Sendable {
     case present
     case version(UInt64)
     case value(Bytes)
+
+    // An array would hash a table's description byte by byte, in every commit.
+    package func hash(into hasher: inout Hasher) {
+        switch self {
+        case .absent, .present: break
+        case .version(let version): hasher.combine(version)
+        case .value(let value): hasher.combine(Fingerprint(of: value).low)
+        }
+    }
 }
 
 package struct WriteBuffer: Sendable {
@@ -33,7 +42,7 @@ package struct WriteBuffer: Sendable {
         case purge(Key)
         case expect(Key, KeyDemand)
         /// Writes the value of a locked row again, unless the transaction changes the row. Without
-        /// this write, a transaction that has lost the lock would not notice the next holder.
+        /// this write, a transaction without the lock would not notice its holder.
         case hold(Key, Bytes)
         /// Requires that no key with a prefix has changed since a version.
         case watch(Key, since: UInt64)
@@ -67,7 +76,7 @@ package struct WriteBuffer: Sendable {
 
     /// The expectations, without repetitions.
     var comparisons: [Comparison] {
-        var seen = Set<Comparison>()
+        var seen = Set<Comparison>(minimumCapacity: writes.count)
         return log.compactMap {
             guard case .expect(let key, let expectation) = $0.entry else { return nil }
             let comparison = Comparison(key: key, expectation: expectation)
@@ -141,7 +150,7 @@ package struct WriteBuffer: Sendable {
     package func change(of key: Key, before command: UInt32 = .max) -> Change? {
         let write = writes[key]?.last { log[$0].stamp.command < command }
         let clear = lastClear(of: key, before: command)
-        guard let position = [write, clear].compactMap({ $0 }).max() else { return nil }
+        guard let position = write.map({ max($0, clear ?? $0) }) ?? clear else { return nil }
         let (entry, stamp) = log[position]
         guard case .write(_, let value) = entry else { return Change(command: stamp.command) }
         return Change(value: value, command: stamp.command)
@@ -172,6 +181,8 @@ package struct WriteBuffer: Sendable {
     }
 
     private func firstIndex(notBefore key: Key) -> Int {
+        // Most loads write their keys in ascending order.
+        if let last = sortedKeys.last, last < key { return sortedKeys.count }
         var (low, high) = (0, sortedKeys.count)
         while low < high {
             let middle = (low + high) / 2

@@ -27,6 +27,7 @@ from ._errors import (
     Overloaded,
     PatchFailed,
     PreconditionFailed,
+    QuotaExceeded,
     ServerError,
     SnapshotExpired,
     TooLarge,
@@ -37,7 +38,7 @@ from ._errors import (
     WatchClosed,
 )
 from ._lock import AsyncLock, Lock
-from ._open import AsyncOpenTransaction, OpenTransaction
+from ._open import AsyncOpenTransaction, LockMode, OpenTransaction
 from ._operations import (
     Compare,
     Count,
@@ -60,7 +61,7 @@ from ._transaction import AsyncTransaction, Transaction
 from ._values import KEEP, Entry, Page
 from ._watch import AsyncWatch, Change, Commit, Watch
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 
 __all__ = [
     "KEEP",
@@ -90,6 +91,7 @@ __all__ = [
     "KeyNotFound",
     "Lock",
     "LockLost",
+    "LockMode",
     "LockTimeout",
     "MartletError",
     "Merge",
@@ -105,6 +107,7 @@ __all__ = [
     "PatchFailed",
     "Patched",
     "PreconditionFailed",
+    "QuotaExceeded",
     "Put",
     "Scan",
     "ServerError",

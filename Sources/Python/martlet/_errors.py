@@ -94,6 +94,10 @@ class Overloaded(Unavailable):
     """The nodes have too many requests, or the token has reached its limit."""
 
 
+class QuotaExceeded(MartletError):
+    """The write stores a value under a prefix that is above its quota. Deletes still work."""
+
+
 class DiskFull(Unavailable):
     """The nodes have no space for the write."""
 
@@ -137,6 +141,7 @@ _BY_CODE: dict[str, type[MartletError]] = {
     "not_json": NotJSON,
     "number_overflow": NumberOverflow,
     "patch_failed": PatchFailed,
+    "quota_exceeded": QuotaExceeded,
     "type_mismatch": TypeMismatch,
     "txn_conflict": Conflict,
     "txn_aborted": Conflict,

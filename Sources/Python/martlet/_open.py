@@ -21,7 +21,7 @@ from collections.abc import (
     Mapping,
 )
 from dataclasses import dataclass, replace
-from typing import Any, Concatenate, Final, ParamSpec, TypeVar
+from typing import Any, Concatenate, Final, Literal, ParamSpec, TypeAlias, TypeVar
 
 from ._errors import MartletError, OutcomeUnknown, TooLarge, TransactionAborted, cause_of, error_of
 from ._facade import adapted, awaited, blocking, unchanged
@@ -45,6 +45,9 @@ from ._values import (
 
 #: So much of the first key selects the region of the outcome. It is in the URL of each step.
 ANCHOR_BYTES: Final = 256
+
+#: The modes of a lock in an open transaction, from the weakest.
+LockMode: TypeAlias = Literal["exists", "shared", "update", "exclusive"]
 
 _P = ParamSpec("_P")
 _Key = TypeVar("_Key", bound=Data)
@@ -75,18 +78,22 @@ class Steps:
         self._in_use = threading.Lock()
 
     async def get(
-        self, key: Data, *, lock: bool = False, wait: Seconds | None = None
+        self, key: Data, *, lock: bool | LockMode = False, wait: Seconds | None = None
     ) -> Entry | None:
-        """Returns the entry of a key, or None. With `lock` it is the newest one, and stays so."""
+        """Returns the entry of a key, or None. With `lock` it is the newest one.
+
+        `True` means "exclusive". Only under "exists" can others replace the value.
+        """
         return (await self.get_many([key], lock=lock, wait=wait))[0]
 
     async def get_many(
-        self, keys: Iterable[Data], *, lock: bool = False, wait: Seconds | None = None
+        self, keys: Iterable[Data], *, lock: bool | LockMode = False, wait: Seconds | None = None
     ) -> list[Entry | None]:
         """Returns the entry of each key or None. It locks in ascending order, against deadlocks."""
         wanted = keys_of(keys)
         gets = {key: Get(key) for key in sorted(wanted)}
-        ops = {key: get.fields | {"lock": to_flag(lock, "lock")} for key, get in gets.items()}
+        mode = lock if isinstance(lock, str) else to_flag(lock, "lock")
+        ops = {key: get.fields | {"lock": mode} for key, get in gets.items()}
         results = dict(zip(ops, await self._run(ops, wait if lock else 0), strict=True))
         return [gets[key].result(results[key]) for key in wanted]
 

@@ -28,6 +28,7 @@ enum InspectionRecord {
                     bytes.appendField(2, varint: UInt64(holder.keyCount))
                     bytes.appendField(3, varint: UInt64(holder.waiterCount))
                     if let blocker = holder.blocker { bytes.appendField(4, use: blocker) }
+                    bytes.appendField(5, varint: holder.mode.rawValue)
                 }
             }
             bytes.appendField(3, bool: report.hasIntent)
@@ -63,6 +64,7 @@ enum InspectionRecord {
             case 2: holder.keyCount = try reader.count(field)
             case 3: holder.waiterCount = try reader.count(field)
             case 4: holder.blocker = try reader.use(field)
+            case 5: holder.mode = try reader.lockMode(reader.varint(field))
             default: try reader.skip(field)
             }
         }
@@ -147,6 +149,13 @@ extension Bytes {
 }
 
 extension WireReader {
+    package func lockMode(_ number: UInt64) throws(DecodeError) -> LockMode {
+        guard let mode = LockMode(rawValue: number) else {
+            throw DecodeError(expected: "a known mode of a lock", offset: offset)
+        }
+        return mode
+    }
+
     package mutating func use(_ field: Field) throws(DecodeError) -> KeyUse {
         var reader = try message(field)
         var (anchor, name, key) = (Bytes(), Bytes(), Bytes())

@@ -14,24 +14,34 @@ package struct LockHandover: Hashable, Sendable {
         package var isTaker: Bool
         /// The time for which it still waits.
         package var wait: Duration
+        package var mode: LockMode
 
-        package init(_ id: OpenID, isTaker: Bool, wait: Duration) {
-            (self.id, self.isTaker, self.wait) = (id, isTaker, wait)
+        package init(_ id: OpenID, _ mode: LockMode = .exclusive, isTaker: Bool, wait: Duration) {
+            (self.id, self.mode, self.isTaker, self.wait) = (id, mode, isTaker, wait)
+        }
+    }
+
+    /// An upgrade is a further grant, because the stronger mode begins at a later version.
+    package struct Grant: Hashable, Sendable {
+        package var id: OpenID
+        package var mode: LockMode
+        /// The version at which the holder was first told of it; nil until then.
+        package var since: Timestamp?
+
+        package init(_ id: OpenID, _ mode: LockMode = .exclusive, since: Timestamp? = nil) {
+            (self.id, self.mode, self.since) = (id, mode, since)
         }
     }
 
     package struct Line: Hashable, Sendable {
         package var key: Key
-        package var holder: OpenID?
-        /// The version at which the holder was first told of the lock.
-        package var since: Timestamp?
+        /// The oldest first.
+        package var grants: [Grant]
         /// In the order of their arrival.
         package var waiters: [Waiter]
 
-        package init(
-            _ key: Key, holder: OpenID? = nil, since: Timestamp? = nil, waiters: [Waiter] = []
-        ) {
-            (self.key, self.holder, self.since, self.waiters) = (key, holder, since, waiters)
+        package init(_ key: Key, grants: [Grant] = [], waiters: [Waiter] = []) {
+            (self.key, self.grants, self.waiters) = (key, grants, waiters)
         }
     }
 
@@ -58,20 +68,27 @@ package struct LockHandover: Hashable, Sendable {
         RecordVersion.append(to: &bytes)
         var numbers: [OpenID: UInt64] = [:]
         let waiters = lines.flatMap { $0.waiters.map(\.id) }
-        for id in lines.compactMap(\.holder) + waiters where numbers[id] == nil {
+        let holders = lines.flatMap { $0.grants.map(\.id) }
+        for id in holders + waiters where numbers[id] == nil {
             numbers[id] = UInt64(numbers.count + 1)
             bytes.appendField(2, use: KeyUse(id, .least))
         }
         for line in lines {
             bytes.appendMessage(3) { bytes in
                 bytes.appendField(1, bytes: line.key.bytes)
-                bytes.appendField(2, varint: line.holder.flatMap { numbers[$0] } ?? 0)
-                bytes.appendField(3, optionalVarint: line.since?.rawValue)
                 for waiter in line.waiters {
                     bytes.appendMessage(4) { bytes in
                         bytes.appendField(1, varint: numbers[waiter.id] ?? 0)
                         bytes.appendField(2, bool: waiter.isTaker)
                         bytes.appendField(3, varint: waiter.wait.wholeNanoseconds)
+                        bytes.appendField(4, varint: waiter.mode.rawValue)
+                    }
+                }
+                for grant in line.grants {
+                    bytes.appendMessage(5) { bytes in
+                        bytes.appendField(1, varint: numbers[grant.id] ?? 0)
+                        bytes.appendField(2, varint: grant.mode.rawValue)
+                        bytes.appendField(3, optionalVarint: grant.since?.rawValue)
                     }
                 }
             }
@@ -149,29 +166,45 @@ extension WireReader {
         while let field = try reader.next() {
             switch field.number {
             case 1: line.key = Key(try reader.copied(field))
-            case 2: line.holder = try id(reader.count(field), among: ids)
-            case 3: line.since = Timestamp(rawValue: try reader.varint(field))
             case 4: line.waiters.append(try reader.waiter(field, among: ids))
+            case 5: line.grants.append(try reader.grant(field, among: ids))
             default: try reader.skip(field)
             }
         }
         return line
     }
 
+    private mutating func grant(_ field: Field, among ids: [OpenID]) throws(DecodeError)
+        -> LockHandover.Grant
+    {
+        var reader = try message(field)
+        var (number, mode, since) = (0, LockMode.exclusive, Timestamp?.none)
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: number = try reader.count(field)
+            case 2: mode = try lockMode(reader.varint(field))
+            case 3: since = Timestamp(rawValue: try reader.varint(field))
+            default: try reader.skip(field)
+            }
+        }
+        return LockHandover.Grant(try id(number, among: ids), mode, since: since)
+    }
+
     private mutating func waiter(_ field: Field, among ids: [OpenID]) throws(DecodeError)
         -> LockHandover.Waiter
     {
         var reader = try message(field)
-        var (number, isTaker, wait) = (0, false, Duration.zero)
+        var (number, isTaker, wait, mode) = (0, false, Duration.zero, LockMode.exclusive)
         while let field = try reader.next() {
             switch field.number {
             case 1: number = try reader.count(field)
             case 2: isTaker = try reader.bool(field)
             case 3: wait = min(.nanoseconds(try reader.varint(field)), Limits.requestTimeoutMax)
+            case 4: mode = try lockMode(reader.varint(field))
             default: try reader.skip(field)
             }
         }
-        return LockHandover.Waiter(try id(number, among: ids), isTaker: isTaker, wait: wait)
+        return LockHandover.Waiter(try id(number, among: ids), mode, isTaker: isTaker, wait: wait)
     }
 
     private func id(_ number: Int, among ids: [OpenID]) throws(DecodeError) -> OpenID {

@@ -16,6 +16,7 @@ extension PeerMessage {
         var entries: [Bytes] = []
         var time: WallTime?
         var isWallClock = false
+        var reach = VoterReach()
         var (load, firstNeeded) = (StoreLoad(), 0 as LogIndex)
         var probed: RegionDescriptor?
         var allocation: RegionAllocation?
@@ -34,6 +35,7 @@ extension PeerMessage {
             case Self.probedField: probed = try RegionDescriptor(decoding: reader.copied(field))
             case Self.loadField: load.rate = try reader.varint(field)
             case Self.occupiedField: load.isOccupied = try reader.bool(field)
+            case Self.reachField: reach = try VoterReach(reading: reader.message(field))
             case Self.firstNeededField: firstNeeded = try reader.index(field)
             case Body.append:
                 entries = []
@@ -55,6 +57,7 @@ extension PeerMessage {
         if let probed { self.probed = probed }
         if firstNeeded > 0 { self.firstNeeded = firstNeeded }
         self.isWallClock = isWallClock
+        self.reach = reach
     }
 
     private static func body(

@@ -16,6 +16,7 @@ package struct PeerMessage: Hashable, Sendable {
     package var time: WallTime?
     /// Whether `time` is only the sender's wall clock.
     package var isWallClock = false
+    package var reach = VoterReach()
     /// The summary of a `snapshot` message. It is not transmitted: the receiving host takes it from
     /// the snapshot's contents.
     package var summary: SnapshotSummary {
@@ -92,6 +93,7 @@ package struct PeerMessage: Hashable, Sendable {
     static let wallClockField: UInt32 = 23
     static let firstNeededField: UInt32 = 24
     static let occupiedField: UInt32 = 25
+    static let reachField: UInt32 = 26
 
     enum Answer {
         static let refused: UInt64 = 0
@@ -129,6 +131,7 @@ package struct PeerMessage: Hashable, Sendable {
         }
         bytes.appendField(Self.firstNeededField, varint: firstNeeded ?? 0)
         bytes.appendField(Self.occupiedField, bool: load.isOccupied)
+        if reach != VoterReach() { reach.append(Self.reachField, to: &bytes) }
     }
 
     private func encodeBody(into bytes: inout Bytes) {

@@ -4,7 +4,7 @@
 /// Clocks differ, jump and restart, but the log does not. So a clock only proposes a time, and the
 /// record decides: a value has expired if its expiry is at or before `expired`. Every replica finds
 /// the same record in the same state of the data, also after a restart, and the values never
-/// decrease.
+/// decrease, except that a leader may give back a bound that it has not used.
 package import Base
 package import Raft
 internal import Raw
@@ -18,7 +18,7 @@ package struct TimeRecord: Hashable, Sendable {
     package var expired = WallTime(milliseconds: 0)
     /// The latest expiry of all values written so far.
     package var lastExpiry = WallTime(milliseconds: 0)
-    /// An upper bound for all timestamps issued so far.
+    /// An upper bound for all timestamps issued so far. With a reserve it lies in the future.
     package var bound = WallTime(milliseconds: 0)
     /// In region 1: every later commit of every region is in the `ChangeIndex`. An earlier program,
     /// which writes no index, drops the field before it issues a timestamp.

@@ -13,7 +13,7 @@ extension DataDirectory {
 
     /// Returns nil before the first start of a program that writes it.
     package func readLineage() throws(StorageError) -> (record: Bytes, isCopy: Bool)? {
-        guard let file = try readChecked(Self.lineageName) else { return nil }
+        guard let file = try checked(read(Self.lineageName), Self.lineageName) else { return nil }
         let identity = try naming { () throws(SystemFailure) in
             try Self.identity(ofFile: path + "/" + Self.lineageName)
         }

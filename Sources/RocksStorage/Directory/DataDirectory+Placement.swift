@@ -1,19 +1,21 @@
 /// The files about placement.
 ///
-/// FOUNDED exists in the directory that has created its cluster, and contains the line
-/// `replicas: 5`. It is not part of the identity, because earlier programs refuse unknown fields
-/// there but ignore unknown files. CLUSTER is the store's copy of the cluster state.
+/// FOUNDED exists in the directory that has created its cluster, and contains the lines
+/// `replicas: 5` and `async_outcomes: true`. It is not part of the identity, because earlier
+/// programs refuse unknown fields there but ignore unknown files, and read only the first line.
+/// CLUSTER is the store's copy of the cluster state.
 package import Base
 package import Storage
 
 extension DataDirectory {
-    private static let foundingName = "FOUNDED"
+    static let foundingName = "FOUNDED"
     private static let replicasField = "replicas: "
+    private static let outcomesLine = "async_outcomes: true"
     package static let clusterName = "CLUSTER"
 
     /// Has to precede the end of the first start.
     package func writeFounding(replicas: Int) throws(StorageError) {
-        let bytes = Bytes("\(Self.replicasField)\(replicas)\n".utf8)
+        let bytes = Bytes("\(Self.replicasField)\(replicas)\n\(Self.outcomesLine)\n".utf8)
         try naming { () throws(SystemFailure) in
             try SystemFiles.replace(Self.foundingName, in: path, with: bytes)
         }
@@ -28,10 +30,16 @@ extension DataDirectory {
             let replicas = Int(line.dropFirst(Self.replicasField.count)), replicas > 0
         else {
             throw .corrupt(
-                "\(path)/\(Self.foundingName) should contain one line such as \"replicas: 5\"; "
+                "\(path)/\(Self.foundingName) should begin with a line such as \"replicas: 5\"; "
                     + "correct the file")
         }
         return replicas
+    }
+
+    /// False if an earlier release has founded the cluster, which may still return to it.
+    package func isFoundedWithAsyncOutcomes() throws(StorageError) -> Bool {
+        let lines = try read(Self.foundingName)?.split(separator: 0x0A) ?? []
+        return lines.contains { $0.elementsEqual(Self.outcomesLine.utf8) }
     }
 
     /// Returns nil until the store has learned that placement is active.

@@ -11,9 +11,10 @@ private import CRocksDB
 package import Storage
 
 extension DataDirectory {
-    private static let nextName = "RECOVERING"
-    private static let copiesName = "recovered"
-    private static let copyName = "new"
+    static let nextName = "RECOVERING"
+    static let copiesName = "recovered"
+    static let copyName = "new"
+    static let reportName = "RECORD"
 
     static func readNext(_ path: String) throws(DataDirectoryError) -> StoreIdentity? {
         let bytes: Bytes
@@ -37,6 +38,27 @@ extension DataDirectory {
     /// That folder during the recovery.
     package var copyUnderWay: String { "\(path)/\(Self.copiesName)/\(Self.copyName)" }
 
+    /// The folders with the copies of all recoveries that have ended.
+    static func finishedCopies(in path: String) throws(SystemFailure) -> [String] {
+        guard try SystemFiles.names(in: path).contains(copiesName) else { return [] }
+        var copies: [String] = []
+        for name in try SystemFiles.names(in: path + "/" + copiesName) where name != copyName {
+            let folder = "\(path)/\(copiesName)/\(name)"
+            guard try SystemFiles.isFolder(folder) else { continue }
+            if try SystemFiles.names(in: folder).contains(identityName) { copies.append(folder) }
+        }
+        return copies
+    }
+
+    /// The report as an encrypted store keeps it. Every release has written the keys in quotes, at
+    /// the ends of lines such as `7  everything  -  from kv "a" to kv "b"`.
+    static func withoutKeyRanges(_ report: Bytes) -> Bytes {
+        let lines = report.split(separator: 0x0A, omittingEmptySubsequences: false).map { line in
+            line.firstIndex(of: UInt8(ascii: "\"")).map { line[..<$0] + "(withheld)".utf8 } ?? line
+        }
+        return Bytes(lines.joined(separator: [0x0A]))
+    }
+
     /// Steps (1) and (2).
     /// - Parameters:
     ///   - record: a description of what was done and why, kept with the copy.
@@ -54,10 +76,17 @@ extension DataDirectory {
         try log.copy(to: folder + "/log")
         if let data { try completeCopy(in: folder, with: data) }
         let before = self.identity.encoded
+        let report = keys == nil ? Bytes(record.utf8) : Self.withoutKeyRanges(Bytes(record.utf8))
         try naming { () throws(SystemFailure) in
-            for (name, bytes) in files { try SystemFiles.replace(name, in: folder, with: bytes) }
+            if keys != nil {
+                let sealed = try SystemFiles.read(path + "/" + DataKeys.name)
+                try SystemFiles.replace(DataKeys.name, in: folder, with: sealed)
+            }
+            for (name, bytes) in files {
+                try SystemFiles.replace(name, in: folder, with: bytes, keys: keys?.ring)
+            }
             try SystemFiles.replace(Self.identityName, in: folder, with: before)
-            try SystemFiles.replace("RECORD", in: folder, with: Bytes(record.utf8))
+            try SystemFiles.replace(Self.reportName, in: folder, with: report)
             try SystemFiles.replace(Self.nextName, in: path, with: identity.encoded)
         }
     }

@@ -4,6 +4,7 @@
 /// reads. A store that joins gets it before its identity, so it never starts without knowing that
 /// its cluster has tokens.
 package import Base
+package import Sealing
 package import Storage
 
 extension DataDirectory {
@@ -11,11 +12,13 @@ extension DataDirectory {
     package static let peerSecretName = "PEER_SECRET"
 
     /// Returns nil until the store has had a copy.
-    package func readTokens() throws(StorageError) -> Bytes? { try readChecked(Self.tokensName) }
+    package func readTokens() throws(StorageError) -> Bytes? {
+        try checked(readSealed(Self.tokensName), Self.tokensName)
+    }
 
-    /// Reads a file that ends with its checksum.
-    func readChecked(_ name: String) throws(StorageError) -> Bytes? {
-        guard let file = try read(name) else { return nil }
+    /// Returns the contents of a file that ends with its checksum.
+    func checked(_ file: Bytes?, _ name: String) throws(StorageError) -> Bytes? {
+        guard let file else { return nil }
         let table = Bytes(file.dropLast(Self.checksumBytes))
         guard file.suffix(Self.checksumBytes).elementsEqual(Self.checksum(of: table)) else {
             throw .corrupt("the checksum of \(path)/\(name) does not match its contents")
@@ -28,40 +31,40 @@ extension DataDirectory {
         try allowServices()
         let hasSecret = try readPeerSecret() == peerSecret
         try naming { () throws(SystemFailure) in
-            if !hasSecret { try Self.write(peerSecret: peerSecret, in: path) }
+            if !hasSecret { try Self.write(peerSecret: peerSecret, in: path, keys: keys?.ring) }
             try SystemFiles.replace(
-                Self.tokensName, in: path, with: table + Self.checksum(of: table))
+                Self.tokensName, in: path, with: table + Self.checksum(of: table), keys: keys?.ring)
         }
     }
 
     /// Returns nil if the cluster has no tokens, as far as the store knows.
     package func readPeerSecret() throws(StorageError) -> String? {
-        try read(Self.peerSecretName).map {
-            String(decoding: $0.prefix { $0 != 0x0A }, as: UTF8.self)
-        }
+        try readSealed(Self.peerSecretName).map(Self.firstLine)
     }
 
-    /// Prepares the existing folder of a store that joins.
-    package static func keep(peerSecret: String, in path: String) throws(DataDirectoryError) {
-        do throws(SystemFailure) {
-            try write(peerSecret: peerSecret, in: path)
+    /// Reads the secret of a store that may be running. It takes no lock, and writes nothing.
+    package static func peerSecret(
+        in path: String, masterKeys: KeyRing?
+    ) throws(DataDirectoryError) -> String {
+        let file = path + "/" + peerSecretName
+        // The keys are read later, because a start may add one meanwhile.
+        let stored = try inDirectory { () throws(SystemFailure) in try SystemFiles.read(file) }
+        guard KeyRing.keyID(of: stored) != nil else { return firstLine(stored) }
+        let keys = try DataKeys.read(in: path, master: masterKeys)
+        do throws(StorageError) {
+            return firstLine(try keys.ring.unseal(stored, from: file))
         } catch {
-            throw DataDirectoryError(error)
+            throw .corrupt(path: path, detail: error.reason)
         }
     }
 
-    /// Removes what an interrupted join of another cluster has left.
-    static func removePeerSecret(in path: String) throws(DataDirectoryError) {
-        do throws(SystemFailure) {
-            guard try SystemFiles.names(in: path).contains(peerSecretName) else { return }
-            try SystemFiles.removeFile(path + "/" + peerSecretName)
-        } catch {
-            throw DataDirectoryError(error)
-        }
+    private static func firstLine(_ bytes: Bytes) -> String {
+        String(decoding: bytes.prefix { $0 != 0x0A }, as: UTF8.self)
     }
 
-    private static func write(peerSecret: String, in path: String) throws(SystemFailure) {
-        try SystemFiles.replace(peerSecretName, in: path, with: Bytes((peerSecret + "\n").utf8))
+    static func write(peerSecret: String, in path: String, keys: KeyRing?) throws(SystemFailure) {
+        let line = Bytes((peerSecret + "\n").utf8)
+        try SystemFiles.replace(peerSecretName, in: path, with: line, keys: keys)
     }
 
     private static let checksumBytes = 16

@@ -3,6 +3,7 @@
 ///
 ///     LOCK      locked while a process uses the directory; contains its pid
 ///     IDENTITY  format, cluster, store: see StoreIdentity
+///     DATA_KEYS the keys of an encrypted store: see DataKeys, and StoredFile for what they protect
 ///     STORES    the last known addresses of the other stores
 ///     FOUNDED, CLUSTER  the settings of a new cluster, and the store's copy of the cluster state:
 ///               see DataDirectory+Placement
@@ -21,6 +22,7 @@ package import Base
 internal import Failpoints
 private import Glibc
 package import Injection
+package import Sealing
 package import Storage
 private import Synchronization
 
@@ -39,6 +41,8 @@ package final class DataDirectory: Sendable {
     private let failpoints: FailpointRegistry
     /// The new identity of an unfinished recovery; otherwise nil.
     let next: StoreIdentity?
+    /// Nil for a plain store.
+    let keys: DataKeys?
 
     package var identity: StoreIdentity { current.withLock { $0 } }
 
@@ -52,18 +56,21 @@ package final class DataDirectory: Sendable {
     private static let harmlessNames: Set<String> = [
         DirectoryLock.name, identityName + SystemFiles.freshSuffix, "lost+found",
         joiningName, joiningName + SystemFiles.freshSuffix, peerSecretName,
-        peerSecretName + SystemFiles.freshSuffix,
+        peerSecretName + SystemFiles.freshSuffix, DataKeys.name,
+        DataKeys.name + SystemFiles.freshSuffix,
     ]
 
     /// Locks the directory, and creates it with a new identity if it is missing or empty.
     /// - Parameters:
     /// - generator: creates the identity of a new cluster.
     /// - joining: the identity of a new directory that joins a cluster; ignored by existing ones.
-    /// - recovering: whether an unfinished recovery is allowed.
+    /// - peerSecret: that of the cluster which it joins, if that has tokens.
+    /// - masterKeys: nil for a plain store. The first one replaces any other as the store's key.
+    /// - recovering: allows an unfinished recovery, and leaves the keys as they are.
     package init(
         path: String, now: WallTime, using generator: inout some RandomNumberGenerator,
-        joining: StoreIdentity? = nil, recovering: Bool = false,
-        failpoints: FailpointRegistry = FailpointRegistry()
+        joining: StoreIdentity? = nil, peerSecret: String? = nil, masterKeys: KeyRing? = nil,
+        recovering: Bool = false, failpoints: FailpointRegistry = FailpointRegistry()
     ) throws(DataDirectoryError) {
         self.path = path
         self.failpoints = failpoints
@@ -84,10 +91,21 @@ package final class DataDirectory: Sendable {
         next = try Self.readNext(path)
         if next != nil, !recovering { throw .recovering(path: path) }
         if let identity = try Self.readIdentity(path) {
+            var found = try DataKeys.of(identity, in: path, master: masterKeys)
+            if let stored = found, let masterKeys {
+                // A process may have been killed between the rename of new keys and this sync.
+                try inDirectory { () throws(SystemFailure) in try SystemFiles.sync(folder: path) }
+                if !recovering {
+                    found = try Self.rotate(stored, to: masterKeys, in: path, reserve, under: lock)
+                }
+            }
+            keys = found
             current = Mutex(identity)
         } else {
-            if joining?.hasServices != true { try Self.removePeerSecret(in: path) }
-            let identity = joining ?? StoreIdentity(created: now, using: &generator)
+            var identity = joining ?? StoreIdentity(created: now, using: &generator)
+            keys = try Self.writeSecrets(peerSecret, masterKeys, in: path, under: lock)
+            if peerSecret != nil { identity.hasServices = true }
+            if masterKeys != nil { identity.encryption = .encrypted }
             if failpoints.reached(.startIdentity) != nil { throw .injected(.startIdentity, path) }
             try Self.write(identity, path)
             current = Mutex(identity)
@@ -96,9 +114,32 @@ package final class DataDirectory: Sendable {
         try Self.endJoining(path)
     }
 
+    /// Writes the files that have to precede the identity of a new store, in place of those of an
+    /// interrupted first start.
+    private static func writeSecrets(
+        _ peerSecret: String?, _ masterKeys: KeyRing?, in path: String, under lock: DirectoryLock
+    ) throws(DataDirectoryError) -> DataKeys? {
+        for name in [peerSecretName, DataKeys.name] { try remove(name, in: path) }
+        let keys = try masterKeys.map { master throws(DataDirectoryError) in
+            try DataKeys.write(KeyRing(.random()), in: path, master: master, under: lock)
+        }
+        try inDirectory { () throws(SystemFailure) in
+            if let peerSecret { try write(peerSecret: peerSecret, in: path, keys: keys?.ring) }
+        }
+        return keys
+    }
+
+    /// Removes a file and its unfinished replacement, if they exist.
+    static func remove(_ name: String, in path: String) throws(DataDirectoryError) {
+        try inDirectory { () throws(SystemFailure) in
+            try SystemFiles.removeFolder(path + "/" + name + SystemFiles.freshSuffix)
+            try SystemFiles.removeFolder(path + "/" + name)
+        }
+    }
+
     /// Opens an existing store read-only, for `lookAtStore`; nil if there is none. Nothing is
     /// created or written, and no node can start with the directory meanwhile.
-    package init?(lookingAt path: String) throws(DataDirectoryError) {
+    package init?(lookingAt path: String, masterKeys: KeyRing? = nil) throws(DataDirectoryError) {
         guard try Self.readIdentity(path)?.hasDatabase == true else { return nil }
         self.path = path
         failpoints = FailpointRegistry()
@@ -106,6 +147,7 @@ package final class DataDirectory: Sendable {
         reserve = DiskReserve(in: path)
         next = try Self.readNext(path)
         guard let identity = try Self.readIdentity(path) else { return nil }
+        keys = try DataKeys.of(identity, in: path, master: masterKeys)
         current = Mutex(identity)
     }
 
@@ -141,14 +183,14 @@ package final class DataDirectory: Sendable {
                 throw .olderFormat(path: path, found: found, supported: StoreIdentity.firstFormat)
             case .newerFormat(let found):
                 throw .newerFormat(
-                    path: path, found: found, supported: StoreIdentity.servicesFormat)
+                    path: path, found: found, supported: StoreIdentity.featuresFormat)
             case .corrupt(let detail):
                 throw .corrupt(path: path + "/" + name, detail: detail)
             }
         }
     }
 
-    private static func write(
+    static func write(
         _ identity: StoreIdentity, _ path: String
     ) throws(DataDirectoryError) {
         do throws(SystemFailure) {
@@ -167,6 +209,7 @@ package final class DataDirectory: Sendable {
     package func openStore(
         _ options: RocksOptions, begin: (RocksLog) throws(StorageError) -> Void = { _ in }
     ) throws(StorageError) -> (log: RocksLog, engine: RocksEngine) {
+        let options = withKeys(options)
         let creating = !identity.hasDatabase
         let space = try space()
         if space.free < options.reserveBytes || (space.freeFiles ?? .max) < Self.filesToStart {
@@ -222,11 +265,13 @@ package final class DataDirectory: Sendable {
 
     /// Has to precede a confirmation of tokens. An earlier program would serve every client.
     /// Blocks; can be called from any thread.
-    package func allowServices() throws(StorageError) {
+    package func allowServices() throws(StorageError) { try allow(.tokens) }
+
+    /// Raises the format, unless it has the feature. Blocks; can be called from any thread.
+    package func allow(_ feature: StoreIdentity.Feature) throws(StorageError) {
         try formatChange.withLock { _ throws(StorageError) in
             var raised = identity
-            guard !raised.hasServices else { return }
-            raised.hasServices = true
+            guard raised.features.insert(feature).inserted else { return }
             try replaceIdentity(by: raised)
         }
     }
@@ -248,6 +293,7 @@ package final class DataDirectory: Sendable {
     package func lookAtStore(
         _ options: RocksOptions
     ) throws(StorageError) -> (log: RocksLog, engine: RocksEngine) {
+        let options = withKeys(options)
         try checkOwner()
         let log = try RocksLog(
             path: logPath, options: RocksLogOptions(beside: options), creating: false,
@@ -255,6 +301,12 @@ package final class DataDirectory: Sendable {
         let engine = try RocksEngine(
             path: dataPath, options: options, creating: false, readOnly: true, lease: self)
         return (log, engine)
+    }
+
+    private func withKeys(_ options: RocksOptions) -> RocksOptions {
+        var options = options
+        options.dataKeys = keys?.ring
+        return options
     }
 
     private var logPath: String { path + "/" + Self.logName }

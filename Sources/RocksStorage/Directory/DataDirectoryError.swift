@@ -31,6 +31,8 @@ package enum DataDirectoryError: Error, Hashable, Sendable {
     case unwritable(path: String, reason: String)
     /// `data_recovering`: a crash has interrupted its recovery.
     case recovering(path: String)
+    /// The master keys, or their absence, do not suit the directory.
+    case keyMismatch(path: String, KeyMismatch)
     /// `data_disk_full`
     case full(path: String, reason: String)
     /// `data_failed`: the disk or the file system failed.
@@ -47,6 +49,7 @@ package enum DataDirectoryError: Error, Hashable, Sendable {
         case .notDirectory: "data_not_a_directory"
         case .unwritable: "data_unwritable"
         case .recovering: "data_recovering"
+        case .keyMismatch(_, let mismatch): mismatch.code
         case .full: "data_disk_full"
         case .failed: "data_failed"
         }

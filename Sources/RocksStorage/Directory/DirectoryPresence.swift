@@ -53,7 +53,8 @@ package final class DirectoryPresence: Sendable {
     private static let rescue = "put it back, or run martlet backup now and then replace this store"
     /// Size of a block of the log. Each begins with the header of a record.
     private static let blockBytes = 32 << 10
-    /// Offset of the type in such a header, which is never zero.
+    /// Offset of the type in such a header, which is never zero. Nor is this byte in the header of
+    /// an encrypted file.
     private static let typeOffset = 6
 
     private let path: String
@@ -95,7 +96,8 @@ package final class DirectoryPresence: Sendable {
             let reason = SystemFailure("access", folder).reason
             return "\(folder) cannot be written (\(reason)); correct its owner, mode or mount"
         }
-        let marks: [String] = Self.folders.map { "\(path)/\($0)/\(OwnerMark.name)" }
+        var marks: [String] = Self.folders.map { "\(path)/\($0)/\(OwnerMark.name)" }
+        if engine.dataKeys != nil { marks.append("\(path)/\(DataKeys.name)") }
         var missing: String? = marks.first { access($0, F_OK) != 0 && errno == ENOENT }
         for database in [log.database.pointer, engine.database.pointer] where missing == nil {
             guard let name = try calling({ crocks_missing_file(database, $0) }) else { continue }

@@ -14,14 +14,31 @@ package struct StoreIdentity: Hashable, Sendable {
     package static let regionsFormat: UInt64 = 3
     /// The format of a directory that may have only some regions of its cluster.
     package static let placementFormat: UInt64 = 4
-    /// The format of a directory that may have tokens, and the newest one. It is independent of the
-    /// regions, so one of the earlier formats follows it in the line `regions:`.
+    /// The format of a directory that may have tokens. It is independent of the regions, so one of
+    /// the earlier formats follows it in the line `regions:`.
     package static let servicesFormat: UInt64 = 5
+    /// The format of a directory with further features, and the newest one. The line `features:`
+    /// follows `regions:`.
+    package static let featuresFormat: UInt64 = 6
+
+    /// Contents that earlier programs would misread. The raw values are stored, and frozen.
+    package enum Feature: String, Hashable, Sendable {
+        case tokens
+        /// The locks of async commits that record their outcome.
+        case outcomes
+        case encrypted
+        /// A conversion has begun, so only some files are encrypted.
+        case encrypting, decrypting
+    }
 
     /// The format of the regions in the directory.
     package var format = firstFormat
-    /// Whether the file has `servicesFormat`.
-    package var hasServices = false
+    package var features: Set<Feature> = []
+    /// Whether the directory may have tokens.
+    package var hasServices: Bool {
+        get { features.contains(.tokens) }
+        set { if newValue { features.insert(.tokens) } else { features.remove(.tokens) } }
+    }
     /// 32 hexadecimal digits.
     package var cluster: String
     /// A readable name that is created with the id, such as "tidy-heron".
@@ -74,10 +91,18 @@ package struct StoreIdentity: Hashable, Sendable {
 
     private static let title = "martlet data directory"
 
+    /// The earliest format that has the features, so that as many releases as possible open it.
+    private var formatLines: String {
+        if features.isEmpty { return "format: \(format)" }
+        if features == [.tokens] { return "format: \(Self.servicesFormat)\nregions: \(format)" }
+        let names = features.map(\.rawValue).sorted().joined(separator: " ")
+        return "format: \(Self.featuresFormat)\nregions: \(format)\nfeatures: \(names)"
+    }
+
     package var encoded: Bytes {
         let body = """
             \(Self.title)
-            format: \(hasServices ? "\(Self.servicesFormat)\nregions: " : "")\(format)
+            \(formatLines)
             cluster: \(cluster)
             name: \(clusterName)
             store: \(store)
@@ -111,10 +136,18 @@ package struct StoreIdentity: Hashable, Sendable {
             throw .corrupt("its checksum does not match its contents")
         }
         var fields = Fields(lines: lines.dropFirst().dropLast())
-        format = try fields.number("format")
-        guard format <= Self.servicesFormat else { throw .newerFormat(format) }
-        hasServices = format == Self.servicesFormat
-        if hasServices { format = try fields.number("regions") }
+        let stated = try fields.number("format")
+        guard stated <= Self.featuresFormat else { throw .newerFormat(stated) }
+        format = stated < Self.servicesFormat ? stated : try fields.number("regions")
+        if stated == Self.servicesFormat { features = [.tokens] }
+        if stated == Self.featuresFormat {
+            for name in try fields.text("features").split(separator: " ") {
+                guard let feature = Feature(rawValue: String(name)) else {
+                    throw .corrupt("\"\(name)\" is not a feature of its format")
+                }
+                features.insert(feature)
+            }
+        }
         guard format >= Self.firstFormat else { throw .olderFormat(format) }
         cluster = try fields.text("cluster")
         clusterName = try fields.text("name")

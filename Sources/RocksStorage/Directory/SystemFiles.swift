@@ -49,6 +49,17 @@ func naming<Result>(
     }
 }
 
+/// The same for the errors of a directory that is not open yet.
+func inDirectory<Result>(
+    _ body: () throws(SystemFailure) -> Result
+) throws(DataDirectoryError) -> Result {
+    do throws(SystemFailure) {
+        return try body()
+    } catch {
+        throw DataDirectoryError(error)
+    }
+}
+
 enum SystemFiles {
     /// Reads a whole file. It fails above a size that no file of this store has.
     static func read(_ path: String) throws(SystemFailure) -> Bytes {
@@ -152,6 +163,8 @@ enum SystemFiles {
         guard let slash = path.lastIndex(of: "/") else { return "." }
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }
+
+    static func name(of path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
     /// The names in a folder, sorted, without "." and "..".
     static func names(in folder: String) throws(SystemFailure) -> [String] {

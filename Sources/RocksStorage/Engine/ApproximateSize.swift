@@ -15,14 +15,25 @@ extension RocksEngine {
     package func bytes(of region: RegionDescriptor) throws(StorageError) -> UInt64 {
         var byteCount: UInt64 = 0
         for range in region.dataRanges {
-            byteCount += try approximateBytes(of: range) + unflushedBytes(of: range)
+            let (inTables, unflushed) = try bytesByPlace(of: range)
+            byteCount += inTables + unflushed
         }
         return byteCount
     }
 
+    func bytesByPlace(
+        of range: KeyRange
+    ) throws(StorageError) -> (inTables: UInt64, unflushed: UInt64) {
+        try StableTables.measure { () throws(StorageError) in
+            try approximateBytes(of: range)
+        } estimate: { inTables throws(StorageError) in
+            (inTables, try unflushedBytes(of: range))
+        }
+    }
+
     /// The bytes of the keys and values that the memtables have in a range of the raw family. It
     /// visits them all, because the error of RocksDB's estimate is a share of the whole memtable.
-    func unflushedBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
+    private func unflushedBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
         var byteCount = 0
         try database.scanUnflushed(range) { key, value in
             byteCount += key.count + value.count

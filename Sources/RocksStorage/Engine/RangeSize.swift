@@ -10,7 +10,7 @@ extension RocksEngine {
     /// know only whole blocks, so a range that lies within one is read. May block.
     package func bytes(ofStored range: KeyRange) throws(StorageError) -> UInt64 {
         guard !range.isEmpty else { return 0 }
-        let (inTables, unflushed) = (try approximateBytes(of: range), try unflushedBytes(of: range))
+        let (inTables, unflushed) = try bytesByPlace(of: range)
         guard inTables == 0, unflushed < Self.countedBytesMax else { return inTables + unflushed }
         var byteCount = 0
         _ = try latest.scan(.raw, range, reverse: false, tier: .disk) { key, value in

@@ -33,8 +33,8 @@ final class RocksDatabase: @unchecked Sendable {
         path: String, options: RocksOptions, creating: Bool, readOnly: Bool,
         lease: any Sendable
     ) throws(StorageError) {
-        try LogCheck.verify(folder: path)
         let tuning = RocksTuning(options)
+        try LogCheck.verify(folder: path, in: tuning.files)
         rocksdb_options_set_create_if_missing(tuning.database, creating ? 1 : 0)
         let families = ColumnFamily.allCases
         let names = (["default"] + families.map(\.rawValue)).map { strdup($0) }

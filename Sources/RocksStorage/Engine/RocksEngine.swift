@@ -12,6 +12,7 @@
 /// again. `.unreadable` occurs before RocksDB receives the batch, and leaves the store unchanged.
 package import Base
 private import CRocksDB
+package import Sealing
 package import Storage
 internal import Synchronization
 
@@ -81,6 +82,9 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
     ) throws(StorageError) -> Lookup {
         try newestState.get(family, key, tier: tier)
     }
+
+    /// The keys with which the store seals its other files; nil if it is plain.
+    package var dataKeys: KeyRing? { options.dataKeys }
 
     package var latest: any EngineView { newestState }
 

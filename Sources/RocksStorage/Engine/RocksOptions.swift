@@ -6,6 +6,7 @@
 /// limited.
 internal import Failpoints
 package import Injection
+package import Sealing
 package import Storage
 
 package struct RocksOptions: Sendable {
@@ -41,6 +42,8 @@ package struct RocksOptions: Sendable {
     /// nil if the store may fill its file system.
     package var quota: DirectoryQuota?
     package var failpoints = FailpointRegistry()
+    /// The keys of the files; nil if they are plain.
+    package var dataKeys: KeyRing?
 
     /// Memory of an open table outside the cache: its reader, properties and name.
     static let bytesPerOpenFile = 16 << 10

@@ -10,6 +10,7 @@ internal import Storage
 struct RocksTuning: ~Copyable {
     let database: OpaquePointer
     let cache: OpaquePointer
+    let files: RocksFiles
     private let families: [ColumnFamily: OpaquePointer]
     private let filters: [OpaquePointer]
 
@@ -18,10 +19,14 @@ struct RocksTuning: ~Copyable {
         // blocks, so that a long scan cannot displace them.
         cache = Self.makeCache(byteCount: options.blockCacheBytes)
         database = Self.makeDatabaseOptions(options)
+        files = RocksFiles(keys: options.dataKeys)
+        files.attach(to: database)
         var families: [ColumnFamily: OpaquePointer] = [:]
         var filters: [OpaquePointer] = []
         for family in ColumnFamily.allCases {
             let made = Self.makeFamilyOptions(family, options, cache: cache)
+            // `SnapshotFiles` writes its tables with the options of a family alone.
+            files.attach(to: made)
             if let isGarbage = options.isGarbage[family] {
                 let filter = makeCompactionFilter(isGarbage)
                 rocksdb_options_set_compaction_filter(made, filter)
@@ -111,11 +116,7 @@ struct RocksTuning: ~Copyable {
         rocksdb_options_set_keep_log_file_num(made, 4)
         rocksdb_options_set_stats_dump_period_sec(made, 0)
         rocksdb_options_set_stats_persist_period_sec(made, 0)
-        let complete = withTextOptions(made, and: text)
-        guard crocks_guard_files(complete) else {
-            fatalError("RocksDB's options are not where this program expects them")
-        }
-        return complete
+        return withTextOptions(made, and: text)
     }
 
     /// Sets options that the C interface accepts only by name.

@@ -23,7 +23,6 @@
 /// middle and last part) and the payload. Numbers are little-endian. The last 6 bytes of a block
 /// may be padding.
 internal import Base
-private import Glibc
 internal import Storage
 
 enum LogCheck {
@@ -42,38 +41,28 @@ enum LogCheck {
 
     /// Checks every log in a database folder, including the manifest, which has the same format. A
     /// missing folder is valid.
-    static func verify(folder: String) throws(StorageError) {
-        var found: String?
-        do throws(SystemFailure) {
-            let names = try SystemFiles.names(in: folder)
-            for name in names
-            where found == nil && (name.hasSuffix(".log") || name.hasPrefix("MANIFEST-")) {
-                found = try damage(in: folder + "/" + name, ofBatches: name.hasSuffix(".log")).map {
-                    "\(name): \($0)"
-                }
+    static func verify(folder: String, in files: RocksFiles) throws(StorageError) {
+        for name in try DataDirectory.names(in: folder)
+        where name.hasSuffix(".log") || name.hasPrefix("MANIFEST-") {
+            let log = try RocksFiles.Reader(folder + "/" + name, in: files)
+            if let found = try damage(in: log, ofBatches: name.hasSuffix(".log")) {
+                throw .corrupt("\(name): \(found)")
             }
-        } catch {
-            if error.isAbsence { return }
-            throw .failed("\(error.operation) \(error.path): \(error.reason)")
         }
-        if let found { throw .corrupt("\(found)") }
     }
 
     /// Returns a description of the damage, or nil if a crash explains the state of the log.
     /// - Parameter ofBatches: true for a write-ahead log, false for a manifest.
     private static func damage(
-        in path: String, ofBatches: Bool
-    ) throws(SystemFailure) -> String? {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw SystemFailure("open", path) }
-        defer { close(descriptor) }
+        in log: RocksFiles.Reader, ofBatches: Bool
+    ) throws(StorageError) -> String? {
         var base = 0
         // The position of a header of zeros.
         var zeros: Int?
         // The parts of the last record so far.
         var payload = Bytes()
         while true {
-            let block = try SystemFiles.readAll(descriptor, path, blockBytes)
+            let block = try log.read(blockBytes)
             if let zeros, block.contains(where: { $0 != 0 }) {
                 return "a record of zeros at byte \(zeros) is followed by data"
             }

@@ -23,13 +23,13 @@ final class LogDatabase: @unchecked Sendable {
         path: String, options: RocksLogOptions, creating: Bool, readOnly: Bool,
         lease: any Sendable
     ) throws(StorageError) {
+        let tuning = RocksLogTuning(options)
         do throws(StorageError) {
-            try LogCheck.verify(folder: path)
+            try LogCheck.verify(folder: path, in: tuning.files)
         } catch {
             guard case .corrupt(let what) = error else { throw error }
             throw .corrupt("the Raft log in \(path) is damaged: \(what)")
         }
-        let tuning = RocksLogTuning(options)
         rocksdb_options_set_create_if_missing(tuning.options, creating ? 1 : 0)
         // The handle of the default family is needed for scans.
         let name = strdup("default")

@@ -6,6 +6,7 @@
 /// Tables contain only entries that remain because of a delayed flush of the data or a sleeping
 /// group.
 private import CRocksDB
+package import Sealing
 
 package struct RocksLogOptions: Sendable {
     /// Size of a memtable, which is flushed when it is full. A restart replays a write-ahead log as
@@ -15,6 +16,8 @@ package struct RocksLogOptions: Sendable {
     package var openFilesMax: Int
     /// Maximum size of a file of RocksDB's info log and of its manifest.
     package var ownLogBytes: Int
+    /// The keys of the files; nil if they are plain.
+    package var dataKeys: KeyRing?
 
     static let memtablesMax = 3
     /// Enough for index blocks, and for the blocks that a slow follower needs, which are read once.
@@ -27,6 +30,7 @@ package struct RocksLogOptions: Sendable {
         memtableBytes = data.memtableBytes
         openFilesMax = Self.openFiles(beside: data.openFilesMax)
         ownLogBytes = data.ownLogBytes
+        dataKeys = data.dataKeys
     }
 
     /// Maximum resident memory of this database, in addition to that of the data.
@@ -44,6 +48,7 @@ extension RocksOptions {
 /// Owns the C objects of the options, which have to exist as long as the database.
 struct RocksLogTuning: ~Copyable {
     let options: OpaquePointer
+    let files: RocksFiles
     /// By RocksDB's defaults, level 0 has up to 36 tables, and a compaction takes 25 others.
     let compactionBytesMax: UInt64
     private let cache: OpaquePointer
@@ -52,6 +57,8 @@ struct RocksLogTuning: ~Copyable {
         compactionBytesMax = UInt64((36 + 25) * chosen.memtableBytes)
         cache = rocksdb_cache_create_lru(RocksLogOptions.blockCacheBytes)
         options = RocksTuning.makeCommonOptions(ownLogBytes: chosen.ownLogBytes)
+        files = RocksFiles(keys: chosen.dataKeys)
+        files.attach(to: options)
         // One flush and one compaction at once. More would delay the syncs.
         rocksdb_options_set_max_background_jobs(options, 2)
         rocksdb_options_set_max_open_files(options, Int32(chosen.openFilesMax))

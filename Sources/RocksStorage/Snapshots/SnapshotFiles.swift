@@ -140,7 +140,8 @@ package final class SnapshotFiles: @unchecked Sendable {
     package func finish(_ record: SnapshotRecord) throws(StorageError) {
         if tableIsOpen { try closeTable() }
         try naming { () throws(SystemFailure) in
-            try SystemFiles.replace(Self.recordName, in: folder, with: record.encoded)
+            try SystemFiles.replace(
+                Self.recordName, in: folder, with: record.encoded, keys: engine.dataKeys)
             try SystemFiles.sync(folder: SystemFiles.parent(of: folder))
         }
         self.record = record

@@ -213,7 +213,7 @@ struct InstallMark: Hashable {
 }
 
 extension DataDirectory {
-    private static let snapshotsName = "snapshots"
+    static let snapshotsName = "snapshots"
 
     private var snapshotsFolder: String { path + "/" + Self.snapshotsName }
 
@@ -226,13 +226,15 @@ extension DataDirectory {
 
     /// The record of a complete snapshot; nil if the snapshot is incomplete.
     private func record(in folder: String) throws(StorageError) -> SnapshotRecord? {
-        let bytes: Bytes
+        let file = folder + "/" + SnapshotFiles.recordName
+        let stored: Bytes
         do throws(SystemFailure) {
-            bytes = try SystemFiles.read(folder + "/" + SnapshotFiles.recordName)
+            stored = try SystemFiles.read(file)
         } catch {
             if error.isAbsence { return nil }
             throw StorageError(error)
         }
+        let bytes = try unseal(stored, from: file)
         do throws(DecodeError) {
             return try SnapshotRecord(decoding: bytes)
         } catch {

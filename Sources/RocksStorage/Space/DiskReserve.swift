@@ -10,9 +10,8 @@
 /// While there is not plenty, each write of the log first checks the free space: between two
 /// periodic checks another program can fill the disk, and writes make RocksDB create new files.
 ///
-/// The reserve does not protect in all cases. If another program takes the last byte during a
-/// flush, and the freed reserve too, the node still stops. But this is rare, and the next start
-/// succeeds.
+/// A flush that finds no space waits until the reserve is freed (PatientFiles.cpp). If another
+/// program takes the freed reserve too and keeps it, the node still stops.
 internal import Base
 private import Glibc
 package import Storage

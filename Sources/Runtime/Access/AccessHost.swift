@@ -20,9 +20,9 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
     private var refusals = 0
 
     /// The status of a request whose client has left, as in the logs of nginx.
-    private static let clientLeft = 499
+    static let clientLeft = 499
     /// The status of a restore in its first line: Processing.
-    private static let begun = 102
+    static let begun = 102
 
     /// - Parameter tokens: the store's copy from before the start.
     init(core: Int, loop: any EventLoop, services: Core.Services, tokens: TokenTable?) {
@@ -80,18 +80,24 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
     /// Writes the line of a request when an effect gives it its status.
     func observe(_ effect: borrowing Effect) {
         switch effect {
-        case .respond(let exchange, let response, _): end(exchange, status: response.status)
+        case .respond(let exchange, let response, _):
+            end(exchange, status: response.status, body: response.body)
         case .stream(let exchange, .begin(let head), _): end(exchange, status: head.status)
         case .released(let exchange): end(exchange, status: Self.clientLeft)
         default: break
         }
     }
 
-    private func end(_ exchange: ExchangeID, status: Int) {
-        if let note = notes.removeValue(forKey: exchange) { write(note, status: status) }
+    private func end(_ exchange: ExchangeID, status: Int, body: Bytes = []) {
+        if let note = notes.removeValue(forKey: exchange) {
+            write(note, status: status, body: body)
+        }
     }
 
-    private func write(_ note: AuditNote, status: Int) {
+    private func write(_ note: AuditNote, status: Int, body: Bytes = []) {
+        services.peers.logger.logChange(note, status: status, body: body)
+        // A cluster without tokens has no audit.
+        guard note.token != nil || note.route == .token || !note.isAdmitted else { return }
         guard status != 401 && status != 403 || admitsRefusal() else { return }
         var metadata: Logger.Metadata = [
             "event": "audit", "caller": "\(note.token ?? "-")", "from": "\(note.address)",

@@ -16,6 +16,7 @@ final class KeptCluster: Sendable {
     private let newest: Mutex<ClusterState?>
     /// The revision in the file. It is locked during a write.
     private let saved: Mutex<UInt64?>
+    private let hasFormatFailed = Atomic(false)
     private let writer = DispatchQueue(label: "cluster-state")
 
     init(_ state: ClusterState?, in directory: DataDirectory, logger: Logger) {
@@ -37,6 +38,25 @@ final class KeptCluster: Sendable {
             } catch {
                 logger.error(
                     "the state of the cluster cannot be saved; the next change tries again",
+                    metadata: [
+                        "event": "cluster_unwritten", "error": "\(error)",
+                        "try": "df -h; dmesg | tail   # is the disk full or failing?",
+                    ])
+            }
+        }
+    }
+
+    /// Gives the directory the format for `asyncOutcomes`. Does not block.
+    func raiseFormat(then report: @escaping @Sendable (_ isDone: Bool) -> Void) {
+        writer.async { [self] in
+            do throws(StorageError) {
+                try directory.allow(.outcomes)
+                report(true)
+            } catch {
+                defer { report(false) }
+                guard !hasFormatFailed.exchange(true, ordering: .relaxed) else { return }
+                logger.error(
+                    "the data format cannot be raised for async_outcomes; the node keeps trying",
                     metadata: [
                         "event": "cluster_unwritten", "error": "\(error)",
                         "try": "df -h; dmesg | tail   # is the disk full or failing?",

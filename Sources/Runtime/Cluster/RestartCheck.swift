@@ -78,7 +78,10 @@ final class RestartCheck: @unchecked Sendable {
     private func note(_ found: RestartProblem?) {
         guard found != problem else { return }
         problem = found
-        guard let found else { return peers.logger.notice("this store can be restarted again") }
+        guard let found else {
+            return peers.logger.notice(
+                "this store can be restarted again", metadata: ["event": "restart_possible"])
+        }
         peers.logger.error(
             "this store would not return from a restart: \(found.text)",
             metadata: ["event": "restart_problem"])

@@ -123,7 +123,7 @@ final class SizeMeter: @unchecked Sendable {
 
 extension KeyRange {
     /// The outcomes and verdicts that belong to the versioned keys among these stored ones.
-    fileprivate var outcomes: KeyRange {
+    var outcomes: KeyRange {
         func moved(_ bound: Key?) -> Key {
             guard let bytes = bound?.bytes, bytes.first ?? 0 <= VersionedSpace.prefix else {
                 return Key([OutcomeSpace.prefix + 1])

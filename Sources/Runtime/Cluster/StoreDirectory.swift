@@ -18,6 +18,7 @@ final class StoreDirectory: @unchecked Sendable {
     private let peers: PeerHub
     private let switchboard: Switchboard
     let reader: ClusterReader
+    let quotas: QuotaHost
     private let meter: SizeMeter
     private let surveyor: Surveyor
     private var changes = StoreChanges()
@@ -30,13 +31,14 @@ final class StoreDirectory: @unchecked Sendable {
 
     init(
         identity: StoreIdentity, applied: AppliedStores, peers: PeerHub,
-        switchboard: Switchboard, meter: SizeMeter, restart: RestartCheck
+        switchboard: Switchboard, meter: SizeMeter, restart: RestartCheck, scraper: Scraper
     ) {
         self.meter = meter
         self.peers = peers
         self.switchboard = switchboard
         reader = ClusterReader(identity: identity, applied: applied, peers: peers)
-        surveyor = Surveyor(reader, meter: meter, restart: restart)
+        surveyor = Surveyor(reader, meter: meter, restart: restart, scraper: scraper)
+        quotas = QuotaHost(surveyor)
         reader.directory = self
     }
 
@@ -99,6 +101,12 @@ final class StoreDirectory: @unchecked Sendable {
         case .region(let region): reader.region(GroupID(region), reply(to: asker))
         case .load(let count): try surveyor.load(keyCount: count, reply(to: asker))
         case .sizes(let query): try surveyor.sizes(query, reply(to: asker))
+        case .inquire(let inquiry, let store):
+            try surveyor.inquire(inquiry, of: store, reply(to: asker))
+        case .profile(let seconds):
+            try surveyor.diagnosis.profiler.take(seconds: seconds) { [peers] result in
+                peers.later { _ in self.answer(result, asker) }
+            }
         case .split(let region, _), .transfer(let region, _):
             InspectedRegion.collect([GroupID(region)], on: peers) { found in
                 self.step(for: asker, found.first?.status) { .asked(command, asker, $0) }

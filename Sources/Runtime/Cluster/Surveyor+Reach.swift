@@ -38,7 +38,10 @@ extension Surveyor {
         guard problem != serviceProblem else { return }
         serviceProblem = problem
         peers.tellGateways(.outOfService(problem))
-        guard let problem else { return peers.logger.notice("this node serves its clients again") }
+        guard let problem else {
+            return peers.logger.notice(
+                "this node serves its clients again", metadata: ["event": "serving_again"])
+        }
         peers.logger.warning("\(problem)", metadata: ["event": "not_serving"])
     }
 

@@ -23,6 +23,7 @@ final class Surveyor: @unchecked Sendable {
 
     let reader: ClusterReader
     let restart: RestartCheck
+    let scraper: Scraper
     var reach = LeaderReach()
     /// What the gateways were told last.
     var serviceProblem: String?
@@ -32,8 +33,10 @@ final class Surveyor: @unchecked Sendable {
     private var nextCount: [@Sendable (CopyCount) -> Void]?
     private var shouldExamineFiles = false
     var peers: PeerHub { reader.peers }
+    var diagnosis: NodeDiagnosis { scraper.diagnosis }
 
-    init(_ reader: ClusterReader, meter: SizeMeter, restart: RestartCheck) {
+    init(_ reader: ClusterReader, meter: SizeMeter, restart: RestartCheck, scraper: Scraper) {
+        self.scraper = scraper
         self.restart = restart
         self.reader = reader
         self.meter = meter
@@ -99,23 +102,23 @@ final class Surveyor: @unchecked Sendable {
         return peers.switchboard.all.first?.groupStatus?.membership.everyone.map(\.store) ?? []
     }
 
-    private func checkRoom() throws(Problem) {
+    func checkRoom() throws(Problem) {
         guard open.count >= Limits.surveysMax else { return }
-        throw Problem(.overloaded, "Too many requests for load or sizes are waiting. Try again.")
+        throw Problem(.overloaded, "Too many requests are waiting for other stores. Try again.")
     }
 
     func begin(
-        _ question: Survey.Question, among stores: [StoreID], wait: Duration,
-        done: @escaping @Sendable (Survey) -> Void
+        _ question: Survey.Question, among stores: [StoreID], includingOwn: Bool = true,
+        wait: Duration, done: @escaping @Sendable (Survey) -> Void
     ) {
         let (number, own) = (peers.drawOrigin(), reader.own)
         let timer = peers.loop.schedule(at: Clocks.monotonic() + wait) { self.finish(number) }
-        open[number] = Open(
-            survey: Survey(question, to: Set(stores + [own])), timer: timer, done: done)
+        let asked = Set(includingOwn ? stores + [own] : stores)
+        open[number] = Open(survey: Survey(question, to: asked), timer: timer, done: done)
         for store in stores where store != own {
             send(SurveyMessage(number: number, .question(question)), to: store)
         }
-        answer(question) { self.take($0, from: own, for: number) }
+        if includingOwn { answer(question) { self.take($0, from: own, for: number) } }
     }
 
     private func take(_ answer: Survey.Answer?, from store: StoreID, for number: UInt64) {
@@ -148,6 +151,7 @@ final class Surveyor: @unchecked Sendable {
         let cores = peers.switchboard.all[...]
         switch question {
         case .load: collect(question, from: cores, into: .init(), done: done)
+        case .inquiry(let inquiry): answer(inquiry, done: done)
         case .leaders(let stores): done(leaders(among: stores, on: first))
         case .sizes(let ranges): measure(ranges, on: first, done: done)
         case .copies(let asked):
@@ -162,6 +166,9 @@ final class Surveyor: @unchecked Sendable {
     private func condition(on first: Core) -> Survey.Answer {
         var answer = Survey.Answer()
         answer.copies.restartProblems[reader.own] = restart.problem
+        answer.copies.links[reader.own] = first.inspect {
+            $0.linkReport(with: peers.shownRoundTrips)
+        }
         for store in first.inspect({ $0.neighbours }) where peers.clients[store]?.isBroken == true {
             answer.copies.brokenLinks.insert(StoreLink(reader.own, store))
         }
@@ -197,6 +204,7 @@ final class Surveyor: @unchecked Sendable {
                 sum.copies.add(copies)
             } else {
                 sum.load.add(shard.load(at: Clocks.monotonic()))
+                sum.load.add(core.units.gateway.load(at: Clocks.monotonic()))
             }
             self.collect(question, from: cores.dropFirst(), into: sum, done: done)
         }

@@ -10,19 +10,21 @@ internal import Node
 
 struct AccessLog: Sendable {
     private let logger: Logger
-    private let threshold: Logger.Level
+    private let control: LogControl
     private let failpoints: FailpointRegistry
+    let slow: SlowLog
 
-    init(logger: Logger, failpoints: FailpointRegistry) {
+    init(logger: Logger, control: LogControl, failpoints: FailpointRegistry) {
         self.failpoints = failpoints
         self.logger = logger
-        threshold = logger.logLevel
+        slow = SlowLog(logger: logger)
+        self.control = control
     }
 
     // Hot path: a success costs one comparison of levels.
     func write(_ record: AccessRecord) {
         let level = Self.level(of: record)
-        guard level >= threshold, failpoints.reached(.accessWrite) != .lost else { return }
+        guard level >= control.level, failpoints.reached(.accessWrite) != .lost else { return }
         var metadata: Logger.Metadata = [
             "method": "\(record.method.name)",
             "route": "\(record.route.template)",

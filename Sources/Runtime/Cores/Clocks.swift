@@ -12,6 +12,9 @@ enum Clocks {
 
     static func now() -> Now { Now(instant: monotonic(), wall: wall()) }
 
+    /// The Unix time of `Instant.origin`.
+    static func originNanoseconds() -> UInt64 { read(CLOCK_REALTIME) &- read(CLOCK_BOOTTIME) }
+
     private static func read(_ clock: clockid_t) -> UInt64 {
         var time = timespec()
         let result = clock_gettime(clock, &time)

@@ -35,10 +35,20 @@ extension Core {
         var splits: SplitChecker
         var makeOutbox: @Sendable (PeerPort) -> PeerOutbox
         var tokens: KeptTokens
+        var log: LogControl
+        var traces: TraceExporter?
         let openBudget: OpenBudget.Sharing = {
             let budget = Mutex(OpenBudget())
             return { change in budget.withLock { change(&$0) } }
         }()
+
+        func take(_ news: RequestNews, on loop: any EventLoop) {
+            switch news {
+            case .slow(let request): access.slow.add(request, on: loop)
+            case .lateReply(let id, let cost): access.slow.amend(id, by: cost)
+            case .traced(let trace): traces?.export(trace)
+            }
+        }
 
         func run(_ task: GatewayTask, for core: Int) {
             parserThread.submit { [post] state in
@@ -67,7 +77,13 @@ extension Core.Services {
             let before = peers.addresses.cluster.state
             peers.addresses.cluster.keep(state)
             peers.later { $0.follow(state, after: before) }
+        case .raiseFormat:
+            peers.addresses.cluster.raiseFormat { [peers] isDone in
+                peers.later { $0.formatWasRaised(isDone) }
+            }
         case .suspendExpiry: clock.suspend()
+        case .surveySizes(let ranges): stores.quotas.survey(ranges)
+        case .reclaim(let ranges): stores.quotas.reclaim(ranges)
         case .answer(let number, let answer): stores.answered(number, answer)
         case .note(let note):
             peers.logger.log(

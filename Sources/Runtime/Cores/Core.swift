@@ -22,7 +22,6 @@ internal import Peers
 internal import Raft
 internal import Replication
 internal import Storage
-internal import Telemetry
 
 /// `@unchecked Sendable`: all stored properties except `inbox` are used only on `loop`, which
 /// `assertInEventLoop` checks at each entry; `inbox` has a mutex.
@@ -33,8 +32,8 @@ final class Core: Serving, @unchecked Sendable {
     let port: PeerPort
     private let outbox: PeerOutbox
     /// Exclusively accessed during a step and its effects. Calls from the effects use only `queue`.
-    private var units: Units
-    private let services: Services
+    private(set) var units: Units
+    let services: Services
     private let parser: TransactionParser
     private let accessHost: AccessHost
     private let inbox = CoreInbox()
@@ -46,8 +45,8 @@ final class Core: Serving, @unchecked Sendable {
     private var expiryNotedAt = Instant.origin
     private var logged: [StoreWorkers.LogItem] = []
     private var applies = CoreApplies()
-    /// The stop flags of the reads on reader threads.
-    private var stopFlags: [ReadToken: StopFlag] = [:]
+    /// The reads on reader threads.
+    private var tickets: [ReadToken: ReadTicket] = [:]
     private var outgoing: [[Envelope]]
     /// Envelopes for other stores.
     private var leaving: [Envelope] = []
@@ -151,15 +150,15 @@ final class Core: Serving, @unchecked Sendable {
         if inbox.add(events) { loop.execute { self.takeInbox() } }
     }
 
-    private func takeInbox() {
+    func takeInbox() {
         loop.assertInEventLoop()
         services.failpoints.reached(.coreInbox)
         var place = queue.count
         inbox.empty(into: &queue)
         // Usually there are none of these, and checking an event costs as much as its size.
-        while applies.isWaitingForThread || !stopFlags.isEmpty, place < queue.count {
+        while applies.isWaitingForThread || !tickets.isEmpty, place < queue.count {
             switch queue[place].event {
-            case .readFinished(let token, _): stopFlags[token] = nil
+            case .readFinished(let token, _, _): tickets[token] = nil
             case .applied: applies.threadHasApplied()
             default: break
             }
@@ -185,14 +184,16 @@ final class Core: Serving, @unchecked Sendable {
     }
 
     /// Executes all queued events. The wall clock is read once per turn. The monotonic clock is
-    /// read again for each event of a gateway, so that the duration of requests with an immediate
-    /// response is measured.
+    /// read again for each event of a gateway and after a write of the data, so that the durations
+    /// of both are measured.
     private func takeQueue() {
         var now = Now(instant: Clocks.monotonic(), wall: turnWall)
         while let next = queue.popFirst() {
             units.step(next.event, of: next.unit, at: now) { execute($0) }
-            if queue.isEmpty { writeApplies() }
-            if !queue.isEmpty, queue[0].unit == .gateway { now.instant = Clocks.monotonic() }
+            let isLast = queue.isEmpty
+            if isLast { writeApplies() }
+            guard !queue.isEmpty, isLast || queue[0].unit == .gateway else { continue }
+            now.instant = Clocks.monotonic()
         }
     }
 
@@ -222,6 +223,7 @@ final class Core: Serving, @unchecked Sendable {
         case .placement(let effect): services.execute(effect, on: loop)
         case .access(let effect): accessHost.execute(effect)
         case .compute(let task): services.run(task, for: index)
+        case .news(let news): services.take(news, on: loop)
         case .released(let exchange): front.release(exchange)
         case .readBody(let exchange): front.readBody(exchange)
         case .append(let append):
@@ -238,16 +240,16 @@ final class Core: Serving, @unchecked Sendable {
             services.peers.later { $0.keepOut(store, .otherHistory(store, index)) }
         case .ledBy(let place): services.peers.noteLeader(place)
         case .refusedForSpace(let awaited): services.refusedForSpace(awaited)
-        case .read(let token, let read, let view, let time):
-            let stop = StopFlag()
-            stopFlags[token] = stop
+        case .read(let token, let read, let view, let time, let payer):
+            let ticket = ReadTicket(of: payer)
+            tickets[token] = ticket
             services.failpoints.reached(.readQueue)
-            services.readers.run(read, view, at: time, until: stop) { [self] result in
-                post([Delivery(to: .shard, .readFinished(token, result))])
+            services.readers.run(read, view, at: time, as: ticket) { [self] result in
+                post([Delivery(to: .shard, .readFinished(token, result, ticket.cost))])
             }
         case .stopRead(let token):
             services.failpoints.reached(.readStop)
-            if let stop = stopFlags[token] { services.readers.cancel(stop) }
+            if let ticket = tickets[token] { services.readers.cancel(ticket) }
         case .scrape(let token):
             services.scrape(index, token)
         case .commandFailpoints(let token, let command):
@@ -292,25 +294,6 @@ final class Core: Serving, @unchecked Sendable {
         openTurn()
     }
 
-    /// The status of region 1, whose membership is the cluster's; nil on all cores but core 0,
-    /// and on a store without a replica of it.
-    var groupStatus: GroupStatus? { inspect { $0.groupStatus } }
-
-    /// Reads the state of the shard. It must not be called from an effect of a unit.
-    func inspect<Value>(_ read: (borrowing Shard) -> Value) -> Value {
-        loop.assertInEventLoop()
-        return read(units.shard)
-    }
-
-    /// Reads the state of the shard after everything that was posted to it before. Can be called
-    /// from any thread.
-    func inspectLater(_ read: @escaping @Sendable (borrowing Shard) -> Void) {
-        loop.execute {
-            self.takeInbox()
-            self.inspect(read)
-        }
-    }
-
     // MARK: Turns
 
     /// Schedules the end of the turn. NIO runs tasks after I/O events, so everything that is ready
@@ -318,6 +301,7 @@ final class Core: Serving, @unchecked Sendable {
     private func openTurn() {
         guard !turnIsOpen else { return }
         turnIsOpen = true
+        units.setSlowThreshold(nanoseconds: services.log.slowNanoseconds)
         turnWall = Clocks.wall()
         loop.execute { self.endTurn() }
     }
@@ -385,15 +369,5 @@ final class Core: Serving, @unchecked Sendable {
             self.handle(.shard, .deadlineReached)
         }
         deadline = (next, task)
-    }
-
-    /// The metrics of this core's units and connections.
-    func measure() -> Scrape {
-        loop.assertInEventLoop()
-        var scrape = Scrape()
-        units.measure(into: &scrape)
-        front.measure(into: &scrape)
-        if index == 0 { services.peers.measure(into: &scrape) }
-        return scrape
     }
 }

@@ -19,11 +19,11 @@ struct CoreApplies {
 
     /// Whether the batches have to be written before this one is added.
     func isFull(for apply: borrowing LogApply) -> Bool {
-        !committed.isEmpty && committedBytes + apply.batch.byteCount > Limits.appliedAtOnceBytes
+        !committed.isEmpty && committedBytes + apply.batch.applyWeight > Limits.appliedAtOnceBytes
     }
 
     mutating func add(_ apply: consuming LogApply) {
-        committedBytes += apply.batch.byteCount
+        committedBytes += apply.batch.applyWeight
         committed.append(apply)
     }
 

@@ -4,19 +4,23 @@
 /// page of each value then causes a page fault and is cleared, which took three quarters of the
 /// time of a GET of 1 MiB. Buffers up to `arenaBufferMax` are therefore allocated from the arenas.
 /// Arenas return only free memory at their top, so a node would keep the memory of large values
-/// forever. A periodic check returns it above a limit.
+/// forever, and each thread's arena its own peak. A periodic trim returns the free pages below.
 internal import Base
 internal import CMalloc
 internal import Dispatch
 
-enum FreedMemory {
-    /// Number of free bytes that the process keeps.
+package enum FreedMemory {
+    /// Number of free bytes that an arena keeps at its top.
     private static let kept = 16 << 20
     private static let arenaBufferMax: Int32 = 2 << 20
-    private static let interval = DispatchTimeInterval.seconds(2)
+    /// The least time between two trims. After each, reused pages cause a page fault again.
+    private static let pauseMin = Duration.seconds(10)
+    /// A pause is at least this many times as long as the trim before it. A trim locks one arena
+    /// after the other, and takes longer in a large heap.
+    private static let pauseFactor = 200
 
     /// Starts this once per process, because the allocator is shared by all nodes in it.
-    static func beginKeeping() { _ = isKeeping }
+    package static func beginKeeping() { _ = isKeeping }
 
     private static let isKeeping: Void = {
         set(M_MMAP_THRESHOLD, arenaBufferMax)
@@ -24,13 +28,16 @@ enum FreedMemory {
         // again. With a dozen values of 1 MiB in flight this took a tenth more time per value.
         // Every event loop has an arena.
         set(M_TRIM_THRESHOLD, Int32(kept))
-        lookLater()
+        trim(after: pauseMin)
     }()
 
-    private static func lookLater() {
+    private static func trim(after pause: Duration) {
+        let interval = DispatchTimeInterval.nanoseconds(Int(pause.wholeNanoseconds))
         DispatchQueue.global(qos: .utility).asyncAfter(deadline: .now() + interval) {
-            if mallinfo2().fordblks > kept { malloc_trim(kept / 2) }
-            lookLater()
+            let clock = ThreadClock()
+            let began = clock.elapsed
+            malloc_trim(kept / 2)
+            trim(after: max(pauseMin, (clock.elapsed - began) * pauseFactor))
         }
     }
 

@@ -2,33 +2,25 @@
 ///
 /// The shard limits the number of concurrent reads, and the pool runs them in order. Long reads get
 /// half of the threads (`LongReads`). The steps of queries take such places too, but run on threads
-/// of lower priority. A cancelled read stops at its next check.
+/// of lower priority, as do the counts of tokens with a limit of work. A cancelled read stops at
+/// its next check.
 internal import Base
 internal import Commands
 internal import Failpoints
 internal import Injection
 internal import NIOPosix
+internal import Node
 internal import RocksStorage
 internal import Storage
 internal import Synchronization
 internal import Transactions
-
-/// Cancels a read on another thread.
-final class StopFlag: Sendable {
-    private let flag = Atomic<Bool>(false)
-
-    // Relaxed ordering is enough, because the flag protects no other data.
-    var isSet: Bool { flag.load(ordering: .relaxed) }
-
-    func set() { flag.store(true, ordering: .relaxed) }
-}
 
 final class ReaderPool: Sendable {
     private struct Job: Sendable {
         let read: EngineRead
         let view: (any EngineView)?
         let time: ReadTime
-        let stop: StopFlag
+        let ticket: ReadTicket
         let done: @Sendable (Result<Outcome, StorageError>) -> Void
     }
 
@@ -51,21 +43,25 @@ final class ReaderPool: Sendable {
     }
 
     func run(
-        _ read: EngineRead, _ view: (any EngineView)?, at time: ReadTime, until stop: StopFlag,
+        _ read: EngineRead, _ view: (any EngineView)?, at time: ReadTime, as ticket: ReadTicket,
         _ done: @escaping @Sendable (Result<Outcome, StorageError>) -> Void
     ) {
-        let job = Job(read: read, view: view, time: time, stop: stop, done: done)
+        let job = Job(read: read, view: view, time: time, ticket: ticket, done: done)
         guard !read.isCount else { return divide(job) }
         guard read.isQueryStep else { return submit(job, isLong: false) }
-        if let job = long.withLock({ $0.wait(job) }) { submit(job, isLong: true) }
+        if let job = wait(job) { submit(job, isLong: true) }
     }
 
     /// Cancels a read. One that waits for a place ends at once.
-    func cancel(_ stop: StopFlag) {
-        stop.set()
-        while let waiting = long.withLock({ $0.withdraw { $0.stop === stop } }) {
+    func cancel(_ ticket: ReadTicket) {
+        ticket.stop()
+        while let waiting = long.withLock({ $0.withdraw { $0.ticket === ticket } }) {
             waiting.done(.success(.refused(.deadlineExceeded)))
         }
+    }
+
+    private func wait(_ job: Job) -> Job? {
+        long.withLock { $0.wait(job, of: job.ticket.payer.number) }
     }
 
     /// Runs the pieces of a large count as reads of their own, on one view.
@@ -82,7 +78,8 @@ final class ReaderPool: Sendable {
             guard !pieces.isEmpty else { return submit(job, isLong: false) }
             let results = Mutex<[Result<Outcome, StorageError>]>([])
             for piece in pieces {
-                let part = Job(read: piece, view: view, time: job.time, stop: job.stop) { result in
+                let part = Job(read: piece, view: view, time: job.time, ticket: job.ticket) {
+                    result in
                     let all = results.withLock { all in
                         all.append(result)
                         return all
@@ -94,23 +91,23 @@ final class ReaderPool: Sendable {
                         })
                 }
                 // With large values a piece has few keys, and would pass for a short read.
-                if let part = long.withLock({ $0.wait(part) }) { submit(part, isLong: true) }
+                if let part = wait(part) { submit(part, isLong: true) }
             }
         }
     }
 
     private func submit(_ job: Job, isLong: Bool) {
-        let isQuery = job.read.isQueryStep
-        (isQuery ? queries : readers).submit { [self] state in
+        let yields = job.read.isQueryStep || job.ticket.payer.isLimited && job.read.isCount
+        (yields ? queries : readers).submit { [self] state in
             // A refusal was already logged for the threads of the compactions.
-            if isQuery, state == .active { _ = BackgroundPriority.lowerThisThread() }
+            if yields, state == .active { _ = BackgroundPriority.lowerThisThread() }
             var isLong = isLong
             let stopping = Result<Outcome, StorageError>.failure(
                 .unreadable("the node is stopping"))
             guard let result = state == .active ? attempt(job, isLong: &isLong) : stopping else {
-                if let job = long.withLock({ $0.wait(job) }) { return submit(job, isLong: true) }
+                if let job = wait(job) { return submit(job, isLong: true) }
                 // A cancellation during the attempt has not found the job in the queue.
-                if job.stop.isSet { cancel(job.stop) }
+                if job.ticket.isStopped { cancel(job.ticket) }
                 return
             }
             job.done(result)
@@ -122,6 +119,9 @@ final class ReaderPool: Sendable {
     private func attempt(_ job: Job, isLong: inout Bool) -> Result<Outcome, StorageError>? {
         var looks = 0
         var hasYielded = false
+        job.ticket.begin()
+        // An attempt that has yielded is repeated, and its client pays only once.
+        defer { job.ticket.end(looks: hasYielded ? 0 : looks) }
         do throws(StorageError) {
             if !isLong { try failpoints.check(.readBegin) }
             let outcome = try job.read.run(on: engine, job.view, at: job.time, tier: .disk) {
@@ -130,13 +130,14 @@ final class ReaderPool: Sendable {
                     isLong = long.withLock { $0.begin() }
                     hasYielded = !isLong
                 }
-                return !hasYielded && !job.stop.isSet
+                return !hasYielded && !job.ticket.isStopped
             }
             guard !hasYielded else { return nil }
             guard let outcome else {
                 return .failure(.unreadable("the engine returned no result for a read from disk"))
             }
             try failpoints.check(.readEnd)
+            looks += outcome.byteCount / Limits.bytesPerLook
             return .success(outcome)
         } catch {
             return .failure(error)

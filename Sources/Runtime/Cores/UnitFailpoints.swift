@@ -42,7 +42,7 @@ extension FailpointRegistry {
     // Hot path: for each envelope.
     func loss(of body: Envelope.Body) -> PeerCounters.Loss? {
         switch body {
-        case .placement, .located, .zones, .access, .accessNotice: return nil
+        case .placement, .located, .zones, .asyncOutcomes, .access, .accessNotice: return nil
         case .raft(let message):
             if case .timeoutNow = message.message.body, reached(.leadOffer) != nil {
                 return .unreachable

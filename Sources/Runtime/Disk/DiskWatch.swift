@@ -14,6 +14,7 @@ internal import Node
 internal import RocksStorage
 internal import Storage
 internal import Synchronization
+internal import Telemetry
 
 final class DiskWatch: Sendable {
     private struct State: Sendable {
@@ -26,6 +27,7 @@ final class DiskWatch: Sendable {
         var logBytesFlushed = 0
         /// The last logged problem of each topic; empty if there are none.
         var problems: [Topic: String] = [:]
+        var events = DiskEvents()
     }
 
     private enum Topic: Hashable, Sendable {
@@ -124,6 +126,7 @@ final class DiskWatch: Sendable {
             if !space.hasPlenty { interval = Self.intervalWhenScarce }
             if space.isTight { interval = Self.intervalWhenTight }
             keepReserve(space)
+            logEvents(isFull: space.space.isFull)
             for core in cores {
                 core.post([
                     Delivery(to: .shard, .diskSpace(space)),
@@ -146,6 +149,12 @@ final class DiskWatch: Sendable {
         tidyUp(mayFlush)
         if !workers.hasFailed { garbage.startTurn() }
         return interval
+    }
+
+    private func logEvents(isFull: Bool) {
+        let (syncs, now) = (workers.statistics.syncDuration, Clocks.monotonic())
+        let changes = state.withLock { $0.events.observe(isFull: isFull, syncs: syncs, at: now) }
+        for change in changes { logger.log(change) }
     }
 
     /// Ends all writes if the next start would not find them.

@@ -1,6 +1,6 @@
 /// Returns the disk space of deleted and expired values and of truncated log entries while the disk
-/// is not full, on its own thread. `GarbageCensus` decides what is worth compacting; this file only
-/// limits the share of time that the work takes.
+/// is not full, on its own thread. `GarbageCensus` and `QuotaSweep` decide what to compact; this
+/// file only limits the share of time that the work takes.
 internal import Base
 internal import Logging
 internal import NIOPosix
@@ -13,6 +13,8 @@ final class GarbageWatch: Sendable {
     private struct Work: Sendable {
         var compaction: GarbageCompaction
         var mayWorkAt = Instant.origin
+        var sweep = QuotaSweep()
+        var maySweepAt = Instant.origin
         var mayReclaimLogAt = Instant.origin
         /// The last logged problem, so that retries do not repeat it.
         var problem: StorageError?
@@ -24,6 +26,8 @@ final class GarbageWatch: Sendable {
     private static let restPerTime = (census: 50, compaction: 3)
     /// Time after which a turn starts no further sample: 2 % of the interval between two turns.
     private static let samplingPerTurn = Duration.milliseconds(10)
+    /// The same for the pieces of exceeded quotas, whose tenants wait.
+    private static let sweepingPerTurn = Duration.milliseconds(100)
     /// Pause after a compaction that failed or found no space.
     private static let restAfterFailure = Duration.seconds(30)
     /// Interval of the checks of the log. Under load RocksDB compacts it several times as often.
@@ -31,14 +35,19 @@ final class GarbageWatch: Sendable {
 
     private let store: Store
     private let clock: CompactionClock
+    private let quotas: QuotaHost
     private let thread: NIOThreadPool
     private let logger: Logger
     private let isWorking = Atomic(false)
     private let work: Mutex<Work>
 
-    init(store: Store, clock: CompactionClock, thread: NIOThreadPool, logger: Logger) {
+    init(
+        store: Store, clock: CompactionClock, quotas: QuotaHost, thread: NIOThreadPool,
+        logger: Logger
+    ) {
         self.store = store
         self.clock = clock
+        self.quotas = quotas
         self.thread = thread
         self.logger = logger
         let first = Clocks.monotonic() + Self.logInterval
@@ -62,6 +71,7 @@ final class GarbageWatch: Sendable {
         do throws(StorageError) {
             try reclaimLog(&work)
             try compactData(&work)
+            try sweepQuotas(&work)
         } catch {
             work.mayWorkAt = Clocks.monotonic() + Self.restAfterFailure
             report(error, &work)
@@ -84,6 +94,27 @@ final class GarbageWatch: Sendable {
         let end = start + Self.samplingPerTurn * (usual / rest)
         while try work.compaction.sampleTable(at: start), Clocks.monotonic() < end {}
         work.mayWorkAt = start + Clocks.monotonic().since(start) * rest
+    }
+
+    private func sweepQuotas(_ work: inout Work) throws(StorageError) {
+        let (start, engine) = (Clocks.monotonic(), store.engine)
+        work.sweep.follow(exceeded: quotas.exceeded, at: start)
+        guard work.maySweepAt <= start else { return }
+        work.maySweepAt = start + Self.restAfterFailure
+        var now = start
+        while now < start + Self.sweepingPerTurn,
+            let piece = work.sweep.beginPiece(among: engine.tableFiles(of: .raw), at: now)
+        {
+            let hasGarbage = try engine.hasGarbage(in: piece, expired: clock.expired)
+            let readAt = Clocks.monotonic()
+            work.sweep.end(piece, readIn: readAt.since(now), at: readAt)
+            if hasGarbage {
+                let flushes = work.sweep.takeFlush(at: readAt)
+                guard try engine.removeGarbage(in: piece, flushing: flushes) else { return }
+            }
+            now = Clocks.monotonic()
+        }
+        work.maySweepAt = now + now.since(start) * Self.restPerTime.compaction
     }
 
     private func reclaimLog(_ work: inout Work) throws(StorageError) {

@@ -33,6 +33,7 @@ struct StoreBeginning: Sendable {
         placement.labels = settings.labels
         placement.mergeBytes = min(placement.mergeBytes, UInt64(settings.regionBytes ?? .max) / 4)
         placement.founding = try directory.readFounding().map { PlacementSettings(replicas: $0) }
+        placement.founding?.asyncOutcomes = try directory.isFoundedWithAsyncOutcomes()
     }
 
     /// Whether the cluster has no other store.

@@ -223,12 +223,13 @@ final class StoreWorkers: Sendable {
     /// saves waking two threads. The caller ensures that none of its earlier batches is pending.
     /// - Returns: false if they have to be applied by the worker.
     func applyAtOnce(_ applies: [LogApply]) -> Bool {
-        let byteCount = applies.reduce(0) { $0 + $1.batch.byteCount }
-        guard byteCount <= Limits.appliedAtOnceBytes, applies.allSatisfy({ $0.split == nil }),
+        let weight = applies.reduce(0) { $0 + $1.batch.applyWeight }
+        guard weight <= Limits.appliedAtOnceBytes, applies.allSatisfy({ $0.split == nil }),
             !failpoints.isSet(.dataWrite), !failpoints.isSet(.dataApplied)
         else { return false }
         if applies.count == 1 { return writeAtOnce(applies[0].batch) }
         var batch = WriteBatch()
+        let byteCount = applies.reduce(0) { $0 + $1.batch.byteCount }
         batch.reserve(count: applies.reduce(0) { $0 + $1.batch.count }, byteCount: byteCount)
         for apply in applies { batch.append(apply.batch) }
         return writeAtOnce(batch)

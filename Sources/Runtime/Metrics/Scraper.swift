@@ -16,6 +16,7 @@ struct Scraper: Sendable {
     let switchboard: Switchboard
     let workers: StoreWorkers
     let store: Store
+    let diagnosis: NodeDiagnosis
     let storeMemoryBound: Int
     let build: BuildInfo
     let logLinesDropped: @Sendable () -> UInt64
@@ -27,33 +28,33 @@ struct Scraper: Sendable {
     private let queue = CollectionQueue()
 
     init(
-        switchboard: Switchboard, workers: StoreWorkers, store: Store, storeMemoryBound: Int,
-        build: BuildInfo, logLinesDropped: @escaping @Sendable () -> UInt64,
+        switchboard: Switchboard, workers: StoreWorkers, store: Store, diagnosis: NodeDiagnosis,
         tls: TLSAcceptor?, failpoints: FailpointRegistry
     ) {
         self.failpoints = failpoints
         self.switchboard = switchboard
         self.workers = workers
         self.store = store
-        self.storeMemoryBound = storeMemoryBound
-        self.build = build
-        self.logLinesDropped = logLinesDropped
+        self.diagnosis = diagnosis
+        storeMemoryBound = store.memoryBound
+        build = diagnosis.settings.build
+        logLinesDropped = diagnosis.settings.logLinesDropped
         self.tls = tls
     }
 
     var scrape: @Sendable (_ core: Int, _ token: ScrapeToken) -> Void {
-        { [self] asker, token in collect(from: 0, Scrape(), for: asker, token) }
+        { [self] asker, token in
+            collect { switchboard.post(asker, [Delivery(to: .gateway, .scraped(token, $0))]) }
+        }
     }
 
     /// Visits the cores one after the other.
-    private func collect(
-        from index: Int, _ soFar: Scrape, for asker: Int, _ token: ScrapeToken
+    func collect(
+        from index: Int = 0, _ soFar: Scrape = Scrape(),
+        answer: @escaping @Sendable (Scrape) -> Void
     ) {
         let cores = switchboard.all
         guard index < cores.count else {
-            let answer: @Sendable (Scrape) -> Void = { scrape in
-                switchboard.post(asker, [Delivery(to: .gateway, .scraped(token, scrape))])
-            }
             let isTaken = queue.submit {
                 if failpoints.reached(.metricsCollect) == .lost { return answer(soFar) }
                 var scrape = soFar
@@ -69,12 +70,13 @@ struct Scraper: Sendable {
         core.loop.execute {
             var scrape = soFar
             scrape.merge(core.measure())
-            collect(from: index + 1, scrape, for: asker, token)
+            collect(from: index + 1, scrape, answer: answer)
         }
     }
 
     private func measureHost(into scrape: inout Scrape) {
         ProcessStatistics.measure(into: &scrape)
+        diagnosis.measure(into: &scrape)
         scrape.add(.logLinesDropped, logLinesDropped())
         scrape.add(.failpointsSet, UInt64(failpoints.setCount))
         scrape.add(.buildInfo, 1, [build.version, build.revision, build.swift])
@@ -118,6 +120,7 @@ struct Scraper: Sendable {
         scrape.add(.recordCache, statistics.recordCacheHits, ["hit"])
         scrape.add(.recordCache, statistics.recordCacheMisses, ["miss"])
         scrape.add(.memoryBound, UInt64(storeMemoryBound))
+        scrape.add(.storeEncrypted, store.engine.dataKeys == nil ? 0 : 1)
         scrape.add(.tableReaders, statistics.tableReaderBytes)
         scrape.add(.views, statistics.snapshots)
         scrape.add(.backgroundErrors, statistics.backgroundErrors)

@@ -1,7 +1,7 @@
 /// One attempt to connect to another store, with its streams and the responses on them.
 ///
 /// Two streams are open as long as the connection. A snapshot has its own stream, whose failure
-/// does not affect the others.
+/// does not affect the others. An attempt for snapshots has only that stream.
 ///
 /// It lives on the event loop of its `PeerPort`. The `PeerClient` on that of the hub gives it
 /// commands and hears its events, each in their order.
@@ -32,6 +32,7 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
 
     let store: StoreID
     let port: PeerPort
+    private let isForSnapshots: Bool
     private weak var client: PeerClient?
     private var connection: ClientConnection?
     /// Whether nothing is sent or delivered any more.
@@ -47,7 +48,8 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
     /// The records for the next flush of the two permanent streams, by lane.
     private var collected: [Bytes] = PeerLane.standing.map { _ in [] }
 
-    init(_ client: PeerClient, on port: PeerPort) {
+    init(_ client: PeerClient, on port: PeerPort, isForSnapshots: Bool = false) {
+        self.isForSnapshots = isForSnapshots
         (self.client, store, self.port) = (client, client.store, port)
     }
 
@@ -62,7 +64,9 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
         port.onLoop { [self] port in
             ClientConnection.connect(
                 to: origin, options: options, tls: tls, on: port.loop, receiver: self
-            ).whenFailure { [self] error in tell { $0.failed(error) } }
+            ).whenFailure { [self] error in
+                if isForSnapshots { end(because: "\(error)") } else { tell { $0.failed(error) } }
+            }
         }
     }
 
@@ -87,6 +91,7 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
     func ping() {
         port.onLoop { [self] port in
             connection?.ping()
+            guard !isForSnapshots else { return flush() }
             let now = Clocks.monotonic()
             _ = collect(PeerEnvelope(core: 0, body: .clock(now)), at: now) { 0 }
             flush()
@@ -130,7 +135,7 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
 
     private func withdraw() {
         isOver = true
-        port.withdraw(self)
+        if !isForSnapshots { port.withdraw(self) }
     }
 
     /// The replies that were read before reach their gateways first.
@@ -141,7 +146,11 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
 
     private func end(because reason: String) {
         withdraw()
-        tell { $0.ended(reason) }
+        if isForSnapshots {
+            tell { $0.snapshotConnectionEnded(reason) }
+        } else {
+            tell { $0.ended(reason) }
+        }
         connection?.close()
     }
 
@@ -212,7 +221,7 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
         // The attempt may have been abandoned before the connection existed.
         guard !isOver else { return connection.close() }
         self.connection = connection
-        tell { $0.connected() }
+        if isForSnapshots { tell { $0.greetForSnapshot() } } else { tell { $0.connected() } }
     }
 
     func received(status: Int, _ exchange: Int) {
@@ -232,7 +241,7 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
             return
         }
         let now = Clocks.monotonic()
-        if now >= heardAt + Self.heardPause {
+        if now >= heardAt + Self.heardPause, !isForSnapshots {
             heardAt = now
             tell { $0.heard() }
         }
@@ -260,7 +269,7 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
             answers[lane].isWelcome = true
             answers[lane].reader.limit = Limits.peerRecordBytes
             if isSnapshot {
-                tell { $0.snapshot(on: stream, .welcomed) }
+                tell { $0.snapshot(on: stream, .welcomed(window: welcome.chunkWindow)) }
             } else if let lane = PeerLane(rawValue: UInt64(lane)) {
                 tell { $0.welcomed(lane, by: welcome) }
             }
@@ -310,7 +319,7 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
         end(because: "\(error)")
     }
 
-    func ponged() { tell { $0.heard() } }
+    func ponged() { if !isForSnapshots { tell { $0.ponged() } } }
 
     func disconnected(_ connection: ClientConnection, _ error: ClientError?) {
         self.connection = nil

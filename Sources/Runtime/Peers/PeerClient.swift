@@ -17,9 +17,9 @@ internal import Replication
 final class PeerClient {
     let store: StoreID
     private(set) var address: String
-    private unowned let hub: PeerHub
+    unowned let hub: PeerHub
     private var link: PeerLink
-    private var attempt: PeerAttempt?
+    private(set) var attempt: PeerAttempt?
     private var timer: (at: Instant, task: Scheduled<Void>)?
     /// The last logged reason why the store cannot be reached. Repetitions are not logged.
     private var complaint: String?
@@ -33,8 +33,7 @@ final class PeerClient {
     private var wantedUntil = Clocks.monotonic()
     /// The program level of the other store, from the greeting of this connection.
     private var greetedLevel = ProgramLevel.first
-    /// The number of the stream of the current snapshot. Late events of others are ignored.
-    private var snapshotStream = Int(PeerLane.snapshot.rawValue)
+    var snapshots = SnapshotWay()
     /// The envelopes that wait for the first attempt, in order; nil when the wait is over.
     private var held: [Envelope]? = []
     private var heldTimer: Scheduled<Void>?
@@ -47,6 +46,8 @@ final class PeerClient {
     }
 
     var isOpen: Bool { link.isOpen }
+
+    var roundTrip: Duration? { link.roundTrip }
 
     /// Whether the last attempt has failed.
     var hasFailed: Bool { !isOpen && complaint != nil }
@@ -113,28 +114,8 @@ final class PeerClient {
         return true
     }
 
-    /// Opens an additional stream for a snapshot and closes an earlier one.
-    func openSnapshot() -> Bool {
-        guard let attempt, link.isOpen else { return false }
-        closeSnapshot()
-        if let hello = hub.hello(to: store, .snapshot) {
-            attempt.openSnapshot(hello, as: snapshotStream)
-        }
-        return true
-    }
-
-    func sendChunk(_ record: Bytes) { attempt?.sendChunk(record) }
-
-    func closeSnapshot() {
-        snapshotStream += 1
-        attempt?.closeSnapshot()
-    }
-
-    func snapshot(on stream: Int, _ event: SnapshotSending.Event) {
-        if stream == snapshotStream { hub.snapshot(to: store, event) }
-    }
-
     func stop() {
+        closeSnapshotConnection()
         timer?.task.cancel()
         let last = attempt
         attempt = nil
@@ -187,6 +168,7 @@ final class PeerClient {
             hub.logger.warning(
                 "the connection to another store was lost", metadata: metadata("peer_lost"))
             hub.broke(store)
+            closeSnapshotConnection()
             hub.snapshot(to: store, .lost)
         case .close:
             use(until: usedUntil)
@@ -197,11 +179,12 @@ final class PeerClient {
             if isSought { want() }
         case .ping:
             attempt?.ping()
+            keepSnapshotConnection()
             if let mark = hub.ownMark, mark != sentMark, send(.mark(mark)) { sentMark = mark }
         }
     }
 
-    private func metadata(_ event: String) -> Logger.Metadata {
+    func metadata(_ event: String) -> Logger.Metadata {
         ["event": "\(event)", "store": "\(store)", "address": "\(address)"]
     }
 
@@ -230,6 +213,7 @@ final class PeerClient {
         options.connectTimeout = Limits.peerConnectTimeout
         if isName, hasTimedOut { options.connectTimeout += Limits.peerLookupTimeout }
         attemptedAt = Clocks.monotonic()
+        snapshots.destination = (origin, options)
         attempt.connect(to: origin, options: options, tls: tls)
     }
 
@@ -256,7 +240,9 @@ final class PeerClient {
 
     // MARK: Events of an attempt
 
-    func isCurrent(_ attempt: PeerAttempt) -> Bool { attempt === self.attempt }
+    func isCurrent(_ attempt: PeerAttempt) -> Bool {
+        attempt === self.attempt || attempt === snapshots.connection
+    }
 
     func connected() {
         hasTimedOut = Clocks.monotonic() >= attemptedAt + Limits.peerConnectTimeout
@@ -264,6 +250,11 @@ final class PeerClient {
     }
 
     func heard() { step(.heard) }
+
+    func ponged() {
+        step(.ponged)
+        hub.note(roundTrip: roundTrip, to: store)
+    }
 
     func welcomed(_ lane: PeerLane, by welcome: PeerWelcome) {
         guard !hub.isOnProbation else {
@@ -276,6 +267,7 @@ final class PeerClient {
             }
         }
         greetedLevel = welcome.level
+        hub.note(zone: welcome.zone, of: store)
         step(.welcomed(lane))
     }
 
@@ -301,12 +293,6 @@ final class PeerClient {
             }
         }
         refused(.refused, because: PeerAttempt.sentence(status, body))
-    }
-
-    func refusedSnapshot(because sentence: String) {
-        var metadata = metadata("snapshot_refused")
-        metadata["reason"] = "\(sentence)"
-        hub.logger.warning("another store refused a snapshot", metadata: metadata)
     }
 
     private func refused(_ event: PeerLink.Event, because sentence: String) {

@@ -55,12 +55,19 @@ extension PeerHub {
         }
     }
 
+    func formatWasRaised(_ isDone: Bool) {
+        refuseEarlierPrograms()
+        switchboard.post(0, [Delivery(to: .shard, .placement(.formatRaised(isDone: isDone)))])
+    }
+
     private func refuseEarlierPrograms() {
         table.levelMin = settings.levelMin()
         publishLevelMin()
         for (name, stream) in inbound {
-            guard let hello = stream.hello, hello.level < .services else { continue }
-            refuse(name, .lacksPlacement(hello.store))
+            guard let hello = stream.hello, let fault = table.faultOfLevel(in: hello) else {
+                continue
+            }
+            refuse(name, fault)
         }
     }
 

@@ -24,8 +24,9 @@ struct InboundStream {
     /// What it has shown as the peer secret.
     var secret = ""
     var clock = ClockRate()
-    /// Whether the snapshot thread is writing a chunk.
-    var hasChunkUnderWay = false
+    /// The unanswered chunks of a snapshot. A snapshot thread has the first one.
+    var chunks: [Bytes] = []
+    var chunkWindow = 1
     /// Whether the shard has admitted the region of the snapshot.
     var isAdmitted = false
     var timer: Scheduled<Void>?
@@ -154,10 +155,16 @@ extension PeerHub {
             totals.callers.store(table.connected.count, ordering: .relaxed)
             // A known address stays valid if the store does not know its own.
             if !hello.address.isEmpty { addresses.learn(hello.store, hello.address) }
-            let welcome = PeerWelcome(
+            if hello.lane == .snapshot,
+                inbound.values.count(where: { $0.chunkWindow > 1 }) < Limits.snapshotsPipelined
+            {
+                stream.chunkWindow = Limits.snapshotChunksInFlight
+            }
+            var welcome = PeerWelcome(
                 incarnation: settings.identity.incarnation, wall: Clocks.wall(), level: .current)
+            (welcome.zone, welcome.chunkWindow) = (settings.zone, stream.chunkWindow)
             let exchange = stream.place.exchange
-            with(stream.place) { $0.port.welcome(exchange, hello, with: welcome) }
+            with(stream.place) { [welcome] in $0.port.welcome(exchange, hello, with: welcome) }
             if hello.lane == .urgent {
                 logger.info(
                     "another store has connected",

@@ -40,7 +40,7 @@ extension PeerHub {
     /// whose memberships it misreads, and one without tokens would serve them to every client.
     func publishLevelMin() {
         let isDemanded = table.levelMin >= .services || tokens?.guardsPeers == true
-        totals.levelMin = isDemanded ? .services : .first
+        totals.levelMin = isDemanded ? max(table.levelMin, .services) : .first
     }
 
     /// Handles an envelope that cannot be sent. Raft repeats its messages. A request was not

@@ -1,4 +1,4 @@
-/// Snapshots in both directions. Each outgoing one uses an additional stream of the connection.
+/// Snapshots in both directions. Each outgoing one has a stream of its own (`PeerClient`).
 internal import Base
 internal import Failpoints
 internal import HTTP
@@ -57,6 +57,8 @@ extension PeerHub {
     func ended(_ sender: SnapshotSender, _ identity: SnapshotIdentity?, began: Instant) {
         let wanted = sender.wanted
         guard senders[wanted.to.store] === sender else { return }
+        // A transfer that cannot read its chunks ends with its stream open.
+        if identity == nil { closeSnapshot(of: sender) }
         senders[wanted.to.store] = nil
         if let identity {
             counters.snapshotsSent += 1
@@ -123,25 +125,36 @@ extension PeerHub {
         {
             switchboard.post(0, [Delivery(to: .shard, .placement(.snapshotTooLarge(group)))])
         }
-        senders[store]?.step(event)
+        guard let sender = senders[store] else { return }
+        guard case .welcomed(let granted) = event else { return sender.step(event) }
+        let others = senders.count { $0.key != store && $0.value.isPipelined }
+        let window =
+            others < Limits.snapshotsPipelined ? min(granted, Limits.snapshotChunksInFlight) : 1
+        sender.isPipelined = window > 1
+        sender.step(.welcomed(window: window))
     }
 
     // MARK: Incoming
 
-    /// Takes one chunk. The sender waits for the response before it sends the next.
+    /// Takes one chunk. The chunks of a stream are stored and answered one after the other.
     func take(
         chunk record: Bytes, _ stream: inout InboundStream, _ name: PeerTable.StreamID
     ) -> PeerFault? {
-        guard !stream.hasChunkUnderWay else {
-            return .malformed("a chunk of a snapshot before the response to the previous one")
-        }
-        stream.hasChunkUnderWay = true
+        guard stream.chunks.count < stream.chunkWindow,
+            stream.chunks.reduce(0, { $0 + $1.count }) < Limits.snapshotBytesInFlight
+        else { return .malformed("more chunks of a snapshot than its window allows") }
+        stream.chunks.append(record)
+        if stream.chunks.count == 1 { takeFirstChunk(of: stream, name) }
+        return nil
+    }
+
+    private func takeFirstChunk(of stream: InboundStream, _ name: PeerTable.StreamID) {
+        guard let record = stream.chunks.first else { return }
         let size = stream.hello?.snapshotBytes ?? 0
         // While every store has every region, an overlap ends by itself when the parent has caught
         // up, and the snapshot may arrive meanwhile.
         guard !stream.isAdmitted, addresses.cluster.state != nil else {
-            store(record, name, size)
-            return nil
+            return store(record, name, size)
         }
         let hub = NIOLoopBound(self, eventLoop: loop)
         settings.snapshotThreads[chunk: record].runIfActive(eventLoop: loop) {
@@ -153,7 +166,6 @@ extension PeerHub {
             }
             hub.value.taken(name, SnapshotAnswer(origin: origin, refusal: reason))
         }
-        return nil
     }
 
     /// Why a snapshot is not worth its transfer. The shard decides again when it is complete.
@@ -175,11 +187,12 @@ extension PeerHub {
     private func taken(_ name: PeerTable.StreamID, _ said: SnapshotAnswer?) {
         scheduleSnapshotExpiry()
         guard let place = inbound[name]?.place else { return }
-        inbound[name]?.hasChunkUnderWay = false
+        inbound[name]?.chunks.removeFirst()
         guard let said else {
             return cut(name, "The snapshot cannot be stored here now. The log contains the reason.")
         }
         answer(.record(said.encoded), by: place)
+        if let stream = inbound[name] { takeFirstChunk(of: stream, name) }
     }
 
     /// Schedules the deletion of snapshots whose leader has stopped sending.

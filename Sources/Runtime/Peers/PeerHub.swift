@@ -30,6 +30,8 @@ final class PeerHub: @unchecked Sendable {
         var identity: PeerIdentity
         /// The creation time of the store.
         var created: WallTime
+        /// The label `zone` of the store; empty if it has none.
+        var zone: String
         /// Stores with an earlier program are refused. It rises with the first split, and again
         /// when placement begins.
         var levelMin: @Sendable () -> ProgramLevel
@@ -67,6 +69,8 @@ final class PeerHub: @unchecked Sendable {
     var clients: [StoreID: PeerClient] = [:]
     /// The program levels of the stores with an open connection.
     private var levels = ClusterLevel()
+    /// What the shard was told last.
+    var distances = StoreDistances()
     var senders: [StoreID: SnapshotSender] = [:]
     var snapshotQueue = SnapshotQueue()
     var snapshotPace = SnapshotPace()
@@ -237,6 +241,7 @@ final class PeerHub: @unchecked Sendable {
 
     func note(_ level: ProgramLevel?, of store: StoreID) {
         levels[store] = level
+        if level == nil { note(roundTrip: nil, to: store) }
         tellGateways(.levels(levels))
         switchboard.post(0, [Delivery(to: .shard, .levels(levels))])
     }
@@ -306,6 +311,7 @@ final class PeerHub: @unchecked Sendable {
         loop.assertInEventLoop()
         let open = clients.values.count { $0.isOpen }
         counters.measure(into: &scrape, totals, open: open, streams: table.streamCount)
+        measureLinks(into: &scrape)
         settings.receiver.counts.measure(into: &scrape)
     }
 

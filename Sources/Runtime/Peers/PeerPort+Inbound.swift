@@ -45,6 +45,8 @@ extension PeerPort {
         front.answer(exchange, .record(welcome.encoded))
         guard let line = inbound[exchange] else { return }
         inbound.admit(line, hello)
+        // HTTP/2 extends a window only when half of it is used.
+        if welcome.chunkWindow > 1 { front.widen(exchange, to: 2 * Limits.snapshotBytesInFlight) }
         read(line)
     }
 

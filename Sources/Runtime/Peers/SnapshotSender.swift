@@ -25,6 +25,8 @@ final class SnapshotSender {
     /// The estimated size, which the other store reserves.
     private(set) var byteCount: UInt64 = 0
     private var sending: SnapshotSending
+    /// Whether it counts towards `Limits.snapshotsPipelined`.
+    var isPipelined = false
     private var record: Bytes?
     private var timer: Scheduled<Void>?
     private let began: Instant
@@ -91,10 +93,10 @@ final class SnapshotSender {
             let sender = bound.value
             guard !sender.isStopped else { return }
             switch result {
-            case .success(let chunk):
+            case .success(let (chunk, isLast)):
                 sender.record = chunk
                 let goesAt = sender.hub.pace(chunk.count)
-                sender.step(.read(number, goesAt: goesAt))
+                sender.step(.read(number, goesAt: goesAt, byteCount: chunk.count, isLast: isLast))
             case .failure(let error):
                 sender.complain(error)
                 sender.step(.lost)
@@ -155,13 +157,15 @@ final class SnapshotReader: @unchecked Sendable {
         }
     }
 
-    func read(_ number: UInt64, on loop: any EventLoop) -> EventLoopFuture<Bytes> {
+    func read(_ number: UInt64, on loop: any EventLoop) -> EventLoopFuture<
+        (record: Bytes, isLast: Bool)
+    > {
         thread.runIfActive(eventLoop: loop) { [self] in
             try failpoints.check(.snapshotRead)
             guard let chunk = try source?.chunk(number) else {
                 throw StorageError.failed("chunk \(number) does not exist")
             }
-            return .record(chunk.encoded)
+            return (.record(chunk.encoded), chunk.isLast)
         }
     }
 }

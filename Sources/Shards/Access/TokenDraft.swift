@@ -67,7 +67,9 @@ package struct TokenDraft: Sendable {
             || growth > 0 && table.byteCount + growth > Limits.tokenTableBytes
         // A lost admin has to be replaceable in a full table.
         guard !isFull || request.caller == table.head.peerSecret.digest else { throw .tableFull }
-        if new != old { set(change.name, to: new) }
+        // History without the second condition: (1) an earlier program copies a token without its
+        // limit of work, (2) it is upgraded, (3) saving the token again sends it nothing.
+        if new != old || change.limitsWork { set(change.name, to: new) }
         if admins > 0 { (table.head.isEnforced, table.head.guardsPeers) = (true, true) }
         return (new, old == nil)
     }

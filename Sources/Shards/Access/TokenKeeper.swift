@@ -144,7 +144,11 @@ package struct TokenKeeper: Sendable {
         for (original, request) in undecided {
             var call = original
             let isEarly = !draft.table.head.isEnforced && (absent != nil || !table.head.guardsPeers)
-            if !isEarly || !Self.enforces(request, on: draft) {
+            if request.change.limitsWork,
+                let outdated = members.filter({ $0.value ?? .zones < .zones }).keys.min()
+            {
+                call.answer = .refused(.storeOutdated, outdated)
+            } else if !isEarly || !Self.enforces(request, on: draft) {
                 call.answer = Self.carryOut(request, on: &draft)
             } else if let absent, call.until <= now.instant {
                 call.answer = .refused(.storeAbsent, absent)

@@ -199,7 +199,10 @@ extension RegionRules {
     /// A coordinator learns the recorded verdict, whichever it has asked for, and when the values
     /// expire that a prewrite has read. A resolver learns the `minCommit` that a lock has.
     func reportedOutcome(of step: CommitStep, _ decision: StepDecision) -> StepOutcome {
-        if case .check(let id) = step, case .locked(let minCommit, _) = decision.outcome,
+        if mutations.has(.verdictDropsResults), case .committed(let version, _) = decision.outcome {
+            return .finished(.committed(version))
+        }
+        if case .check(let id) = step, case .locked(let minCommit, _, _) = decision.outcome,
             mutations.has(minCommit == nil ? .fallbackIsForgotten : .minCommitIsForgotten)
         {
             return .locked(minCommit: id.start, secondaries: [])

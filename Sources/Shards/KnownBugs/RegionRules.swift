@@ -36,6 +36,7 @@ struct RegionRules {
 
     // MARK: Leadership
 
+    /// With the bug, a batch also waits without a limit.
     var dropsBatchWithLeadership: Bool { !mutations.has(.decidedOutlivesTerm) }
     var confirmsFailedConditions: Bool { !mutations.has(.failedConditionIsNotAsked) }
     var revokesDirectReads: Bool { !mutations.has(.readersKeepTheirLease) }

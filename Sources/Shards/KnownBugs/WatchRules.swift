@@ -8,6 +8,7 @@ extension RegionRules {
     var changesWaitForGrant: Bool { !mutations.has(.changesPassGrant) }
     var changesWaitForLocks: Bool { !mutations.has(.changesPassLocks) }
     var cleanupWaitsForExpiries: Bool { !mutations.has(.cleanupPassesExpiry) }
+    var restoresEndArchives: Bool { !mutations.has(.archivePassesRestore) }
 
     var checksOfChanges: ChangeSearch.Checks {
         var checks = ChangeSearch.Checks()

@@ -13,6 +13,7 @@ extension Region {
         } else if let members = replica?.raft.membership {
             guard time.hearWallClock(in: message, among: members, at: now) else { return }
         }
+        hearReach(in: message, at: now.instant)
         let heard = groupTime(Now(instant: now.instant, wall: shard.wallClock))
         stepReplica(.received(message), at: heard, on: &shard)
     }
@@ -30,6 +31,7 @@ extension Region {
         if case .append = message.message.body, isProbed(message.message.to) {
             message.probed = descriptor
         }
+        addReach(to: &message)
         let peer = UnitAddress(core: 0, unit: .shard, store: message.message.to.store)
         shard.send(.raft(message), to: peer)
     }
@@ -80,6 +82,9 @@ extension Region {
                 shard.timedGroup = group
             }
             if shard.timedGroup == group { shard.syncPace.began(append.write, at: now.instant) }
+            if proposals.countInFlight > 0 {
+                proposals.times.noteAppended(append.write, at: now.instant)
+            }
             shard.effects.append(.append(append))
         case .apply(let apply):
             proposals.noteCommitted(through: apply.through, at: now.instant)
@@ -99,6 +104,9 @@ extension Region {
         case .roleChanged(let report):
             if standing.hear(leader: report.leader) { shard.counters.leaderChanges += 1 }
             guard report.role == .leader else { return stepDown(at: now, on: &shard) }
+            if replica?.isAlone == false {
+                shard.counters.electionsWon = (shard.counters.electionsWon.count + 1, group)
+            }
             placement.noteMove(at: now.instant)
             use = RegionUse(since: now.instant)
             if group == .first { setDrained(false, at: now, on: &shard) }

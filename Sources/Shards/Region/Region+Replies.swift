@@ -11,7 +11,7 @@ extension Region {
     mutating func reply(
         _ number: RegionRequest.Number, _ outcomes: [Outcome], to requester: UnitAddress,
         version: LogIndex = 0, ageMilliseconds: UInt32? = nil, role: ServingRole? = nil,
-        on shard: inout ShardState
+        cost: CallCost = CallCost(), on shard: inout ShardState
     ) {
         let isRefused = outcomes.allSatisfy { if case .refused = $0 { true } else { false } }
         var reply = RegionReply(
@@ -21,6 +21,8 @@ extension Region {
                 : ReplicaStamp(
                     role: role ?? servingRole, version: version,
                     ageMilliseconds: ageMilliseconds))
+        reply.cost = cost
+        shard.complete(&reply.cost, in: group)
         if case .refused(let refusal)? = outcomes.last, let location {
             reply.locations = [location]
             // This replica may have been removed without learning it.
@@ -49,6 +51,7 @@ extension Region {
             invariant(!rules.completesCommandsOnce, "a command has one outcome")
             return
         }
+        if shard.unbilledWork > 0 { shard.billWork(to: place.request) }
         var outcome = outcome
         if !admission.keyLocks.isEmpty {
             outcome = listingKeyLocks(
@@ -64,7 +67,10 @@ extension Region {
             return
         }
         guard let request = shard.remove(place.request) else { return }
-        if let refused { return reply(request.number, refused, to: request.requester, on: &shard) }
+        let cost = request.watch.cost(at: shard.now)
+        if let refused {
+            return reply(request.number, refused, to: request.requester, cost: cost, on: &shard)
+        }
         guard request.requester != shard.address else { return expired(outcome, on: &shard) }
         let outcomes = request.commands.map { command -> Outcome in
             guard case .done(let outcome) = command else {
@@ -82,7 +88,7 @@ extension Region {
         }
         reply(
             request.number, outcomes, to: request.requester, version: request.version,
-            ageMilliseconds: request.ageMilliseconds, role: request.role, on: &shard)
+            ageMilliseconds: request.ageMilliseconds, role: request.role, cost: cost, on: &shard)
     }
 
     /// Refuses a request that has not begun.
@@ -118,6 +124,7 @@ extension Region {
         guard let handle = shard.names[RequestName(requester, number)],
             let request = shard.remove(handle)
         else { return }
+        let cost = cost(ofExpired: request, on: shard)
         var outcomes: [Outcome] = []
         outcomes.reserveCapacity(request.commands.count)
         for command in request.commands {
@@ -131,7 +138,7 @@ extension Region {
             }
         }
         let refused = range.outcomes(ofReads: request.reads?.commands)
-        reply(number, refused ?? outcomes, to: requester, on: &shard)
+        reply(number, refused ?? outcomes, to: requester, cost: cost, on: &shard)
     }
 }
 

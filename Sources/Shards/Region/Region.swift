@@ -181,7 +181,7 @@ struct Region {
         case .reply, .replies, .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .time,
             .overdueLock,
             .overdueIntent, .shard,
-            .placement, .located, .zones, .access, .accessNotice:
+            .placement, .located, .zones, .asyncOutcomes, .access, .accessNotice:
             invariant(false, "a region receives no messages for gateways or shards")
         }
     }

@@ -23,8 +23,10 @@ extension Region {
     static func forEachPart(_ visit: (any RegionPart.Type) -> Void) {
         visit(WaitingReads.self)
         visit(RecordedTime.self)
+        visit(Succession.self)
         visit(OracleClient.self)
         visit(FeedPolls.self)
+        visit(Proposals.self)
         visit(WaitingFinishes.self)
         visit(ExpiryRounds.self)
         visit(VersionReads.self)

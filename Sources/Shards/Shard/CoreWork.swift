@@ -8,6 +8,7 @@ package import Messages
 package struct CoreWork: Sendable {
     package var writes = Slab<WriteTask>()
     var latches = Latches()
+    var groups = WriteGroups()
     /// Taken in a loop at the end of each step: ten thousand waiters of one key must not become ten
     /// thousand nested calls.
     package var runnable: Deque<Runnable> = []
@@ -35,6 +36,8 @@ package enum Runnable: Sendable {
     case latched(WriteTask.Handle)
     /// The write waited for a range, a lock or another write, and asks again.
     case admit(WriteTask.Handle)
+    /// The next members of a group may be decided.
+    case group(WriteGroups.Handle, region: Int)
     /// The request needs the record of the group's time.
     case recordTime(PendingRequest.Handle)
     /// A message of this shard to itself.

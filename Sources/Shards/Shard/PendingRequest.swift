@@ -13,6 +13,8 @@ package struct PendingRequest: Sendable {
     var requester: UnitAddress
     var number: RegionRequest.Number
     var deadline: Instant
+    let payer: Payer
+    var watch: Stopwatch
     var commands: [CommandState]
     var missing: Int
     /// The original request if it has reads, kept in case they must be repeated.
@@ -31,14 +33,20 @@ package struct PendingRequest: Sendable {
     /// The size of the values that its writes return.
     private var answerBytes = 0
 
-    init(_ request: RegionRequest, from requester: UnitAddress, in region: RegionSlot) {
+    init(
+        _ request: RegionRequest, from requester: UnitAddress, in region: RegionSlot,
+        at now: Instant
+    ) {
         self.region = region
         self.requester = requester
         number = request.number
         deadline = request.deadline
         commands = request.commands.map { _ in .begun }
         missing = request.commands.count
-        reads = request.commands.first?.isWrite == false ? request : nil
+        let isRead = request.commands.first?.isWrite == false
+        payer = request.payer
+        watch = Stopwatch(in: isRead ? .replicate : .queue, at: now)
+        if isRead { reads = request }
     }
 
     /// It is `mutating` only so that the request is read in place.

@@ -51,6 +51,9 @@ extension Shard {
             guard state.failure == nil else { return }
             if let store = envelope.from.store { return receive(message, from: store, at: now) }
             if case .lookUp(let key) = message { lookUp(key, at: now) }
+            if case .exceeded(let new) = message {
+                state.exceeded = ExceededQuotas(new.exceeded, after: state.exceeded)
+            }
             return
         default: break
         }

@@ -53,7 +53,7 @@ extension Shard {
     package var groups: [GroupID] { table.regions.filter(\.hasReplica).map(\.group) }
 
     /// The groups that may have changed in this turn.
-    package var touchedGroups: [GroupID] {
+    package mutating func touchedGroups() -> [GroupID] {
         [.first] + table.touched.map { table.regions[$0].group }
     }
 
@@ -75,7 +75,8 @@ extension Shard {
         state.isSplit ? directory.leader(of: group) == ownStore : first.isServing
     }
 
-    private static func status(of region: Region) -> GroupStatus? {
+    @inline(__always)
+    static func status(of region: Region) -> GroupStatus? {
         guard let replica = region.replica else { return nil }
         let raft = replica.raft
         return GroupStatus(

@@ -111,11 +111,6 @@ package struct Shard {
         table.slot(of: group).flatMap { table.regions[$0].shownTime(at: now) }
     }
 
-    /// Whether the group's time stands still until region 1 answers.
-    package func isTimeStanding(in group: GroupID) -> Bool {
-        table.slot(of: group).map { table.regions[$0].time.clock.isStanding } ?? false
-    }
-
     /// Up to here a compaction may drop values that have expired; nil while that is not known.
     package func timeOfExpiry(at now: Now) -> WallTime? {
         state.isSplit ? rounds.expiredEverywhere : first.timeOfExpiry(at: now, in: state.engine)
@@ -139,19 +134,22 @@ package struct Shard {
         // The step appends to what the host has already.
         swap(&state.effects, &effects)
         defer { swap(&state.effects, &effects) }
-        state.wallClock = now.wall
+        (state.wallClock, state.now, state.unbilledWork) = (now.wall, now.instant, 0)
         switch consume event {
         case .received(let envelope): receive(envelope, at: now)
         case .turnEnded: endTurn(at: now)
         case .logged(let group, let token):
             if group == state.timedGroup { state.syncPace.ended(token, at: now.instant) }
+            if let slot = table.slot(of: group) {
+                table.regions[slot].proposals.times.noteSynced(token, at: now.instant)
+            }
             stepReplica(of: group, .persisted(token), at: now)
         case .applied(let group, let index):
             stepReplica(of: group, .applied(through: index), at: now)
         case .flushed(let group, let index): state.tell(group, .compact(group, through: index))
-        case .readFinished(let token, let result):
+        case .readFinished(let token, let result, let cost):
             withRegion(state.region(ofRead: token), at: now) {
-                $0.finishRead(token, result, at: $1, on: &$2)
+                $0.finishRead(token, result, cost, at: $1, on: &$2)
             }
         case .diskSpace(let disk): observe(disk, at: now)
         case .deadlineReached: handleDeadlines(at: now)
@@ -175,7 +173,7 @@ package struct Shard {
         case .access(let event): handle(event, at: now)
         case .storeFailed(let error): fail(error, at: now)
         case .stopping, .removed, .outside, .request, .refused, .cancelled, .disconnected,
-            .computed, .outOfService,
+            .computed, .interrupted, .outOfService,
             .scraped, .failpoints,
             .stores, .writable, .body:
             invariant(false, "a shard receives no gateway events")
@@ -241,6 +239,8 @@ package struct Shard {
             withRegion(state.region(of: write), at: now) {
                 $0.resume(write, isLatched: false, at: $1, on: &$2)
             }
+        case .group(let group, let slot):
+            withRegion(slot, at: now) { $0.beginRound(of: group, at: $1, on: &$2) }
         case .recordTime(let request):
             withRegion(state.region(of: request), at: now) {
                 $0.recordTime(for: request, at: $1, on: &$2)
@@ -291,6 +291,7 @@ package struct Shard {
 
     private mutating func observe(_ disk: DiskGuard, at now: Now) {
         state.scans.forgetOld(at: now.instant)
+        if isCoordinator { followCluster(at: now) }
         withFirst(at: now) { region, now, state in
             region.observe(disk, on: &state)
             region.updatePreference(at: now, on: &state)

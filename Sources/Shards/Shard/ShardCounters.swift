@@ -39,6 +39,8 @@ package struct ShardCounters: Sendable {
     package var lockWaits: UInt64 = 0
     /// Times that the replica here learnt of another leader, or of none.
     package var leaderChanges: UInt64 = 0
+    /// Times that a replica here has become the leader of others, and the last such region.
+    package var electionsWon = (count: UInt64(0), last: GroupID.first)
     /// Leadership transfers that were started because of a full or slow disk.
     package var leadsOffered: UInt64 = 0
     /// Leadership transfers that were started to balance the stores.

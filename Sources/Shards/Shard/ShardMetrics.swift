@@ -53,6 +53,7 @@ extension Shard {
         scrape.add(.leadersBalanced, state.counters.leadersBalanced)
         scrape.add(.leaderChanges, state.counters.leaderChanges)
         scrape.add(.leadsOffered, state.counters.leadsOffered)
+        scrape.add(.linksSlow, placement.followed.hasSlowLinks ? 1 : 0)
         scrape.add(.diskSlow, isCoordinator && first.preference.isSlow ? 1 : 0)
         scrape.add(.appendsWithoutRoom, state.counters.appendsWithoutRoom)
         scrape.add(.raftReads, state.counters.leaseReads, ["lease"])

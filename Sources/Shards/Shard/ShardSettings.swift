@@ -14,6 +14,9 @@ package struct ShardSettings: Sendable {
     package var cleanup = CleanupSettings()
     /// How long a replica leads before it may be moved for balance; nil disables balancing.
     package var leaderTenure: Duration? = Limits.leaderTenure
+    package var distanceNotice = Limits.distanceNotice
+    package var slowLinkNotice = Limits.slowLinkNotice
+    package var slowLinkHold = Limits.slowLinkHold
     /// The simulator shortens it, so that a run resolves many locks.
     package var lockTimeToLive = Limits.lockTimeToLive
     /// Commands per second from which a store gives load to other stores.

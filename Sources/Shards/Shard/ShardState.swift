@@ -21,6 +21,10 @@ struct ShardState {
     var names: [RequestName: PendingRequest.Handle] = [:]
     var work = CoreWork()
     var reads = Slab<PendingRead>()
+    var shares = ReadShares()
+    /// The time of the current step, and its work that no request has taken yet.
+    var now = Instant.origin
+    var unbilledWork = 0
     /// The effects of the current step; empty between steps.
     var effects: Effects = []
 
@@ -41,6 +45,7 @@ struct ShardState {
     var replicaEffects: [ReplicaEffect] = []
 
     var disk: DiskGuard?
+    var exceeded: ExceededQuotas?
     /// How long the syncs of the store's log take.
     var syncPace = SyncPace()
     /// Whether `refusedForSpace` was sent since the last disk check.
@@ -88,7 +93,8 @@ struct ShardState {
     mutating func insert(
         _ request: RegionRequest, from requester: UnitAddress
     ) -> PendingRequest.Handle {
-        let handle = requests.insert(PendingRequest(request, from: requester, in: currentRegion))
+        let handle = requests.insert(
+            PendingRequest(request, from: requester, in: currentRegion, at: now))
         names[RequestName(requester, request.number)] = handle
         if requester.store != nil {
             peerRequestCount += 1

@@ -43,9 +43,7 @@ package struct Traffic: Sendable {
         _ command: Command, in group: GroupID, slot: Int, at now: Instant
     ) {
         guard command.isOfClient else { return }
-        if end <= now { beginWindow(at: now) }
-        while current.regions.count <= slot { current.regions.append((group, .init())) }
-        if current.regions[slot].group != group { current.regions[slot] = (group, .init()) }
+        prepare(slot, for: group, at: now)
         if command.isWrite {
             current.regions[slot].counts.writes &+= 1
         } else {
@@ -53,6 +51,20 @@ package struct Traffic: Sendable {
         }
         commandsUntilSample -= 1
         if commandsUntilSample == 0 { sample(command, in: group) }
+    }
+
+    @inline(__always)
+    mutating func add(work: Int, in group: GroupID, slot: Int, at now: Instant) {
+        guard work > 0 else { return }
+        prepare(slot, for: group, at: now)
+        current.regions[slot].counts.work &+= UInt64(work)
+    }
+
+    @inline(__always)
+    private mutating func prepare(_ slot: Int, for group: GroupID, at now: Instant) {
+        if end <= now { beginWindow(at: now) }
+        while current.regions.count <= slot { current.regions.append((group, .init())) }
+        if current.regions[slot].group != group { current.regions[slot] = (group, .init()) }
     }
 
     /// The counts of the last `Limits.trafficSeconds`. The earlier window counts by the share of it
@@ -71,8 +83,9 @@ package struct Traffic: Sendable {
                     writes: (counts.writes * weight * share + whole / 2) / whole)
             }
             for (group, counts) in window.regions {
-                let counts = scaled(counts, by: 1)
-                if counts.total > 0 { all.regions[group, default: .init()].add(counts) }
+                var part = scaled(counts, by: 1)
+                part.work = (counts.work * share + whole / 2) / whole
+                all.regions[group, default: .init()].add(part)
             }
             var keys: [LoadReport.Target: LoadReport.Counts] = [:]
             for (target, isWrite) in window.samples {
@@ -83,6 +96,7 @@ package struct Traffic: Sendable {
                 all.keys[target, default: .init()].add(scaled(counts, by: window.weight))
             }
         }
+        all.regions = all.regions.filter { $0.value.total > 0 }
         let isExact = traffic.current.weight == 1 && traffic.previous.weight == 1
         all.keys = all.keys.filter { target, counts in
             counts.total > 0 && (isExact || sampleCounts[target] ?? 0 >= Self.samplesPerKeyMin)

@@ -207,7 +207,7 @@ struct SimResponseReader {
         case .outcomeUnknown: return .unknown(code)
         case .overloaded, .deadlineExceeded, .diskFull, .noLeader, .notReady, .internal,
             .replicaTooStale, .noFollower,
-            .answerTooLarge:
+            .answerTooLarge, .requestCancelled:
             return .refused(code)
         default: break
         }

@@ -151,7 +151,7 @@ extension VersionedRequest.Comparison {
 }
 
 extension VersionedRequest.Operation {
-    func write(to json: inout JSONWriter, isLocking: Bool = false) {
+    func write(to json: inout JSONWriter, lock: String? = nil, mustBeAbsent: Bool = false) {
         func bounds(_ range: KeyRange) {
             if range == .all, case .deleteRange = self { json.member("all", true) }
             if range.start != .least { json.member("start", range.start.bytes) }
@@ -161,7 +161,7 @@ extension VersionedRequest.Operation {
         switch self {
         case .get(let key):
             json.member("op", "get")
-            if isLocking { json.member("lock", true) }
+            if let lock { json.member("lock", lock) }
             json.member("key", key.bytes)
         case .scan(let range, let reverse, let limit):
             json.member("op", "scan")
@@ -173,6 +173,7 @@ extension VersionedRequest.Operation {
             bounds(range)
         case .put(let key, let value, let seconds):
             json.member("op", "put")
+            if mustBeAbsent { json.member("must_be_absent", true) }
             json.member("key", key.bytes)
             json.member("value", value)
             if let seconds { json.member("ttl_seconds", seconds) }
@@ -216,8 +217,10 @@ extension VersionedRequest.Operation {
 extension VersionedReply {
     /// Codes after which the request has certainly changed nothing.
     static let refusals: Set<String> = [
-        "no_leader", "overloaded", "deadline_exceeded", "disk_full", "not_ready", "internal",
+        "no_leader", "overloaded", "deadline_exceeded", "request_cancelled", "disk_full",
+        "not_ready", "internal",
         "replica_too_stale", "store_outdated", "snapshot_expired", "restoring", "no_follower",
+        "quota_exceeded",
     ]
 
     /// - Parameter cursor: receives the next cursor of a scan.
@@ -228,7 +231,8 @@ extension VersionedReply {
         let readVersion = request.version ?? ReadStamp(response).version
         guard response.status == 200 || response.status == 201 else {
             let code = object.texts["code"].map { String(decoding: $0, as: UTF8.self) } ?? ""
-            let isFuture = code == "invalid_argument" && request.version != nil
+            let isFuture =
+                code == "invalid_argument" && (request.version != nil || request.mayBeInvalid)
             if code == "key_not_found" {
                 self = .done(version: readVersion ?? 0, mismatch: nil, [.entry(nil)])
             } else if code == "outcome_unknown" {
@@ -238,7 +242,9 @@ extension VersionedReply {
                 self = .conflict(keys.map { Key($0) })
             } else if code == "txn_aborted", request.name != nil {
                 self = .refused(code)
-            } else if Self.refusals.contains(code) || isFuture {
+            } else if Self.refusals.contains(code) || isFuture
+                || code == "answer_too_large" && request.mayBeInvalid
+            {
                 self = .refused(code)
             } else {
                 throw UnreadableResponse(

@@ -71,7 +71,12 @@ extension World {
             }
             node.clock.jump(byMilliseconds: jump, at: events.now)
             // On a single node, other cores may read the clock before core 0 does.
-            for replica in node.replicas { noteTime(of: replica, node) }
+            for replica in node.replicas {
+                let now = node.clock.now(at: events.now)
+                noteTime(
+                    node.core(of: replica.group)?.time(of: replica.group, at: now), of: replica,
+                    node)
+            }
             note(node.id, .named("clock"), "jumps by \(jump) ms")
         case .diskFull:
             guard !node.disk.space.isFilled else { return }

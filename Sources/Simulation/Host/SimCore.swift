@@ -49,6 +49,8 @@ final class SimCore {
     private let incarnation: Int
     private(set) var units: Units
     private(set) var inbox: [(unit: UnitAddress.Unit, event: Event)] = []
+    /// Its replicas after the last turn.
+    private(set) var samples: [ReplicaSample] = []
     var turnIsScheduled = false
     var pausedUntil: Instant?
     /// The deadline for which an event is scheduled.
@@ -76,8 +78,6 @@ final class SimCore {
     func time(of group: GroupID, at now: Now) -> WallTime? {
         units.shard.shownTime(of: group, at: now)
     }
-
-    func isTimeStanding(in group: GroupID) -> Bool { units.shard.isTimeStanding(in: group) }
 
     /// A compaction may drop values that expired up to this time.
     func timeOfExpiry(at now: Now) -> WallTime? { units.shard.timeOfExpiry(at: now) }
@@ -112,9 +112,10 @@ final class SimCore {
         run(at: now, &output, trace)
         queue.append((.gateway, .turnEnded))
         run(at: now, &output, trace)
-        output.touched = units.shard.touchedGroups
+        output.touched = units.touchedGroups()
         queue.append((.shard, .turnEnded))
         run(at: now, &output, trace)
+        samples = units.sampleReplicas(at: now)
         return output
     }
 
@@ -174,6 +175,7 @@ final class SimCore {
         case .stopRead(let token): stoppedReads.insert(token)
         case .readBody(let exchange): output.bodyReads.append(exchange)
         case .released: break  // a simulated connection holds nothing after its client has left
+        case .news: break  // a simulated node has no slow log and no traces
         case .stream(let exchange, let step, _): output.streams.append((exchange, step))
         case .ledBy: break  // a simulated node has no text log
         case .refusedForSpace: break  // `World` decides when a simulated disk has room again
@@ -187,7 +189,7 @@ final class SimCore {
         case .outdone(let store, let index):
             output.damage = .corrupt(
                 "store \(store) has committed entry \(index), and this one leads")
-        case .read(let token, let read, let view, let time):
+        case .read(let token, let read, let view, let time, _):
             output.reads.append(Read(token: token, read: read, view: view, time: time))
         case .commandStores(let token, .settings(_, let rest), _):
             queue.append((.gateway, .stores(token, .success(.settings(then: rest)))))

@@ -58,6 +58,8 @@ struct SimNetwork {
     private var lanes: [Link: [PeerLane: (isFreeAt: UInt64, arrivesAt: UInt64)]] = [:]
     /// The replicas that can neither send nor receive, while other regions of their node can.
     private var replicaCuts: [(group: GroupID, node: Int, until: Instant)] = []
+    /// See `DistanceShape`.
+    var latencies: [Link: UInt64]
     private var isFaulty = true
     private let shape: Shape
     private var generator: SeededGenerator
@@ -70,6 +72,7 @@ struct SimNetwork {
 
     init(shape: Shape, generator: SeededGenerator) {
         self.shape = shape
+        latencies = shape.distances.latencies
         self.generator = generator
     }
 
@@ -154,10 +157,10 @@ struct SimNetwork {
     }
 
     /// A latency in nanoseconds. Some are a hundred times as long, which reorders messages.
-    mutating func delay() -> UInt64 {
+    mutating func delay(on link: Link) -> UInt64 {
         let usual = 1_000 + generator.next() % (shape.networkMicroseconds * 1_000)
         let isSlow = isFaulty && shape.slowEvery > 0 && generator.chance(1, in: shape.slowEvery)
-        return usual * (isSlow ? 100 : 1)
+        return usual * (isSlow ? 100 : 1) + (latencies[link] ?? 0)
     }
 
     /// The nanoseconds after which one end detects a broken connection.

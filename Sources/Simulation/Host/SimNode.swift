@@ -37,6 +37,8 @@ final class SimNode {
     private(set) var replicas = [ReplicaWatch(of: .first)]
     /// The level that its program announces.
     var level = ProgramLevel.current
+    /// Whether its directory has the format for `asyncOutcomes`.
+    var hasOutcomeFormat = false
     /// What its connections to other stores know of the tokens.
     var tokens: TokenTable.Head?
     /// The number of destructions and erasures in progress.
@@ -210,7 +212,7 @@ final class SimNode {
         membership = Membership()
         disk = SimDisk(rules: rules.ofDisk(replica))
         (isNew, clone) = (true, nil)
-        level = .current
+        (level, hasOutcomeFormat) = (.current, false)
         for replica in replicas { replica.entries = [:] }
     }
 

@@ -1,7 +1,7 @@
 /// The sending side of all snapshot transfers of a world, with the production sender.
 ///
-/// A transfer has a number, and at most one message in flight: the greeting that opens its stream,
-/// or a chunk. The world delivers that message and reports the result with `step`. The transfer
+/// A transfer has a number, and its messages in flight: the greeting that opens its stream, or
+/// chunks. The world delivers the oldest one and reports the result with `step`. The transfer
 /// then reads its next chunk, and returns when the world has to look at it again. It is forgotten
 /// when it ends, and when its sender crashes or stops leading.
 package import Base
@@ -39,11 +39,11 @@ package struct SnapshotTransfers {
         /// The incarnation of the sender.
         let incarnation: Int
         let wanted: SnapshotWanted
-        package fileprivate(set) var inFlight: Message?
+        package fileprivate(set) var inFlight: [Message] = []
     }
 
     package enum Next: Hashable, Sendable {
-        /// A message has left. The next step follows after the network's delay.
+        /// A message is in flight. The next step follows after the network's delay.
         case sends
         /// The next step follows at this instant; nil: never.
         case waits(until: Instant?)
@@ -106,8 +106,8 @@ package struct SnapshotTransfers {
         guard var transfer = transfers.removeValue(forKey: number) else {
             return (.waits(until: nil), nil)
         }
-        transfer.route.inFlight = nil
-        var pending = [event]
+        transfer.route.inFlight = event == .lost ? [] : Array(transfer.route.inFlight.dropFirst())
+        var pending = [event, .deadlineReached]
         var failure: StorageError?
         var end: Next?
         while !pending.isEmpty {
@@ -115,7 +115,7 @@ package struct SnapshotTransfers {
             transfer.sending.step(pending.removeFirst(), at: now, into: &effects)
             for effect in effects {
                 switch effect {
-                case .open: transfer.route.inFlight = .greeting
+                case .open: transfer.route.inFlight = [.greeting]
                 case .read(let wanted):
                     do throws(StorageError) {
                         pending.append(try Self.read(wanted, of: &transfer, at: now))
@@ -123,15 +123,16 @@ package struct SnapshotTransfers {
                         failure = error
                         pending.append(.lost)
                     }
-                case .send: transfer.route.inFlight = transfer.chunk.map { .chunk($0) }
-                case .close: transfer.route.inFlight = nil
+                case .send:
+                    if let chunk = transfer.chunk { transfer.route.inFlight.append(.chunk(chunk)) }
+                case .close: transfer.route.inFlight = []
                 case .ended(let isThere): end = .ends(isThere ? transfer.source.snapshot : nil)
                 }
             }
         }
         if let end { return (end, failure) }
         transfers[number] = transfer
-        guard transfer.route.inFlight == nil else { return (.sends, failure) }
+        guard transfer.route.inFlight.isEmpty else { return (.sends, failure) }
         return (.waits(until: transfer.sending.nextDeadline), failure)
     }
 
@@ -140,6 +141,7 @@ package struct SnapshotTransfers {
     ) throws(StorageError) -> SnapshotSending.Event {
         guard let chunk = try transfer.source.chunk(wanted) else { return .lost }
         transfer.chunk = chunk
-        return .read(wanted, goesAt: transfer.pace.take(chunk.content.count, at: now))
+        let goesAt = transfer.pace.take(chunk.content.count, at: now)
+        return .read(wanted, goesAt: goesAt, byteCount: chunk.content.count, isLast: chunk.isLast)
     }
 }

@@ -55,7 +55,8 @@ extension World {
         case .run, .replies, .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .time, .serving,
             .servingSeen,
             .overdueLock,
-            .overdueIntent, .oracle, .region, .shard, .located, .zones, .accessNotice:
+            .overdueIntent, .oracle, .region, .shard, .located, .zones, .asyncOutcomes,
+            .accessNotice:
             invariant(false, "\(envelope.body) does not leave a node")
         }
     }
@@ -106,7 +107,7 @@ extension World {
         let lane = rules.orderedLane(of: message, byteCount: bytes.count)
         let copies = network.isDoubled() ? 2 : 1
         for _ in 0..<copies {
-            let delay = network.delay()
+            let delay = network.delay(on: link)
             guard network.passes(link), !network.isLost(),
                 let arrival = network.arrival(
                     of: bytes.count, by: lane, link, after: delay, at: events.now)
@@ -129,7 +130,7 @@ extension World {
         let payload = Payload.placement(
             bytes, from: nodes[link.from].store, to: nodes[link.to].store)
         for _ in 0..<(mayDouble && network.isDoubled() ? 2 : 1) {
-            let delay = network.delay()
+            let delay = network.delay(on: link)
             guard network.passes(link), !network.isLost() else { continue }
             events.schedule(.carries(payload, link), after: delay)
         }
@@ -158,7 +159,7 @@ extension World {
     }
 
     private func shipOnce(_ payload: Payload, _ link: Link, over connection: Link) {
-        let delay = network.delay()
+        let delay = network.delay(on: link)
         guard network.passes(link), !network.isLost() else {
             breakConnection(connection)
             return
@@ -305,7 +306,7 @@ extension World {
 
     private func deliverStalled() {
         for (payload, link) in network.takeFreed() {
-            events.schedule(.carries(payload, link), after: network.delay())
+            events.schedule(.carries(payload, link), after: network.delay(on: link))
         }
     }
 }

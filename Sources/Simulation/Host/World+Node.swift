@@ -13,9 +13,7 @@ extension World {
     /// Far more turns than deferred work needs.
     private static let overdueTurnsMax = 2_000
 
-    func start(_ node: SimNode) {
-        guard node.hasStore else { return }
-        chooseDisk(of: node)
+    private func shardSettings(of node: SimNode) -> ShardSettings {
         var settings = ShardSettings(
             cores: shape.cores, unsyncedBytesLimit: shape.unsyncedBytesLimit,
             readsWaitingLimit: shape.readsWaitingLimit,
@@ -42,6 +40,7 @@ extension World {
                 settings.placement.busyStoreWork = 1
             }
         }
+        addZones(to: &settings, of: node)
         // Five regions stand for thousands.
         if options.script == nil, options.seed.isMultiple(of: 3) {
             (settings.regionsUncrowded, settings.campaignsAtOnce) = (1, 1)
@@ -55,6 +54,13 @@ extension World {
         if let kept = shape.placement?.outcomeKept {
             (settings.cleanup.outcomeKept, settings.cleanup.outcomePause) = (kept, kept)
         }
+        return settings
+    }
+
+    func start(_ node: SimNode) {
+        guard node.hasStore else { return }
+        chooseDisk(of: node)
+        var settings = shardSettings(of: node)
         var commitLimits = CommitLimits(keys: shape.commits.keysPerPart)
         (commitLimits.stepTimeout, commitLimits.open) = (
             shape.commits.stepTimeout, shape.open.limits
@@ -82,6 +88,8 @@ extension World {
         scheduleFlush(node)
         if shape.placement != nil { schedule(.measure, on: node, after: 1_000) }
         announceLevels()
+        announceFormat(to: node)
+        announceDistances()
     }
 
     private var raftSettings: RaftSettings {
@@ -278,8 +286,11 @@ extension World {
                 arrives(node.place(0), .shard, .placement(.surveyed(copies)))
             }
         }
-        guard events.now < healsAt else { return }
+        // Each look also lets the node follow `leader_zone` and the leader of region 1.
+        let isDistant = !shape.distances.latencies.isEmpty
+        guard events.now < healsAt || isDistant else { return }
         events.schedule(
-            .looksAtSpace(node: node.id, incarnation: incarnation), after: 50_000_000)
+            .looksAtSpace(node: node.id, incarnation: incarnation),
+            after: events.now < healsAt ? 50_000_000 : 250_000_000)
     }
 }

@@ -17,12 +17,16 @@ enum HostTask: Sendable {
     /// The table reaches its file.
     case saveTokens(TokenTable)
     case measure
+    case raiseFormat
     case readPart(RegionDescriptor)
 }
 
 extension World {
     /// A stored byte counts as this many, so that the few keys of a world are worth balancing.
     private static let sizeScale: UInt64 = 1 << 14
+    /// A region counts as this many bytes at most. A larger one would fit on no simulated disk, and
+    /// in most worlds it cannot split.
+    private static let scaledBytesMax: UInt64 = 1 << 30
 
     /// Whether a few keys stand for gibibytes: the kept log follows the size, snapshots are outrun
     /// and refused, and regions split for that, for moves and for load.
@@ -45,7 +49,12 @@ extension World {
                 report(members.noteRemoved(store))
             }
             schedule(.keep(state), on: node, after: drawHostDelay())
+        case .raiseFormat: schedule(.raiseFormat, on: node, after: drawHostDelay())
         case .suspendExpiry: if rules.suspendsExpiry { node.timeOfExpiry = nil }
+        case .surveySizes(let ranges): surveySizes(ranges, from: node)
+        // The engine in memory keeps no garbage.
+        case .reclaim: break
+        case .answer(Self.quotaTicket, let answer): answeredAboutQuotas(answer)
         case .answer(let number, let answer): answered(number, answer, on: node)
         case .note(let note):
             if note.event == "leader_moved" { tally.countChange("led by a cooler store") }
@@ -66,6 +75,7 @@ extension World {
         case .keep(let state):
             if state.revision >= node.disk.cluster?.revision ?? 0 { node.disk.cluster = state }
         case .saveTokens(let table): save(table, on: node)
+        case .raiseFormat: raiseFormat(of: node)
         case .measure: measure(node)
         case .readPart(let region): readPart(of: region, on: node)
         }
@@ -151,7 +161,7 @@ extension World {
                 if key != nil { tally.countChange("too large") }
                 return key
             } bytes: { region, _ in
-                try scaledBytes(of: region.range, on: node)
+                min(try scaledBytes(of: region.range, on: node), Self.scaledBytesMax)
             }
             for event in node.sizeChecks.end(found, on: core.units.shard, at: now) {
                 arrives(node.place(0), .shard, event)

@@ -23,7 +23,8 @@ extension World {
                 violate(.durability, "node \(node.id) has compacted entries that its data lacks")
                 return
             }
-            events.schedule(.transfers(number), after: network.delay())
+            events.schedule(
+                .transfers(number), after: network.delay(on: Link(from: node.id, to: target)))
         } catch {
             violate(.durability, "node \(node.id) cannot make a snapshot: \(error)")
         }
@@ -36,15 +37,17 @@ extension World {
             return transfers.drop(number)
         }
         let event: SnapshotSending.Event
-        switch route.inFlight {
+        switch route.inFlight.first {
         case nil: event = .deadlineReached
-        case .greeting: event = reaches(route) ? .welcomed : .lost
+        case .greeting:
+            let window = nodes[route.link.to].level < .zones ? 1 : Limits.snapshotChunksInFlight
+            event = reaches(route) ? .welcomed(window: window) : .lost
         case .chunk(let chunk): event = hand(chunk, route).map { .answered($0) } ?? .lost
         }
         let (next, error) = transfers.step(number, event, at: events.now)
         if let error { violate(.durability, "a snapshot cannot be read: \(error)") }
         switch next {
-        case .sends: events.schedule(.transfers(number), after: network.delay())
+        case .sends: events.schedule(.transfers(number), after: network.delay(on: route.link))
         case .waits(let deadline):
             if let deadline { events.schedule(.transfers(number), at: deadline) }
         case .ends(let identity):

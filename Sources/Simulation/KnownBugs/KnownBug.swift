@@ -7,6 +7,7 @@ package import Raft
 /// A bug in a unit of the node, in its consensus core, or in its host.
 package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     case node(Mutation)
+    case shortcut(ShortcutBug)
     case raft(RaftMutation)
     case planner(PlacementMutation)
     case host(HostBug)
@@ -19,6 +20,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         #if MARTLET_MUTATIONS
             let ofNode =
                 Mutation.allCases.map { KnownBug.node($0) }
+                + ShortcutBug.allCases.map { KnownBug.shortcut($0) }
                 + RaftMutation.allCases.map { .raft($0) } + ofPlanner.map { .planner($0) }
         #else
             let ofNode: [KnownBug] = []
@@ -38,6 +40,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .node(let mutation): mutation.isOfCluster ? "cluster.\(mutation)" : "\(mutation)"
+        case .shortcut(let bug): "shortcut.\(bug)"
         case .raft(let mutation): "raft.\(mutation)"
         case .planner(let mutation): "planner.\(mutation)"
         case .host(let bug): "\(bug)"
@@ -50,7 +53,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .node(let mutation): mutation.row
         case .raft(let mutation): mutation.row
-        case .planner: nil
+        case .planner, .shortcut: nil
         case .host(let bug), .hostOfCluster(let bug): bug.row
         }
     }
@@ -58,7 +61,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// Whether the bug needs several nodes.
     package var isOfCluster: Bool {
         switch self {
-        case .raft, .planner, .hostOfCluster: true
+        case .raft, .planner, .hostOfCluster, .shortcut: true
         case .node(let mutation): mutation.isOfCluster || mutation.isOfRegions
         case .host: false
         }
@@ -70,11 +73,17 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         return self == .hostOfCluster(.clientsPassAsStores)
     }
 
+    /// Whether the bug needs quotas, which only scenarios set.
+    package var isOfQuotas: Bool {
+        self == .node(.quotaStopsCommit) || self == .node(.partialSurveyClearsQuota)
+    }
+
     /// Whether the bug needs a split.
     package var isOfRegions: Bool {
         switch self {
         case .node(let mutation): mutation.isOfRegions
         case .hostOfCluster(let bug): HostBug.ofRegions.contains(bug)
+        case .shortcut: true
         case .raft, .planner, .host: false
         }
     }
@@ -85,7 +94,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         case .hostOfCluster(let bug): HostBug.ofPlacement.contains(bug)
         case .node(let mutation): mutation.isOfPlacement
         case .planner: true
-        case .raft, .host: false
+        case .raft, .host, .shortcut: false
         }
     }
 
@@ -94,6 +103,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .node(let mutation): mutation.isOfWatches
         case .hostOfCluster(let bug): bug == .recoveryKeepsHistory
+        case .shortcut(let bug): bug == .groupNamesFirstMember
         case .raft, .planner, .host: false
         }
     }
@@ -118,7 +128,9 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
 
     /// The scenario files that may find the bug.
     package var scenarioNames: [String] {
+        if case .shortcut = self { return ["distance"] }
         if isOfTokens { return ["tokens"] }
+        if isOfQuotas { return ["quotas"] }
         if isOfOpen { return ["open"] }
         if isOfMerges { return ["merges"] }
         if isOfBackups { return ["backups"] }
@@ -159,6 +171,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
             isOfExpiry = mutation.isOfExpiry
             isOfVersions = mutation.isOfVersions
         }
+        if case .shortcut = self { isOfVersions = true }
         let seconds: Int64 = isOfCluster ? 4 : isOfExpiry || needsTwoPhases ? 3 : 1
         var options = WorldOptions(seed: seed, duration: .seconds(seconds))
         // Enough clients for frequent conflicts.
@@ -209,6 +222,12 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
             #else
                 invariant(false, "\(mutation) is not in this build")
             #endif
+        case .shortcut(let bug):
+            #if MARTLET_MUTATIONS
+                options.mutations.shortcut = bug
+            #else
+                invariant(false, "\(bug) is not in this build")
+            #endif
         case .planner(let mutation):
             #if MARTLET_MUTATIONS
                 options.plannerMutations = PlacementMutations(mutation)
@@ -238,8 +257,9 @@ package struct Trial: Sendable {
         _ bug: KnownBug, seed: UInt64, sink: ((CheckerName) -> Void)? = nil
     ) -> Trial {
         var trial = Trial(seed: seed)
-        guard !bug.isOfTokens else {
-            let scenario = GeneratedTokens.text(seed: seed)
+        guard !bug.isOfTokens, !bug.isOfQuotas else {
+            let scenario =
+                bug.isOfTokens ? GeneratedTokens.text(seed: seed) : GeneratedQuotas.text(seed: seed)
             trial.checkers = Scenario.play(scenario, bug: bug, sink: sink).checkers
             return trial
         }

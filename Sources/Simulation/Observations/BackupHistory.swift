@@ -18,6 +18,8 @@ package struct TakenBackup: Sendable {
     package var lines: [Line]
     var name = ""
     var bytes = Bytes()
+    /// Set for a state of an archive.
+    var archiveCursor: Bytes?
     /// What the log of its cluster says about the range at that version.
     var state: [VersionedEntry] = []
 

@@ -76,12 +76,12 @@ struct RegionObserver {
     func checkLeases(of nodes: [SimNode], at instant: Instant) -> Violation? {
         var leases: [(node: Int, region: RegionDescriptor)] = []
         for node in nodes {
-            for replica in node.replicas where replica.status?.role == .leader {
-                let now = node.clock.now(at: instant).instant
-                guard let core = node.core(of: replica.group),
-                    let region = core.units.shard.leasedRegion(replica.group, at: now)
-                else { continue }
-                leases.append((node.id, region))
+            guard node.isUp else { continue }
+            let now = node.clock.now(at: instant).instant
+            for core in node.cores {
+                for place in core.samples.indices where now < core.samples[place].leaseEnd {
+                    leases.append((node.id, core.samples[place].status.region))
+                }
             }
         }
         return Violation(.singleServer, SingleServer.check(leases))

@@ -25,11 +25,13 @@ extension VersionedChange {
                 stored, operation.kind == .put ? batch.arena[operation.value] : nil)
             {
                 commitRecords.append(record)
-                // Only this field is taken from the decoder of the node.
+                // Only these fields are taken from the decoder of the node.
                 if case .locked(let part) = record,
-                    try Self.lock(Bytes(batch.arena[operation.value])).minCommit != nil
+                    case let lock = try Self.lock(Bytes(batch.arena[operation.value])),
+                    lock.minCommit != nil
                 {
                     commitRecords.append(.hasMinCommit(part))
+                    if lock.footprint == .init() { commitRecords.append(.hasNoKeys(part)) }
                 }
             }
             guard stored.first == UInt8(ascii: "t") else { continue }

@@ -34,7 +34,7 @@ package struct TimeObserver {
     }
 
     private struct Recorded {
-        /// The latest time in any entry that was applied.
+        /// The latest time in the last record that was applied. A reserve may be given back.
         var latest = WallTime(milliseconds: 0)
         /// The time up to which applied entries have recorded expiries. A split passes it on.
         var expired = WallTime(milliseconds: 0)
@@ -67,7 +67,8 @@ package struct TimeObserver {
                 let record = try TimeRecord(decoding: Bytes(batch.arena[operation.value]))
                 let old = recorded[group, default: Recorded()]
                 recorded[group] = Recorded(
-                    latest: max(old.latest, record.start), expired: max(old.expired, record.expired)
+                    latest: max(old.expired, record.start),
+                    expired: max(old.expired, record.expired)
                 )
             } catch {
                 return Violation(.atomicity, "the record of the time cannot be read: \(error)")

@@ -71,6 +71,8 @@ package struct VersionedRequest: Hashable, Sendable {
     package var name: String?
     /// True to ask `GET /v1/txns` for the outcome of the named request instead of sending it.
     package var isQuestion = false
+    /// Set in scenarios, whose output shows a refusal of the read version or of the results.
+    var mayBeInvalid = false
 
     package init(
         comparisons: [Comparison] = [], then: [Operation], otherwise: [Operation] = [],

@@ -98,7 +98,7 @@ extension CommitStep {
         case .heartbeat: "heartbeat"
         case .status: "status"
         case .check(let id): "check \(id.part)"
-        case .finish(let id, .committed, _), .finishLater(let id, _): "commit \(id.part)"
+        case .finish(let id, .committed, _), .finishLater(let id, _, _): "commit \(id.part)"
         case .finish(let id, _, _): "rollback \(id.part)"
         }
     }

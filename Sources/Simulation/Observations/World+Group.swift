@@ -78,7 +78,7 @@ extension World {
     /// Runs after each turn of a core.
     func checkReplicas(of core: SimCore, _ node: SimNode, touched: [GroupID]) {
         var hasNewRange = false
-        let present = core.units.shard.groups
+        let present = core.samples.map(\.status.group)
         for replica in node.replicas
         where replica.status != nil && node.core(of: replica.group) === core
             && !present.contains(replica.group)
@@ -86,16 +86,14 @@ extension World {
             replica.status = nil
             time.noteEnd(of: replica.group, on: node.id, at: events.now)
         }
-        for group in present {
-            guard let status = core.units.shard.status(of: group) else { continue }
+        for sample in core.samples {
+            let (status, group) = (sample.status, sample.status.group)
             let replica = node[group]
             if replica.status?.region.route != status.region.route { hasNewRange = true }
             checkStatus(status, node)
             // Without a step, the shown time is only a forecast that the next step may revise.
-            if touched.contains(group) {
-                checkTime(of: replica, node)
-            } else {
-                noteTime(of: replica, node)
+            if noteTime(sample.time, of: replica, node), touched.contains(group) {
+                checkTime(sample, of: replica, node)
             }
         }
         if hasNewRange { report(regions.checkRanges(of: node)) }

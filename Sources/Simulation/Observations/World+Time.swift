@@ -14,24 +14,24 @@ extension World {
         return any...any
     }
 
-    /// - Returns: nil if the node does not know the group's time yet and uses its wall clock.
+    /// - Parameter known: nil if the node does not know the group's time, and uses its wall clock.
+    /// - Returns: false for a replica that expires no keys.
     @discardableResult
-    func noteTime(of replica: ReplicaWatch, _ node: SimNode) -> WallTime? {
-        guard let core = node.core(of: replica.group), node.isUp,
+    func noteTime(_ known: WallTime?, of replica: ReplicaWatch, _ node: SimNode) -> Bool {
+        guard node.isUp,
             replica.group == .first && shape.placement == nil
                 || replica.status?.region.isInitialized == true
-        else { return nil }
+        else { return false }
         let now = node.clock.now(at: events.now)
-        let known = core.time(of: replica.group, at: now)
         time.note(known ?? now.wall, of: replica.group, on: node.id, at: events.now)
-        return known
+        return true
     }
 
     /// Checks after a turn that the leader's time has not jumped, even across a leader change.
-    func checkTime(of replica: ReplicaWatch, _ node: SimNode) {
-        guard let known = noteTime(of: replica, node), let status = replica.status else { return }
+    func checkTime(_ sample: ReplicaSample, of replica: ReplicaWatch, _ node: SimNode) {
+        guard let known = sample.time, let status = replica.status else { return }
         groups.notice(replica.group)
-        guard node.core(of: replica.group)?.isTimeStanding(in: replica.group) == false else {
+        guard !sample.isTimeStanding else {
             return
         }
         let reading = TimeObserver.Reading(

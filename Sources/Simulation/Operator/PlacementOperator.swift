@@ -219,6 +219,7 @@ extension AdminRequest {
         case .merge(let border): .merge(border: border)
         case .configure(let change):
             .settings(change, then: CommandRequest(commands: [], answer: .init(.batch([]))))
+        case .quotas(let request): request == .list ? nil : .quotas(request)
         case .overview, .regions, .region: nil
         }
     }
@@ -227,7 +228,7 @@ extension AdminRequest {
     var keepsStores: Bool {
         switch self {
         case .remove, .setEmptying, .configure: false
-        case .join, .move, .merge, .overview, .regions, .region: true
+        case .join, .move, .merge, .overview, .quotas, .regions, .region: true
         }
     }
 }

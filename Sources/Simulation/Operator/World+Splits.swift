@@ -8,7 +8,7 @@ internal import Storage
 extension World {
     func beginSplits() {
         if let id = shape.splits.outdatedNode {
-            nodes[id].level = .first
+            nodes[id].level = shape.distances.outdatedLevel
         }
         if !shape.splits.keys.isEmpty { events.schedule(.regionsChange, after: splits.drawPause()) }
     }
@@ -31,7 +31,7 @@ extension World {
     func split(border: Key) {
         let group = regions.owner(ofStored: border)
         // An older program has no such request.
-        guard leader(of: group)?.level == .current else { return }
+        guard leader(of: group)?.level ?? .first >= .regions else { return }
         if !splits.hasBegun {
             splits.begin()
             announceLevels()
@@ -66,8 +66,6 @@ extension World {
             levels[node.store] = rules.announcedLevel(of: node)
         }
         for node in nodes { arrives(node.place(0), .shard, .levels(levels)) }
-        // Of the simulated requests, only watches and restores depend on what a gateway knows.
-        guard !watchers.clients.isEmpty || !backups.clients.isEmpty else { return }
         // The outdated node only keeps the cluster from splitting, and serves all commands.
         for node in nodes where levels[node.store] == .first { levels[node.store] = .regions }
         for node in nodes {

@@ -17,10 +17,13 @@ extension PlacementEvent {
         case .planted(let group): "planted region \(group)"
         case .measured(let sizes): "measured \(sizes.count) regions"
         case .asked(let number, let request, _): "asked \(number): \(request.shown)"
+        case .formatRaised: "raised the format"
+        case .distances(let distances): "measured \(distances.roundTrips.count) links"
         case .undrained: "undrained"
         case .timed: "timed the loops"
         case .snapshotTooLarge(let group): "no space for a snapshot of region \(group)"
         case .surveyed(let copies): "surveyed: \(copies.weakRegions) weak regions"
+        case .sizesSurveyed(let survey): "sizes \(survey.sum.sizes), complete: \(survey.isComplete)"
         case .advertised(let address): "advertised \(address)"
         }
     }
@@ -34,6 +37,9 @@ extension PlacementEffect {
         case .readPart(let region): "read the part of \(region.route)"
         case .plant(let group, _): "plant region \(group)"
         case .keep(let state): "keep revision \(state.revision)"
+        case .raiseFormat: "raise the format"
+        case .surveySizes(let ranges): "survey the sizes of \(ranges.count) ranges"
+        case .reclaim(let ranges): "reclaim \(ranges.count) ranges"
         case .suspendExpiry: "suspend expiry"
         case .answer(let number, let answer): "answer \(number): \(answer.shown)"
         case .note(let note): "note: \(note.text)"
@@ -57,6 +63,9 @@ extension PlacementMessage {
         case .state(let state): "state \(state.revision), region 1 has \(state.system)"
         case .notLeader(let leader): "not the leader; try \(leader?.description ?? "another")"
         case .allocate(let request): "id for a child of \(request.parent)"
+        case .formatRaised: "format raised"
+        case .exceeded(let notice):
+            "exceeded in term \(notice.term): \(notice.exceeded.map(\.name))"
         case .lookUp(let key): "look up \(key.shown)"
         case .located(_, let locations): "located \(locations.shown)"
         }
@@ -83,9 +92,11 @@ extension AdminRequest {
         case .setEmptying(let store, let isOn): "\(isOn ? "empty" : "fill") \(store)"
         case .move(let group, let from, let to): "move region \(group) from \(from) to \(to)"
         case .merge(let border): "merge at \(KeySpace.position(of: border).key.shown)"
-        case .configure(let change): "replicas \(change.replicas ?? 0)"
+        case .configure(let change):
+            change.leaderZone.map { "leader zone \($0)" } ?? "replicas \(change.replicas ?? 0)"
         case .overview: "overview"
         case .regions: "regions"
+        case .quotas: "quotas"
         case .region(let group): "region \(group)"
         }
     }
@@ -102,6 +113,9 @@ extension AdminAnswer {
             "moves: \(overview.moves.map(\.reason)), blocked: \(overview.blocked.map(\.reason))"
         case .regions(let listed): listed.map(\.record.shown).joined(separator: ", ")
         case .refused(let refusal, let text): "\(refusal): \(text)"
+        case .quotas([]): "none"
+        case .quotas(let quotas):
+            quotas.map { "\($0.name) \($0.isExceeded ? "exceeded" : "ok")" }.joined(separator: ", ")
         case .unanswered: "unanswered"
         }
     }

@@ -58,7 +58,7 @@ package struct Report: Sendable {
         coordinatorStops = world.coordinatorStops.count
         watches = world.watchers.counts
         openEnds = world.tally.openEnds
-        backups = world.backups.taken.count
+        backups = world.backups.taken.count { $0.archiveCursor == nil }
         restores = world.backups.restores.count { $0.version != nil }
         partitions = world.network.partitionCount
         leaders = world.groups.leaderCount

@@ -147,7 +147,7 @@ struct TraceHash {
         case .outOfService: mix(190)
         case .change(_, let id, _, _): mix(80, id.number)
         case .snapshotEnded(_, let id, let index): mix(15, id.number << 32 ^ (index ?? .max))
-        case .readFinished(let token, let result):
+        case .readFinished(let token, let result, _):
             mix(3, token)
             if case .success(let outcome) = result { mix(outcome) }
         case .request(let exchange, let request):
@@ -157,7 +157,7 @@ struct TraceHash {
         case .refused(let exchange, let request, _):
             mix(81, UInt64(UInt32(bitPattern: exchange.stream)))
             mix(request.target)
-        case .disconnected, .computed: mix(170)
+        case .disconnected, .computed, .interrupted: mix(170)
         case .cancelled(let exchange): mix(5, UInt64(UInt32(bitPattern: exchange.stream)))
         case .writable(let exchange): mix(90, UInt64(UInt32(bitPattern: exchange.stream)))
         case .body(let exchange, _): mix(161, UInt64(UInt32(bitPattern: exchange.stream)))
@@ -187,7 +187,7 @@ struct TraceHash {
         case .outdone(let store, let index): mix(30, UInt64(store.number) << 48 ^ index)
         case .refusedForSpace: mix(29)
         case .ledBy: break  // the gateways are told too
-        case .read(let token, _, _, let time): mix(21, token ^ time.wall.milliseconds)
+        case .read(let token, _, _, let time, _): mix(21, token ^ time.wall.milliseconds)
         case .send(let envelope): mix(envelope)
         case .respond(let exchange, let response, _):
             mix(22, UInt64(exchange.slot) << 32 | UInt64(UInt32(bitPattern: exchange.stream)))
@@ -205,7 +205,7 @@ struct TraceHash {
         case .stream(let exchange, let step, _):
             mix(91, UInt64(UInt32(bitPattern: exchange.stream)))
             if case .part(let bytes) = step { mix(bytes) }
-        case .compute: mix(171)
+        case .compute, .news: mix(171)
         case .readBody(let exchange): mix(162, UInt64(UInt32(bitPattern: exchange.stream)))
         case .released(let exchange):
             mix(24, UInt64(exchange.slot) << 32 | UInt64(UInt32(bitPattern: exchange.stream)))
@@ -228,6 +228,7 @@ struct TraceHash {
         case .run, .replies: for member in envelope.members { mix(member) }
         case .located(let locations): mix(102, UInt64(locations.count))
         case .access, .accessNotice: mix(152)
+        case .asyncOutcomes: mix(162)
         case .zones(let zones): mix(103, UInt64(zones.count))
         case .request(let request):
             mix(30, request.number)

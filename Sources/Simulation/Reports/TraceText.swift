@@ -20,14 +20,16 @@ extension Event {
         case .flushed(let group, let index): "flushed up to entry \(index)\(group.suffix)"
         case .peerLost(let store): "store \(store) is lost"
         case .peerUnreachable(let store): "store \(store) is not reached"
-        case .levels(let levels): "levels: \(levels)"
+        case .levels(let levels):
+            "levels: "
+                + (levels.store(below: .current).map { "store \($0) is outdated" } ?? "current")
         case .removed(let reason): "removed: \(reason)"
         case .outOfService(let reason): reason ?? "in service"
         case .outside(let claim): claim.map { "outside: \($0.reason)" } ?? "inside"
         case .change(_, let id, let change, _): "change \(id.number): \(change)"
         case .snapshotEnded(_, let id, let index):
             "snapshot for replica \(id) ended \(index.map { "at \($0)" } ?? "with a failure")"
-        case .readFinished(let token, let result):
+        case .readFinished(let token, let result, _):
             switch result {
             case .success(let outcome): "read \(token & 0xFFFF_FFFF): \(outcome.shown)"
             case .failure(let error): "read \(token & 0xFFFF_FFFF): \(error)"
@@ -37,6 +39,7 @@ extension Event {
         case .refused(let exchange, _, let problem):
             "refused \(exchange.shown): \(problem.code.rawValue)"
         case .disconnected(let exchange): "disconnected \(exchange.shown)"
+        case .interrupted(let id): "interrupted \(id.text)"
         case .computed: "computed"
         case .cancelled(let exchange): "cancelled \(exchange.shown)"
         case .writable(let exchange): "writable \(exchange.shown)"
@@ -68,7 +71,7 @@ extension Effect {
         case .outdone(let store, let index): "store \(store) has committed entry \(index)"
         case .ledBy(let place): "led by \(place)"
         case .refusedForSpace: "no room for a write"
-        case .read(let token, let read, let view, let time):
+        case .read(let token, let read, let view, let time, _):
             "read \(token & 0xFFFF_FFFF) at \(time.wall.milliseconds)"
                 + "\(view == nil ? "" : " of a view"): \(read.shown)"
         case .sendFromLog(let group, let message): "→ from the log: \(message.shown)\(group.suffix)"
@@ -84,6 +87,7 @@ extension Effect {
         case .scrape: "scrape"
         case .commandFailpoints: "command failpoints"
         case .commandStores: "command stores"
+        case .news: "news of a request"
         case .stream(let exchange, _, _): "stream \(exchange.shown)"
         case .released(let exchange): "released \(exchange.shown)"
         case .compute: "compute"
@@ -143,6 +147,7 @@ extension Envelope {
         case .accessNotice(let notice): return "\(route) \(notice.shown)"
         case .run, .replies: return members.map(\.shown).joined(separator: "; ")
         case .located(let locations): return "\(route) located \(locations.shown)"
+        case .asyncOutcomes: return "\(route) async outcomes"
         case .zones(let zones): return "\(route) zones of \(zones.count) stores"
         case .request(let request):
             let commands = request.commands.map(\.shown).joined(separator: "; ")

@@ -11,7 +11,7 @@
 ///                            present), `swap a 1 2`, erase, read, and `scan at 2`;
 ///                            `write a=1 for 30 at 2` expires after 30 seconds
 ///     txn if a=1 then b=2 at 2    a transaction of the versioned space (`VersionedWords`)
-///     keep V                 V is the version that a client was told last
+///     keep V                 V is the last version that a client was told; `keep V 9`: 9 ms later
 ///     past V get a at 2      reads at that version; `ahead 500 get a at 2`: at one that is so many
 ///                            milliseconds ahead of it
 ///     commit V a=1 at 2      an optimistic transaction that has read at version V
@@ -35,13 +35,15 @@
 ///     clock 1 -700           its wall clock is set back, or ahead, by so much
 ///     add 4 at 1 / remove 2 at 1 / transfer 3 at 1       operator requests
 ///     flush 1                its data is on disk, and its log may be cut
+///     cancel 1               an operator cancels all running requests of that node
 ///     token grant a at 1     see `World+Tokens`
+///     quota set a 10 at 1    see `World+QuotaScenario`
 ///     health 1               what that node says about the failures that are tolerated
 ///     expect written         a violation unless the last line of the output ends with these words
 ///     status                 a line for each node
 ///
-/// `World+RegionScenario`, `World+PlacementScenario`, `World+WatchScenario`, `World+OpenScenario`
-/// and `World+BackupScenario` have further commands.
+/// `World+RegionScenario`, `World+PlacementScenario`, `World+WatchScenario`, `World+OpenScenario`,
+/// `World+BackupScenario` and `World+Distances` have further commands.
 ///
 /// At the end of a scenario all faults heal, the members must converge, and all checkers run.
 /// Scenarios use the same `World` as seeds, without random faults. Nodes are numbered from 1.
@@ -77,9 +79,9 @@ package struct Scenario {
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
-        "costs", "shortcuts",
+        "costs", "shortcuts", "quotas",
         "regions", "distributed", "async", "placement", "merges", "watches", "backups", "tokens",
-        "followers", "open",
+        "followers", "open", "distance", "zones",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
@@ -143,11 +145,12 @@ package struct Scenario {
                 return true
             }
             if verb == "token" { return world.playTokens(words) }
+            if verb == "quota" { return world.playQuotas(words) }
             if ["txn", "past", "ahead", "commit", "outcome"].contains(verb) {
                 return world.submit(verb, words)
             }
             return world.playOpen(verb, words) || world.playBackups(verb, words)
-                || world.playWatches(verb, words)
+                || world.playWatches(verb, words) || world.playDistances(verb, words)
                 || world.playPlacement(verb, words)
                 || world.playRegions(verb, words) || play(verb, words, in: world)
         default: return false
@@ -158,7 +161,11 @@ package struct Scenario {
         switch name {
         case "seed": seed = UInt64(value)
         case "outdated": shape.splits.outdatedNode = value - 1
+        case "previous":
+            (shape.splits.outdatedNode, shape.distances.outdatedLevel) = (value - 1, .health)
+        case "async-outcomes": shape.distances.asyncOutcomes = .init(rawValue: value) ?? .on
         case "unsynced-bytes": shape.unsyncedBytesLimit = value
+        case "uncommitted-bytes": shape.uncommittedBytes = value
         case "cores": shape.cores = value
         case "election": shape.electionMilliseconds = Int64(value)
         case "log-bytes": shape.logBytesKept = value
@@ -170,7 +177,10 @@ package struct Scenario {
         case "replicas":
             shape.placement = PlacementShape()
             shape.placement?.replicas = value
-        case "zones": shape.placement?.zones = value
+        case "zones":
+            shape.placement?.zones = value
+            shape.distances.zoneCount = value
+        case "tenure": shape.splits.leaderTenure = .milliseconds(value)
         case "replace-after": shape.placement?.replaceAfterSeconds = UInt64(value)
         case "merge-after": shape.placement?.mergeAfterSeconds = UInt64(value)
         case "outcomes-kept": shape.placement?.outcomeKept = .milliseconds(value)
@@ -214,7 +224,8 @@ package struct Scenario {
             nodes = [leader]
         }
         switch verb {
-        case "lead", "crash", "start", "pause", "resume", "wipe", "flush", "fill", "clear",
+        case "lead", "crash", "start", "pause", "resume", "wipe", "cancel", "flush", "fill",
+            "clear",
             "health":
             guard let node = nodes.first else { return false }
             act(verb, node, in: world)
@@ -232,7 +243,9 @@ package struct Scenario {
         case "clock":
             guard let node = nodes.first, numbers.count == 2 else { return false }
             node.clock.jump(byMilliseconds: Int64(numbers[1]), at: world.events.now)
-        case "keep": world.versioned.named[words[0]] = world.versioned.lastVersion
+        case "keep":
+            world.versioned.named[words[0]] =
+                world.versioned.lastVersion + UInt64(numbers.first ?? 0) << 18
         case "versions": world.record(world.shownVersions)
         case "costs":
             let costs = world.recorder.costs.take()
@@ -267,6 +280,7 @@ package struct Scenario {
         case "pause": world.freeze(node, nanoseconds: 3_600_000_000_000)
         case "resume": for core in node.cores { world.resumes(node.place(core.index)) }
         case "wipe": world.wipe(node)
+        case "cancel": world.cancelRequests(of: node)
         case "health":
             let health = world.surveyHealth(from: node)
             world.record("\(health.state), \(health.toleratedFailures) tolerated")

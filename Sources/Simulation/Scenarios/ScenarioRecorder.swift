@@ -1,5 +1,6 @@
 /// Collects what happens between two commands of a scenario: the lines of its output, and the
 /// events for which a command can wait. In other worlds it collects nothing.
+internal import Base
 internal import Replication
 
 struct ScenarioRecorder {
@@ -18,6 +19,7 @@ struct ScenarioRecorder {
     /// The nanoseconds before each step of a destruction or erasure; nil: drawn.
     var hostDelay: UInt64?
     var costs = CostMeter()
+    var tripsBeganAt: Instant?
 
     mutating func begin() { isRecording = true }
 

@@ -92,12 +92,19 @@ enum VersionedWords {
         }
     }
 
+    /// `x*500` is `x` with 500 spaces, which reports leave out.
+    private static func value(_ text: String) -> Bytes {
+        let parts = text.components("*")
+        let count = parts.dropFirst().first.flatMap { Int($0) } ?? 0
+        return Bytes((parts[0] + String(repeating: " ", count: count)).utf8)
+    }
+
     /// `a=1`, `a=1 for 30`, `a+5`
     private static func change(_ words: [String]) -> VersionedRequest.Operation? {
         let parts = words[0].components("=")
         if parts.count == 2 {
             return .put(
-                Key(utf8: parts[0]), Bytes(parts[1].utf8),
+                Key(utf8: parts[0]), value(parts[1]),
                 seconds: words.count == 3 ? UInt64(words[2]) : nil)
         }
         let sum = words[0].components("+")

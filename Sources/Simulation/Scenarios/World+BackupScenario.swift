@@ -8,6 +8,8 @@
 ///     backup F a..z held at 1    the client reads nothing until `release`
 ///     await step close        until a gateway asks a region to close its keys for a restore
 ///     resume-backup F at 3    continues an interrupted backup with its cursor
+///     archive A at 1          continues the archive A, or begins it; `resume-backup A` then takes
+///                             its first backup
 ///     await files             until every request of these clients has ended, unless it is held
 internal import API
 internal import Base
@@ -25,6 +27,11 @@ extension World {
                 SimDownload(name: words[0], range, since: since, newest: versions.newest))
             backupActs(client)
             setStalled(ofBackup: client)
+        case ("archive", let node?):
+            let client = addBackupClient(at: node, isHeld: false)
+            backups.clients[client].job = .archive(
+                SimArchive(name: words[0], base: file(named: words[0]), newest: versions.newest))
+            backupActs(client)
         case ("restore", let node?):
             guard let file = file(named: words[0]) else { return false }
             var upload = SimUpload(

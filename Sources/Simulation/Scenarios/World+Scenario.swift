@@ -128,10 +128,11 @@ extension World {
     /// Sends a request to the versioned key space. Returns false if the line is malformed.
     func submit(_ verb: String, _ words: [String]) -> Bool {
         guard let node = words.last.flatMap({ Int($0) }), nodes.indices.contains(node - 1),
-            let request = versionedRequest(verb, words.dropLast(2)),
+            var request = versionedRequest(verb, words.dropLast(2)),
             let free = versioned.clients.firstIndex(where: { $0.exchange == nil && $0.given == nil }
             )
         else { return false }
+        request.mayBeInvalid = true
         versioned.clients[free].given = (request, node - 1)
         events.schedule(.versionedActs(free), after: 0)
         return true

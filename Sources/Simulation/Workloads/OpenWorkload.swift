@@ -53,12 +53,18 @@ struct OpenWorkload {
     mutating func draw(_ name: String, in bank: inout Bank) -> OpenSession {
         let transfer = generator.chance(1, in: 2) ? bank.beginOpenTransfer() : nil
         var plan = transfer.map { steps(ofTransfer: $0.writes) } ?? anySteps()
+        // A transfer depends on the values that it reads.
+        let modes: [LockMode?] = [nil, .update, .shared] + (transfer == nil ? [.exists] : [])
+        for place in plan.indices {
+            if plan[place].isLocking { plan[place].mode = generator.pick(modes) }
+            plan[place].createsKeys = transfer == nil && generator.chance(1, in: 8)
+        }
         if generator.chance(1, in: 6),
             let key = VersionedRequest(then: plan[0].operations).footprint.keys.first
         {
             for isLocking in [false, true] {
                 plan.insert(OpenRequest(.step, [.get(key)], isLocking: isLocking), at: 0)
-                plan[0].isProvisional = true
+                (plan[0].isProvisional, plan[0].mode) = (true, generator.pick(modes))
             }
         }
         if generator.chance(1, in: 3) { plan.insert(OpenRequest(.begin), at: 0) }

@@ -145,6 +145,7 @@ package struct Shape: Sendable {
     package var splits = SplitShape()
     package var watches = WatchShape()
     var open = OpenShape()
+    var distances = DistanceShape()
     var readerLimits = RuleLimits()
     /// Short enough that versions in use reach this age during a simulation.
     var historyKept = Duration.milliseconds(400)
@@ -162,7 +163,9 @@ package struct Shape: Sendable {
     /// A downtime so short that a leader's lease still depends on the restarted voter.
     var quickRestartNanoseconds: UInt64 { electionNanoseconds / 10 }
     /// The longest that a message and a sync of the log usually take together.
-    var hopNanoseconds: UInt64 { 1_000 * (networkMicroseconds + syncMicroseconds) }
+    var hopNanoseconds: UInt64 {
+        1_000 * (networkMicroseconds + syncMicroseconds) + distances.longestLatency
+    }
 
     package static func drawn(
         from generator: inout SeededGenerator, duration: Duration
@@ -306,7 +309,7 @@ package struct Shape: Sendable {
             stops [\(commits.stops.map { "\($0)" }.joined(separator: " "))], \
             \(splits.keys.count) raw and \(splits.versionedKeys.count) versioned splits, \
             \(open.summary)\(watches.summary)history \(historyKept.wholeMilliseconds) ms, \
-            faults [\(faults.joined(separator: " "))], \
+            \(distances.summary)faults [\(faults.joined(separator: " "))], \
             failpoints [\(FailpointSetting.text(failpoints))], \
             operations [\(kinds.joined(separator: " "))]
             """

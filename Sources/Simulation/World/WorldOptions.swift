@@ -41,6 +41,8 @@ package struct WorldOptions: Sendable {
     package var readsReplicas = false
     /// Whether clients also send patches, comparisons of members and inserts.
     package var usesJSON = false
+    /// Whether the links between stores are slow and uneven.
+    package var isDistant = false
     /// The files of another cluster, and the versions that a scenario has named in it.
     var inheritedFiles: [TakenBackup] = []
     var inheritedVersions: [String: UInt64] = [:]
@@ -88,6 +90,8 @@ package struct WorldOptions: Sendable {
                 splits ?? (hasPlacement ? Int(ofSplits.next() % 5) + (hasMerges ? 1 : 0) : nil)
             drawn.splits = SplitShape(for: drawn, count: splitCount, from: &ofSplits)
             drawn.splits.drawVersionedKeys(count: versionedSplits, from: &ofSplits)
+            // Patches are refused until the last node is upgraded, which may never happen.
+            if usesJSON { drawn.splits.outdatedNode = nil }
             if usesJSON, !drawn.splits.versionedKeys.isEmpty {
                 drawn.splits.versionedKeys[0] = JSONWorkload.border
             }
@@ -109,12 +113,19 @@ package struct WorldOptions: Sendable {
         var ofServices = SeededGenerator(seed: ~seed)
         if watchers > 0 { drawn.drawWatches(clients: watchers, from: &ofServices) }
         if shape == nil,
-            watchers + openClients > 0 || takesBackups || readsReplicas || usesJSON
+            watchers + openClients > 0 || takesBackups || readsReplicas || usesJSON || isDistant
                 || !inheritedFiles.isEmpty
         {
             drawn.favourCommits(from: &ofServices)
         }
         if openClients > 0 { drawn.drawOpen(clients: openClients, from: &ofServices) }
+        if shape == nil {
+            drawn.distances.asyncOutcomes =
+                [.off, .founded, .on, .on, .on, .on][ofServices.pick(0...5)]
+        }
+        if isDistant {
+            drawn.drawDistances(mayMix: openClients == 0 && !usesJSON, from: &ofServices)
+        }
         return (drawn, ofStops, ofSplits)
     }
 }

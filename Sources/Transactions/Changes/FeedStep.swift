@@ -12,6 +12,13 @@ package enum FeedStep: Hashable, Sendable {
     package var extent: KeyRange? {
         if case .changes(let query) = self { query.range } else { nil }
     }
+
+    package var isForArchive: Bool {
+        switch self {
+        case .poll(let poll): poll.isForArchive
+        case .changes(let query): query.detail.isForArchive
+        }
+    }
 }
 
 package enum FeedOutcome: Hashable, Sendable {
@@ -33,11 +40,14 @@ package struct FeedPoll: Hashable, Sendable {
     package var after: Timestamp?
     /// Whether the reply waits for a write in the range.
     package var waits: Bool
+    /// Whether the reply has a fresh timestamp, and all pauses.
+    package var isForArchive: Bool
 
-    package init(range: KeyRange, after: Timestamp?, waits: Bool) {
+    package init(range: KeyRange, after: Timestamp?, waits: Bool, isForArchive: Bool = false) {
         self.range = range
         self.after = after
         self.waits = waits
+        self.isForArchive = isForArchive
     }
 }
 
@@ -91,6 +101,8 @@ package struct ChangePosition: Hashable, Comparable, Sendable {
 package struct ChangeDetail: Hashable, Sendable {
     package var hasValues: Bool
     package var hasPrevious: Bool
+    /// Whether each version has to be a state that clients could read. No restore is passed then.
+    package var isForArchive = false
 
     package init(hasValues: Bool = true, hasPrevious: Bool = false) {
         self.hasValues = hasValues

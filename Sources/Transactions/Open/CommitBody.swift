@@ -4,7 +4,8 @@ package import Base
 internal import Rows
 
 extension Transaction {
-    package var fingerprintAsBody: Fingerprint {
+    /// - Parameter newKeys: the keys of its puts with `must_be_absent`.
+    package func fingerprintAsBody(newKeys: [Key]) -> Fingerprint {
         var text = Bytes()
         func add(_ tag: UInt8, _ key: Key, _ value: Bytes = [], _ numbers: [UInt64] = []) {
             let content = Fingerprint(of: value)
@@ -45,6 +46,7 @@ extension Transaction {
             for key in readSet.keys { add(10, key) }
             for range in readSet.ranges { add(11, range) }
         }
+        for key in newKeys { add(14, key) }
         return Fingerprint(of: text)
     }
 }

@@ -10,16 +10,43 @@
 package import Base
 
 package struct LockedKey: Hashable, Sendable {
+    /// Stands in `seen` for any version of a key that has a value. Frozen: stores exchange it.
+    private static let anyVersion = Timestamp(rawValue: Timestamp.newest.rawValue - 1)
+
     package var key: Key
     /// The version that the holder has read: `zero` for a missing key, `newest` if it has not read.
     package var seen: Timestamp
     /// The version at which a leader has last confirmed the lock; nil before the first time, and
     /// from an earlier program.
     package var since: Timestamp?
+    package var mode: LockMode
+    /// The mode that the holder has while it asks for a stronger one.
+    package var upgradedFrom: LockMode?
 
-    package init(_ key: Key, seen: Timestamp = .newest) { (self.key, self.seen) = (key, seen) }
+    package init(_ key: Key, _ mode: LockMode = .exclusive, seen: Timestamp = .newest) {
+        (self.key, self.mode, self.seen) = (key, mode, seen)
+    }
 
     package var isRead: Bool { seen != .newest }
+    /// Whether the commit notices every write of the key since the holder has read it.
+    var checksVersion: Bool { isRead && seen != Self.anyVersion }
+
+    fileprivate var expectation: Transaction.Comparison.Expectation {
+        seen == .zero ? .absent : checksVersion ? .anyVersion(of: [seen]) : .present
+    }
+
+    /// The request for this lock in at least that mode.
+    package func upgraded(to wanted: LockMode) -> LockedKey {
+        var lock = self
+        if wanted > mode { (lock.mode, lock.upgradedFrom) = (wanted, mode) }
+        return lock
+    }
+
+    /// Notes the mode that the holder has now. Under `exists`, others may replace the value.
+    package mutating func settle(as held: LockMode) {
+        (mode, upgradedFrom) = (held, nil)
+        if held == .exists, isRead, seen != .zero { seen = Self.anyVersion }
+    }
 }
 
 // A class, so that it adds one word to the transactions that have none.
@@ -106,14 +133,13 @@ extension Evaluation {
             try refuseConflicts(in: .init(keys: [lock.key]), since: lock.since ?? .newest)
         }
         let read = hold.keys.filter(\.isRead)
-        let comparisons = read.map {
-            Transaction.Comparison($0.key, $0.seen == .zero ? .absent : .anyVersion(of: [$0.seen]))
-        }
+        let comparisons = read.map { Transaction.Comparison($0.key, $0.expectation) }
         guard let mismatch = try firstMismatch(of: comparisons) else { return }
         let (lock, actual) = (read[mismatch.index], mismatch.actual)
+        let known = lock.checksVersion ? lock.seen : lock.since ?? .zero
         // Only the history tells an expiry from a delete.
-        if actual == nil { try refuseConflicts(in: .init(keys: [lock.key]), since: lock.seen) }
-        let conflict = Conflict(lock.key, actual == nil ? .delete : .put, at: actual ?? lock.seen)
+        if actual == nil { try refuseConflicts(in: .init(keys: [lock.key]), since: known) }
+        let conflict = Conflict(lock.key, actual == nil ? .delete : .put, at: actual ?? known)
         throw .ruling(.conflicting([conflict]))
     }
 }

@@ -12,6 +12,9 @@ extension Limits {
     package static let keyWaitSecondsMax: UInt64 = 300
     /// Number of keys that one transaction locks. All are taken again after a failure.
     package static let openLocks = 10_000
+    /// Number of holders of one key that a search for deadlocks follows. The waiter needs all of
+    /// them to end, and further ones move up meanwhile.
+    package static let blockersSearched = 256
     /// Number of ranges that it reserves. Each is renewed in a message of its own.
     package static let reservedRanges = 16
     /// Number of keys that it writes, and of keys and ranges that it reads. The commit locks them

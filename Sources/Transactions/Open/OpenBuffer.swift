@@ -7,6 +7,8 @@ package struct OpenBuffer: Sendable {
         /// nil deletes the key.
         package var value: Bytes?
         package var expiry: PendingWrites.Expiry
+        /// Whether the commit requires that the key has no stored value.
+        package var mustBeAbsent = false
 
         package init(_ value: Bytes?, timeToLive: UInt64? = nil) {
             self.init(value, expiry: .init(timeToLive: timeToLive))
@@ -137,9 +139,13 @@ package struct OpenBuffer: Sendable {
     /// 100, (2) another client commits 90, (3) A puts 90, which locks the key, and commits.
     /// - Parameter body: the writes and reads of a client with a buffer of its own. As in an
     ///   optimistic commit its writes count as reads, except for keys that it has read with a lock.
-    package func commit(of id: OpenID, with body: Transaction) -> Transaction {
+    /// - Parameter newKeys: the keys of the body that must be absent.
+    package func commit(of id: OpenID, with body: Transaction, newKeys: [Key] = []) -> Transaction {
+        var absent = newKeys
         let own = writtenKeys(in: .all, limit: .max).map { key -> Transaction.Operation in
-            guard let write = writes[key], let value = write.value else {
+            let write = writes[key]
+            if write?.mustBeAbsent == true { absent.append(key) }
+            guard let write, let value = write.value else {
                 return .delete(key, returnPrevious: false)
             }
             return switch write.expiry {
@@ -152,7 +158,11 @@ package struct OpenBuffer: Sendable {
         var read = Transaction.Footprint(keys: Array(readKeys), ranges: Array(readRanges))
         if let more = body.readSet {
             let written = Transaction(then: body.then).footprint
-            read.keys += more.keys + written.keys.filter { lock(of: $0)?.isRead != true }
+            let new = KeySet(.init(keys: newKeys))
+            read.keys += more.keys
+            read.keys += written.keys.filter {
+                lock(of: $0)?.checksVersion != true && !new.contains($0)
+            }
             read.ranges += more.ranges + written.ranges
         }
         var commit = Transaction(then: own + body.then, identity: id.identity)
@@ -161,8 +171,21 @@ package struct OpenBuffer: Sendable {
         if set.count > 0, let version = [snapshot, body.readSet?.version].compactMap(\.self).min() {
             commit.readSet = .init(version: version, keys: set.keys, ranges: set.ranges)
         }
-        commit.hold = KeyHold(.commit, locks, by: id)
+        commit.hold = KeyHold(.commit, locks(requiringAbsenceOf: absent), by: id)
         return commit
+    }
+
+    /// A key that must be absent is checked as if a locking read had found no value.
+    private func locks(requiringAbsenceOf keys: [Key]) -> [LockedKey] {
+        var checked = locks
+        for key in keys {
+            if let own = lock(of: key), !own.isRead || own.seen == .zero {
+                checked[place(ofLock: key)].seen = .zero
+            } else {
+                checked.append(LockedKey(key, .update, seen: .zero))
+            }
+        }
+        return checked.count == locks.count ? checked : checked.sorted { $0.key < $1.key }
     }
 }
 

@@ -101,6 +101,14 @@ package struct PendingWrites: Hashable, Sendable {
             && !values.contains { if case .put = $0 { true } else { false } }
     }
 
+    /// The first result for a key that gets a value.
+    package func firstOfStoredKeys<Found>(_ examine: (Key, _ valueBytes: Int) -> Found?) -> Found? {
+        for case (let key, .put(let value, _)) in zip(order, values) {
+            if let found = examine(key, value.count) { return found }
+        }
+        return encoded?.areDeletions == false ? encoded?.batch.firstOfStoredKeys(examine) : nil
+    }
+
     /// Removes an expired value's entry from the index.
     mutating func remove(_ entry: ExpiryIndex.Entry) { processed.append(entry) }
 

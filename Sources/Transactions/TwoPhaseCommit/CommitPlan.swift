@@ -63,10 +63,18 @@ package struct CommitPlan: Sendable {
     }
     package var hasOtherBranch: Bool { !transaction.otherwise.isEmpty }
 
-    /// History that an `Idempotency-Key` would allow: (1) all parts are locked, and the coordinator
-    /// dies, (2) a resolver commits them, but has no results for the record of the outcome, (3) the
-    /// repeated request takes effect again.
-    package var allowsAsyncCommit: Bool { isSmall && transaction.identity == nil }
+    /// - Parameter storesResults: whether all stores know `PartResults`. These cannot join the
+    ///   pieces of an operation that crosses a border.
+    package func allowsAsyncCommit(storesResults: Bool) -> Bool {
+        guard isSmall, identity != nil else { return isSmall }
+        return storesResults
+            && parts.indices.reduce(0) { $0 + items(.then, $1).count } == transaction.then.count
+    }
+
+    /// See `Prewrite.positions`.
+    package func positions(ofPart part: Int) -> [UInt64]? {
+        identity.map { $0.isOpen ? [] : items(.then, part).map { UInt64($0.index) } }
+    }
 
     /// Returns nil for a transaction that commits in one phase.
     /// - Parameters:
@@ -89,7 +97,8 @@ package struct CommitPlan: Sendable {
         alias = transaction.alias
         byteCount = items.reduce(0) { $0 + $1.range.start.bytes.count + $1.valueBytes }
         isSmall =
-            regions.count > 1 && parts.count <= Limits.partsPerAsyncCommit
+            (regions.count > 1 || !borders.isEmpty && transaction.identity != nil)
+            && parts.count <= Limits.partsPerAsyncCommit
             && items.count <= Limits.keysPerAsyncCommit && byteCount <= Limits.bytesPerAsyncCommit
         let named = transaction.identity.map { [$0.anchor] } ?? []
         self.parts =

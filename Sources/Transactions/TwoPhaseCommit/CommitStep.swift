@@ -26,12 +26,12 @@ package enum CommitStep: Hashable, Sendable {
     case finish(LockID, Verdict, outcome: Bytes)
     /// Commits a part at this version like `finish`, but no client waits for that. An earlier
     /// program reads it as a `finish`.
-    case finishLater(LockID, Timestamp)
+    case finishLater(LockID, Timestamp, outcome: Bytes = [])
 
     /// What the step does once it is carried out.
     package var atOnce: CommitStep {
-        guard case .finishLater(let id, let version) = self else { return self }
-        return .finish(id, .committed(version), outcome: [])
+        guard case .finishLater(let id, let version, let outcome) = self else { return self }
+        return .finish(id, .committed(version), outcome: outcome)
     }
 
     /// The lock that the step concerns; nil for a timestamp.
@@ -40,7 +40,7 @@ package enum CommitStep: Hashable, Sendable {
         case .timestamp, .commitTimestamp, .grant: nil
         case .prewrite(let prewrite): prewrite.id
         case .heartbeat(let id), .status(let id), .check(let id), .finish(let id, _, _): id
-        case .finishLater(let id, _): id
+        case .finishLater(let id, _, _): id
         }
     }
 
@@ -98,7 +98,9 @@ package enum StepOutcome: Hashable, Sendable {
     /// The transaction has no verdict yet, or its verdict may have been deleted.
     case undecided
     /// The part has no verdict, and a lock with these fields (`PartLock`).
-    case locked(minCommit: Timestamp?, secondaries: [Key])
+    indirect case locked(minCommit: Timestamp?, secondaries: [Key], results: Bytes = [])
+    /// The answer to `check` for a secondary part that has committed, and kept its results.
+    case committed(Timestamp, results: Bytes)
     /// The recorded verdict, which may differ from the requested one.
     case finished(Verdict)
 
@@ -107,7 +109,9 @@ package enum StepOutcome: Hashable, Sendable {
         switch self {
         case .prepared(let part): part.outcome.byteCount
         case .recorded(let outcome): outcome.byteCount
-        case .locked(_, let secondaries): secondaries.reduce(0) { $0 + $1.bytes.count }
+        case .locked(_, let secondaries, let results):
+            secondaries.reduce(results.count) { $0 + $1.bytes.count }
+        case .committed(_, let results): results.count
         case .timestamp, .granted, .blocked, .held, .undecided, .finished: 0
         }
     }
@@ -132,7 +136,7 @@ package struct PreparedPart: Hashable, Sendable {
     package init() {}
 
     /// Whether the part may commit at any later timestamp, whatever the other parts have found. A
-    /// resolver sees no results, so only such a part can take part in an async commit.
+    /// resolver judges no results, so only such a part can take part in an async commit.
     var isUnconditional: Bool {
         outcome.mismatch == nil && outcome.conflicts.isEmpty && outcome.failure == nil
             && excess == nil && validUntil == nil

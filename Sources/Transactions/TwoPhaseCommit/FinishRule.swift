@@ -14,6 +14,8 @@ package struct KeptIntents: Hashable, Sendable {
     let writes: PendingWrites
     /// See `PartLock.name`.
     let name: Key?
+    /// See `PartLock.results`.
+    var results: Bytes = []
 
     package var byteCount: Int { writes.storedBytes }
 }
@@ -32,6 +34,9 @@ package enum FinishRule {
             return isOld ? StepDecision(.undecided) : rollBackUnlocked(id)
         }
         let lock = try PartLock.stored(record)
+        guard !lacksOutcome(id, verdict, lock.results, outcome) else {
+            return StepDecision(.undecided)
+        }
         let done = try committedCount(of: lock, in: view, limits)
         let verdict = done == 0 ? verdict : .committed(try version(of: lock.written[0], in: view))
         var keys = lock.written[done...]
@@ -45,7 +50,7 @@ package enum FinishRule {
             decision.outcome = .undecided
             return decision
         }
-        unlock(id, verdict, name: lock.name, outcome, &decision.batch)
+        unlock(id, verdict, name: lock.name, lock.results, outcome, &decision.batch)
         return decision
     }
 
@@ -54,14 +59,24 @@ package enum FinishRule {
         _ id: LockID, _ verdict: Verdict, outcome: Bytes, from kept: KeptIntents,
         records: RegionRecords = .first
     ) -> StepDecision {
+        guard !lacksOutcome(id, verdict, kept.results, outcome) else {
+            return StepDecision(.undecided)
+        }
         var decision = StepDecision(.finished(verdict))
         decision.reserve(for: kept.writes)
         if case .committed(let version) = verdict {
             commit(kept.writes, at: version, records, &decision)
         }
         for key in kept.writes.order { decision.batch.delete(.raw, Intent.key(of: key)) }
-        unlock(id, verdict, name: kept.name, outcome, &decision.batch)
+        unlock(id, verdict, name: kept.name, kept.results, outcome, &decision.batch)
         return decision
+    }
+
+    /// A repetition of the request would take effect again after such a commit.
+    private static func lacksOutcome(
+        _ id: LockID, _ verdict: Verdict, _ results: Bytes, _ outcome: Bytes
+    ) -> Bool {
+        id.part == 0 && verdict != .rolledBack && !results.isEmpty && outcome.isEmpty
     }
 
     private static func commit(
@@ -74,13 +89,16 @@ package enum FinishRule {
     }
 
     private static func unlock(
-        _ id: LockID, _ verdict: Verdict, name: Key?, _ outcome: Bytes, _ batch: inout WriteBatch
+        _ id: LockID, _ verdict: Verdict, name: Key?, _ results: Bytes, _ outcome: Bytes,
+        _ batch: inout WriteBatch
     ) {
         if let name, let version = verdict.version, !outcome.isEmpty {
             batch.put(.raw, VersionedSpace.key(name.bytes, at: version), outcome)
         }
         batch.delete(.raw, id.lockKey)
-        batch.put(.raw, id.verdictKey, verdict.encoded)
+        // The primary may still be locked, and its resolver then needs the results of this part.
+        let kept = if id.part > 0, case .committed = verdict { results } else { Bytes() }
+        batch.put(.raw, id.verdictKey, verdict.encoded(with: kept))
     }
 
     /// The answer to `CommitStep.status` for a primary lock that is overdue or gone. History that
@@ -92,7 +110,7 @@ package enum FinishRule {
         limits: RuleLimits = RuleLimits()
     ) throws(StorageError) -> StepDecision {
         let found = try check(id, in: view, records: records)
-        guard case .locked(minCommit: nil, _) = found.outcome else { return found }
+        guard case .locked(minCommit: nil, _, _) = found.outcome else { return found }
         return try decide(id, .rolledBack, outcome: [], in: view, records: records, limits: limits)
     }
 
@@ -104,7 +122,15 @@ package enum FinishRule {
         _ id: LockID, in view: any EngineView, records: RegionRecords = .first
     ) throws(StorageError) -> StepDecision {
         guard case .found(let record) = try view.get(.raw, id.lockKey, tier: .disk) else {
-            if let recorded = try id.verdict(in: view) { return StepDecision(.finished(recorded)) }
+            if case .found(let record) = try view.get(.raw, id.verdictKey, tier: .disk) {
+                let (verdict, results) = (
+                    try Verdict.stored(record), try Verdict.results(in: record)
+                )
+                guard case .committed(let version) = verdict, !results.isEmpty else {
+                    return StepDecision(.finished(verdict))
+                }
+                return StepDecision(.committed(version, results: results))
+            }
             // The verdict of a commit outlives its locks, so a resolver with a lock can conclude
             // what a coordinator cannot. The safe point refuses the prewrite.
             if try isBelowSafePoint(id, in: view, records) {
@@ -113,7 +139,9 @@ package enum FinishRule {
             return rollBackUnlocked(id)
         }
         let lock = try PartLock.stored(record)
-        return StepDecision(.locked(minCommit: lock.minCommit, secondaries: lock.secondaries))
+        return StepDecision(
+            .locked(minCommit: lock.minCommit, secondaries: lock.secondaries, results: lock.results)
+        )
     }
 
     /// The prewrite may still arrive, and must find the verdict (docs/dev/bugs-of-other-systems.md

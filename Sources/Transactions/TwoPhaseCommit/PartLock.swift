@@ -58,10 +58,24 @@ extension Verdict {
         try self.init(kind: kind, version: Timestamp(rawValue: cursor.readUInt64()))
     }
 
-    package var encoded: Bytes {
+    /// What a committed secondary part has kept of `PartLock.results`.
+    static func results(in record: Bytes) throws(StorageError) -> Bytes {
+        do throws(DecodeError) {
+            var cursor = ByteCursor(try SystemSpace.content(of: record))
+            _ = (try cursor.readVarint(), try cursor.readUInt64())
+            return cursor.isAtEnd ? [] : try cursor.readPrefixed()
+        } catch {
+            throw .corrupt("the verdict of a transaction: \(error)")
+        }
+    }
+
+    package var encoded: Bytes { encoded(with: []) }
+
+    func encoded(with results: Bytes) -> Bytes {
         var bytes = Bytes()
         bytes.appendVarint(kind)
         bytes.appendUInt64(version?.rawValue ?? 0)
+        if !results.isEmpty { bytes.appendPrefixed(results) }
         return SystemSpace.record(bytes)
     }
 }
@@ -84,6 +98,8 @@ package struct PartLock: Hashable, Sendable {
     package var minCommit: Timestamp?
     /// The anchors of the parts from 1 on, in a primary lock with a `minCommit`.
     package var secondaries: [Key] = []
+    /// The encoded `PartResults`, in a lock with a `minCommit` whose request records its outcome.
+    package var results: Bytes = []
 
     package init(
         id: LockID, primary: LockID, footprint: Transaction.Footprint, name: Key? = nil
@@ -122,6 +138,7 @@ package struct PartLock: Hashable, Sendable {
         if let minCommit {
             bytes.appendUInt64(minCommit.rawValue)
             append(secondaries)
+            if !results.isEmpty { bytes.appendPrefixed(results) }
         }
         return SystemSpace.record(bytes)
     }
@@ -147,6 +164,7 @@ package struct PartLock: Hashable, Sendable {
         if !cursor.isAtEnd {
             minCommit = Timestamp(rawValue: try cursor.readUInt64())
             secondaries = try readKeys()
+            if !cursor.isAtEnd { results = try cursor.readPrefixed() }
         }
         try cursor.expectEnd()
     }

@@ -21,6 +21,9 @@ package struct Prewrite: Hashable, Sendable {
     package var isAsync = false
     /// The anchors of the parts from 1 on, in the primary part of an async commit.
     package var secondaries: [Key] = []
+    /// Set in an async commit that records its outcome: where the results of the part belong in
+    /// that outcome (`PartResults`). An open transaction records none.
+    package var positions: [UInt64]?
     /// The keys that all parts of an async commit may write, because any `minCommit` may become its
     /// version; nil from an earlier program. History without the other parts: (1) part A gets 10,
     /// (2) a watch reads A up to 12, (3) B gets 15, and both commit at 15, (4) it reads only B.
@@ -156,6 +159,8 @@ package struct StepDecision: Hashable, Sendable {
     package var commit: Commit?
     /// The keys that the request for its `minCommit` names.
     package var namedRanges: [KeyRange] = []
+    /// See `PartLock.results`.
+    package private(set) var results: Bytes = []
     /// What a small prewrite has written.
     @Rare package var intents: KeptIntents?
 
@@ -176,12 +181,24 @@ package struct StepDecision: Hashable, Sendable {
 
     package var needsMinCommit: Bool { pendingLock != nil }
 
+    /// - Parameter encoded: nil if they are too large. The lock then gets no `minCommit`, so that
+    ///   the coordinator can still refuse an outcome that does not fit its record.
+    package mutating func setResults(_ encoded: Bytes?) {
+        guard let encoded else {
+            if let lock = pendingLock.take() { batch.put(.raw, lock.id.lockKey, lock.encoded) }
+            return
+        }
+        results = encoded
+        reservedBytes += encoded.count
+        intents?.results = encoded
+    }
+
     /// Completes the prewrite of an async commit.
     package mutating func setMinCommit(_ version: Timestamp) {
         guard var lock = pendingLock.take(), case .prepared(var part) = outcome else {
             return invariant(false, "only a prewrite that needs a timestamp gets one")
         }
-        lock.minCommit = version
+        (lock.minCommit, lock.results, lock.commitBytes) = (version, results, reservedBytes)
         part.minCommit = version
         batch.put(.raw, lock.id.lockKey, lock.encoded)
         outcome = .prepared(part)

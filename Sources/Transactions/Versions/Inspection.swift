@@ -111,10 +111,15 @@ package struct InspectionReport: Hashable, Sendable {
         package var id: OpenID
         package var keyCount = 0
         package var firstKey: Key?
+        /// The mode in which it holds that key.
+        package var mode = LockMode.exclusive
         /// The number of requests that wait for its keys.
         package var waiterCount = 0
-        /// The key that it waits for, and the holder of that.
+        /// The key that it waits for, and a holder of that.
         package var blocker: KeyUse?
+        /// Who has begun it. The gateway of the request adds both.
+        package var token: String?
+        package var client: String?
 
         package init(_ id: OpenID) { self.id = id }
     }
@@ -147,7 +152,7 @@ package struct InspectionReport: Hashable, Sendable {
             var sum = first
             sum.keyCount += second.keyCount
             sum.waiterCount += second.waiterCount
-            sum.firstKey = first.firstKey ?? second.firstKey
+            if first.firstKey == nil { (sum.firstKey, sum.mode) = (second.firstKey, second.mode) }
             sum.blocker = first.blocker ?? second.blocker
             return sum
         }

@@ -21,7 +21,7 @@ struct PageBuilder: Sendable {
 
     init(_ scan: Transaction.Scan, byteLimit: Int = Limits.bytesPerPage) {
         self.scan = scan
-        self.byteLimit = byteLimit
+        self.byteLimit = min(byteLimit, scan.byteLimit ?? byteLimit)
         search = scan.delimiter.map { PatternSearch($0) }
         rest = scan.range.isEmpty ? nil : scan.range
     }

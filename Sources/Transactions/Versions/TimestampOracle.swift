@@ -49,6 +49,8 @@ package struct TimestampRequest: Hashable, Sendable {
     /// The keys that may be written at these timestamps (`RecentWrites`); nil from an earlier
     /// program.
     package var writes: [KeyRange]?
+    /// Whether no client waits for them, so that region 1 keeps no reserve for such requests.
+    package var isBackground = false
 
     package init(count: Int, holds: [VersionUse], writes: [KeyRange]? = nil) {
         self.count = count

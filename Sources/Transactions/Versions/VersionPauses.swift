@@ -52,6 +52,12 @@ package struct VersionPauses: Hashable, Sendable {
         return Timestamp(WallTime(milliseconds: end))
     }
 
+    /// The millisecond at which the last pause before this version ends, or 0. Two copies of a
+    /// cluster differ in it. The predecessor of the first version after a pause counts as after it.
+    package func era(of version: Timestamp) -> UInt64 {
+        bounds[..<(countOfBounds(upTo: version.successor) / 2 * 2)].last ?? 0
+    }
+
     /// The version for a time that a client has named. All versions of a pause have the same state,
     /// so there it is one that no cluster issues. History otherwise: (1) a cluster is a minute old,
     /// (2) a watch of the last five minutes is refused.

@@ -52,6 +52,14 @@ extension VersionReader {
     }
 
     private func divide(_ range: KeyRange, into count: Int) throws(StorageError) -> QueryResult? {
+        try StableTables.measure { () throws(StorageError) in
+            try view.tableBytes(of: VersionedSpace.range(range))
+        } estimate: { _ throws(StorageError) in
+            try bisect(range, into: count)
+        }
+    }
+
+    private func bisect(_ range: KeyRange, into count: Int) throws(StorageError) -> QueryResult? {
         var stored = VersionedSpace.range(range)
         let sizes = try SizeEstimate(of: stored, in: view, isWanted: isWanted)
         let total = try sizes.bytes(below: stored.end)

@@ -8,6 +8,7 @@ internal import Placement
 internal import Replication
 internal import RocksStorage
 internal import Runtime
+internal import Sealing
 internal import Settings
 internal import Terminal
 
@@ -37,7 +38,7 @@ extension RecoverCommand {
     func recoverByPlan(_ directory: DataDirectory) throws {
         let plan: RecoveryPlan
         do {
-            let survivors = try self.plan.map(readDescription)
+            let survivors = try self.plan.map { try readDescription($0, directory) }
             // A plan that has begun was allowed, and is recognised by its id.
             let hasBegun =
                 directory.interrupted != nil
@@ -47,7 +48,7 @@ extension RecoverCommand {
             throw CommandFailure(RecoveryPlanText.diagnosis(refusal, self), .usage)
         }
         let identity = directory.identity
-        let text = RecoveryPlanText(plan, identity, path: dataDir, json: json)
+        let text = RecoveryPlanText(plan, identity, self)
         guard identity.cluster != plan.cluster else {
             return printLine(text.done("it was done before"))
         }
@@ -83,10 +84,10 @@ extension RecoverCommand {
         return next.command(confirming: plan.survivors[0].cluster)
     }
 
-    private func readDescription(_ path: String) throws -> Survivor {
+    private func readDescription(_ path: String, _ directory: DataDirectory) throws -> Survivor {
         // The advice does not name the path, which may be that of another file.
         let advice = "martlet recover --data-dir DIR --describe > FILE   # then --plan FILE"
-        let content: Bytes
+        var content: Bytes
         switch readFile(path, limit: Self.descriptionBytesMax) {
         case .success(let bytes): content = bytes
         case .failure(let error):
@@ -95,6 +96,10 @@ extension RecoverCommand {
                 .usage)
         }
         do {
+            // The descriptions in the copy of an encrypted store are sealed.
+            if KeyRing.keyID(of: content) != nil {
+                content = try directory.unseal(content, from: path)
+            }
             let record = try AnswerObject(content).text(RecoveryPlanText.recordName) ?? ""
             return try Survivor(decoding: Base64.decode(Bytes(record.utf8)))
         } catch {
@@ -146,7 +151,7 @@ extension RecoverCommand {
             "the regions of this cluster are spread over its stores, so it is recovered from the "
                 + "descriptions of all remaining stores, even if that is only this one",
             describing(without: lost?.stores ?? [], into: file) + "   # on each remaining store\n"
-                + "    then: martlet recover --data-dir \(shellQuoted(dataDir)) --plan \(file)"
+                + "    then: martlet recover \(storeOptions) --plan \(file)"
                 + "   # with the files of all", .usage)
     }
 
@@ -161,13 +166,13 @@ extension RecoverCommand {
         let files = isPlan ? " --plan \(shellQuoted(directory.copyUnderWay))/*.json" : ""
         return Self.failure(
             "data_recovering", "\(dataDir): a recovery was interrupted",
-            "martlet recover --data-dir \(shellQuoted(dataDir))\(files) "
+            "martlet recover \(storeOptions)\(files) "
                 + "--confirm \(directory.identity.cluster)", .configuration)
     }
 
     func describing(without lost: [StoreID], into file: String = "FILE") -> String {
         let stores = lost.map(\.description).joined(separator: ",")
-        return "martlet recover --data-dir \(shellQuoted(dataDir))"
+        return "martlet recover \(storeOptions)"
             + (lost.isEmpty ? "" : " --lost \(stores)") + " --describe > \(file)"
     }
 

@@ -41,6 +41,8 @@ struct RecoverCommand: ParsableCommand {
     @Option(help: ArgumentHelp("The data directory.", valueName: "dir"), completion: .directory)
     var dataDir: String
 
+    @OptionGroup var key: EncryptionKeyOption
+
     @Option(
         help: ArgumentHelp("The stores that are lost for good, as in 2,3.", valueName: "ids"))
     var lost: StoreNumbers?
@@ -81,7 +83,8 @@ struct RecoverCommand: ParsableCommand {
                 try recoverByPlan(directory)
             }
         } catch let error as StorageError {
-            throw CommandFailure(try checks().startError(error), format: .text)
+            throw CommandFailure(
+                try StartChecks(stopped: dataDir, key).startError(error), format: .text)
         }
     }
 
@@ -152,7 +155,7 @@ struct RecoverCommand: ParsableCommand {
                 Diagnosis(
                     .error, "data_unfinished",
                     "\(dataDir): the installation of a snapshot was interrupted",
-                    advice: "martlet serve --data-dir \(shellQuoted(dataDir))"
+                    advice: "martlet serve \(storeOptions)"
                         + "   # completes it; then stop the node and repeat this command"),
                 .configuration)
         }
@@ -171,12 +174,15 @@ struct RecoverCommand: ParsableCommand {
             }
             return (recovery, RecoveryText(recovery, store.directory.identity))
         } catch let refusal as QuorumLoss.Refusal {
-            throw CommandFailure(RecoveryText.diagnosis(refusal, store, dataDir), .usage)
+            throw CommandFailure(RecoveryText.diagnosis(refusal, store, storeOptions), .usage)
         }
     }
 
+    /// The options with which a suggested command opens this store.
+    var storeOptions: String { "--data-dir \(shellQuoted(dataDir))" + key.words }
+
     func command(confirming cluster: String?) -> String {
-        "martlet recover --data-dir \(shellQuoted(dataDir))"
+        "martlet recover \(storeOptions)"
             + (lost.map { " --lost \($0)" } ?? "")
             + (plan.isEmpty ? "" : " --plan " + plan.map(shellQuoted).joined(separator: " "))
             + (acceptLoss ? " --accept-loss" : "") + (cluster.map { " --confirm \($0)" } ?? "")
@@ -186,50 +192,34 @@ struct RecoverCommand: ParsableCommand {
         printLine(
             json
                 ? RecoveryText.object(identity, how, dataDir).text
-                : RecoveryText.done(identity, how, dataDir))
+                : RecoveryText.done(identity, how, self))
     }
 
     // MARK: The directory
 
     private func open() throws -> DataDirectory {
         var generator = SystemRandomNumberGenerator()
+        let keys = try key.read(for: dataDir)
         do {
             let isThere = try resolvedPath(dataDir) != nil && DataDirectory.holdsStore(dataDir)
             // Opening a directory without a store would create one.
             if isThere, confirm != nil {
                 return try DataDirectory(
-                    path: dataDir, now: .current, using: &generator, recovering: true)
+                    path: dataDir, now: .current, using: &generator, masterKeys: keys,
+                    recovering: true)
             }
-            if isThere, let found = try DataDirectory(lookingAt: dataDir) { return found }
+            if isThere, let found = try DataDirectory(lookingAt: dataDir, masterKeys: keys) {
+                return found
+            }
         } catch {
             guard let error = error as? DataDirectoryError else { throw error }
-            throw try failure(error)
+            throw try StartChecks(stopped: dataDir, key).failure(error, doing: "recovered")
         }
         throw CommandFailure(
             Diagnosis(
                 .error, "no_data", "\(dataDir) holds no store",
                 advice: "martlet recover --data-dir DIR   # as martlet serve was given it"),
             .usage)
-    }
-
-    private func failure(_ error: DataDirectoryError) throws -> CommandFailure {
-        guard case .inUse(let path, let holder) = error else {
-            return CommandFailure(try checks().startError(error), format: .text)
-        }
-        let pid = holder.map { "\($0.pid)" }
-        return CommandFailure(
-            Diagnosis(
-                .error, "data_in_use",
-                "\(path) is open in \(pid.map { "pid \($0)" } ?? "another process"), and a store "
-                    + "is recovered while it is stopped",
-                advice: "kill -TERM \(pid ?? "PID")"), .tryAgain)
-    }
-
-    /// The start checks provide the messages for errors of the directory.
-    private func checks() throws -> StartChecks {
-        let layers = try LayeredSettings(
-            flags: [.dataDir: [dataDir]], environment: [:], file: nil)
-        return StartChecks(layers: layers, settings: try ServeSettings(layers))
     }
 }
 

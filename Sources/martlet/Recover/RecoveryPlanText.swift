@@ -18,13 +18,13 @@ struct RecoveryPlanText {
     /// The identity in the old cluster or in the new one.
     private let identity: StoreIdentity
     private let path: String
+    private let storeOptions: String
     private let json: Bool
 
-    init(_ recovery: RecoveryPlan, _ identity: StoreIdentity, path: String, json: Bool) {
+    init(_ recovery: RecoveryPlan, _ identity: StoreIdentity, _ command: RecoverCommand) {
         self.recovery = recovery
         self.identity = identity
-        self.path = path
-        self.json = json
+        (path, storeOptions, json) = (command.dataDir, command.storeOptions, command.json)
     }
 
     static func object(of survivor: Survivor, _ identity: StoreIdentity) -> JSONObject {
@@ -172,14 +172,14 @@ struct RecoveryPlanText {
             What was before is in \(RecoveryText.copy(next, path)); remove it when all is well.
 
             When the survivors (\(stores)) have all printed this id, start each:
-              martlet serve --data-dir \(shellQuoted(path))   # with its other flags as before
+              martlet serve \(storeOptions)   # with its other flags as before
             """
     }
 
     // MARK: Refusals
 
     static func diagnosis(_ refusal: RecoveryPlan.Refusal, _ command: RecoverCommand) -> Diagnosis {
-        let directory = "--data-dir \(shellQuoted(command.dataDir))"
+        let directory = command.storeOptions
         func refused(_ code: String, _ fact: String, _ advice: String) -> Diagnosis {
             Diagnosis(.error, code, fact, advice: advice)
         }

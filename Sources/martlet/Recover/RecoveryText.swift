@@ -1,5 +1,6 @@
 /// The output of `martlet recover`: the state of the store, the plan, and what may be lost.
 internal import Base
+internal import ClientCommands
 internal import Raft
 internal import Replication
 internal import RocksStorage
@@ -132,14 +133,16 @@ struct RecoveryText {
 
     // MARK: Afterwards
 
-    static func done(_ identity: StoreIdentity, _ how: String, _ path: String) -> String {
-        """
-        \(how): store \(identity.store) is cluster \(identity.cluster) from now on
-        What was before is in \(copy(identity, path)); remove it when all is well.
+    static func done(_ identity: StoreIdentity, _ how: String, _ command: RecoverCommand) -> String
+    {
+        let other = "--data-dir NEW" + command.key.words
+        return """
+            \(how): store \(identity.store) is cluster \(identity.cluster) from now on
+            What was before is in \(copy(identity, command.dataDir)); remove it when all is well.
 
-          martlet serve --data-dir \(shellQuoted(path))   # with its other flags as before
-          martlet serve --data-dir NEW --join URL   # for each other node; URL is this one
-        """
+              martlet serve \(command.storeOptions)   # with its other flags as before
+              martlet serve \(other) --join URL   # for each other node; URL is this one
+            """
     }
 
     static func object(_ identity: StoreIdentity, _ how: String, _ path: String) -> JSONObject {
@@ -174,12 +177,12 @@ struct RecoveryText {
     }
 
     static func diagnosis(
-        _ refusal: QuorumLoss.Refusal, _ store: StoppedStore, _ path: String
+        _ refusal: QuorumLoss.Refusal, _ store: StoppedStore, _ storeOptions: String
     ) -> Diagnosis {
         let own = store.replica.store
         let others = store.membership.everyone.filter { $0 != store.replica }
         let again =
-            "martlet recover --data-dir \(shellQuoted(path)) --lost "
+            "martlet recover \(storeOptions) --lost "
             + others.map { "\($0.store)" }.joined(separator: ",")
         func refused(_ code: String, _ fact: String, _ advice: String) -> Diagnosis {
             Diagnosis(.error, code, fact, advice: advice)
@@ -207,7 +210,7 @@ struct RecoveryText {
             return refused(
                 "majority_left",
                 "stores \(list(voters)) are enough to go on without the others, and lose nothing",
-                "martlet serve --data-dir \(shellQuoted(path))   # with its other flags, and so "
+                "martlet serve \(storeOptions)   # with its other flags, and so "
                     + "the others of these; then martlet stores --remove ID")
         case .isLearner(let voters):
             return refused(
@@ -217,7 +220,7 @@ struct RecoveryText {
         case .isAlone:
             return refused(
                 "is_alone", "store \(own) is the only one of its cluster; it needs no recovery",
-                "martlet serve --data-dir \(shellQuoted(path))")
+                "martlet serve \(storeOptions)")
         }
     }
 }

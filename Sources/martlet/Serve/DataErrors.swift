@@ -97,7 +97,11 @@ extension StartChecks {
                 command: anotherNode())
         case .corrupt(let path, let detail):
             return corrupt(path, detail)
-        case .recovering(let path): return .dataRecovering(path: path)
+        case .recovering(let path):
+            return .dataRecovering(
+                path: path, options: EncryptionKeyOption.words(for: settings.encryptionKeyFile))
+        case .keyMismatch(let path, let mismatch):
+            return StartError(mismatch, in: path, keyFile: settings.encryptionKeyFile)
         case .belongsToOther(let path, _)
         where access(DataDirectory.ownerMark(in: path), F_OK) == 0:
             return corrupt(path, "the file \(DataDirectory.identityName) is missing")

@@ -25,27 +25,28 @@ struct DoctorCommand: ParsableCommand {
     @Flag(help: "Print the result as JSON.") var json = false
 
     func run() throws {
-        var findings: [Finding] = []
+        var findings: [Checkup] = []
         do throws(SettingsError) {
             let layers = try serve.layers()
             let settings = try ServeSettings(layers)
             let stated = layers.stated.values.filter { $0.origin != .default }.count
             let count = SettingName.allCases.count
-            findings.append(Finding("settings", .fine("\(stated) of \(count) stated, all valid")))
+            findings.append(Checkup("settings", .fine("\(stated) of \(count) stated, all valid")))
             for warning in layers.warnings {
-                findings.append(Finding("settings", .warning(warning)))
+                findings.append(Checkup("settings", .warning(warning)))
             }
             let checks = StartChecks(layers: layers, settings: settings)
             for subject in StartChecks.Subject.allCases {
-                findings.append(Finding(subject.rawValue, checks.verdict(on: subject)))
+                findings.append(Checkup(subject.rawValue, checks.verdict(on: subject)))
             }
+            if let traces = settings.traces { findings.append(Checkup("traces", traces.verdict)) }
             if let last = findings.last(where: { $0.subject == "data" }), !last.isFailure,
                 let verdict = checks.store()
             {
-                findings.append(Finding("store", verdict))
+                findings.append(Checkup("store", verdict))
             }
         } catch {
-            findings.append(Finding("settings", .failed(.settings(error))))
+            findings.append(Checkup("settings", .failed(.settings(error))))
         }
         let isHealthy = !findings.contains(where: \.isFailure)
         if json {
@@ -67,7 +68,8 @@ extension StartChecks {
     fileprivate func store() -> Assessment? {
         let path = settings.dataDirectory
         do {
-            guard resolvedPath(path) != nil, let directory = try DataDirectory(lookingAt: path)
+            guard resolvedPath(path) != nil,
+                let directory = try DataDirectory(lookingAt: path, masterKeys: masterKeys())
             else { return nil }
             if let reason = try directory.readRemoval() {
                 let advice = emptyRestart(leaving: "removed").command
@@ -88,7 +90,7 @@ extension StartChecks {
     }
 }
 
-private struct Finding {
+private struct Checkup {
     let subject: String
     let state: String
     let fact: String

@@ -19,9 +19,12 @@ extension JoinRequest {
     /// A member shows the peer secret. Its token file serves for earlier programs, if it is there.
     func memberOptions() throws(StartError) -> ClientOptions {
         var options = try clientOptions()
-        let secret = settings.dataDirectory + "/" + DataDirectory.peerSecretName
+        func peerSecret() throws -> String {
+            try DataDirectory.peerSecret(
+                in: settings.dataDirectory, masterKeys: checks.masterKeys())
+        }
         // A member has to start without them too. It then uses the addresses that it has stored.
-        options.authorization = (try? authorization()) ?? (try? authorization(from: secret))
+        options.authorization = (try? authorization()) ?? (try? "Bearer " + peerSecret())
         return options
     }
 

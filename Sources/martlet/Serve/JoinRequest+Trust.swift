@@ -4,7 +4,6 @@ internal import Base
 internal import ClientCommands
 internal import ClientCore
 internal import HTTP
-internal import RocksStorage
 internal import Settings
 
 extension JoinRequest {
@@ -50,8 +49,8 @@ extension JoinRequest {
     }
 
     /// The value of `Authorization`; nil without `--token-file`.
-    func authorization(from file: String? = nil) throws(StartError) -> String? {
-        guard let path = file ?? settings.tokenFile else { return nil }
+    func authorization() throws(StartError) -> String? {
+        guard let path = settings.tokenFile else { return nil }
         let reason: String
         switch readFile(path, limit: 4 * Limits.secretBytes) {
         case .failure(let error): reason = "the token file \(path) cannot be read: \(error.reason)"
@@ -68,18 +67,5 @@ extension JoinRequest {
     var tokenAdvice: String {
         checks.layers.command(changing: .tokenFile, to: ["admin.token"])
             + "   # a file with the secret of a token of the role admin"
-    }
-
-    /// The secret reaches the disk before the identity, so the store never starts without it.
-    func keepPeerSecret(of joined: Joined) throws(StartError) -> Joined {
-        guard let secret = joined.peerSecret else { return joined }
-        do throws(DataDirectoryError) {
-            try DataDirectory.keep(peerSecret: secret, in: settings.dataDirectory)
-        } catch {
-            throw checks.startError(error)
-        }
-        var joined = joined
-        joined.identity?.hasServices = true
-        return joined
     }
 }

@@ -72,7 +72,7 @@ struct JoinRequest {
             while let url = open.popLast() {
                 guard asked.insert(url).inserted else { continue }
                 switch await ask(url, body, options) {
-                case .joined(let joined): return try keepPeerSecret(of: joined)
+                case .joined(let joined): return joined
                 case .leads(let leaders):
                     open += leaders
                     mayHelpToWait = true

@@ -48,19 +48,21 @@ struct NodeStart {
             case .failed(let error): throw error
             }
         }
+        let collector = try settings.traces?.makeCollector()
         // Warnings are printed only after all checks have passed, so that an error stands alone.
         if shouldWarn {
             for warning in warnings { report(warning, format: format) }
         }
         let log = makeLog()
-        let logger = Logger(label: "martlet") { _ in log }
+        var nodeSettings = nodeSettings(log)
+        nodeSettings.collector = collector
+        let logger = makeLogger(log, for: &nodeSettings)
         let certificate = try checks.certificateIdentity()
         let failpoints = makeFailpoints(logger)
         let request = JoinRequest(settings, checks, failpoints, logger)
         let joined = try await request.run(isStopWanted: isStopWanted)
-        let (directory, bytesFound) = try openDirectory(failpoints, joined?.identity)
+        let (directory, bytesFound) = try openDirectory(failpoints, joined)
         if shouldWarn { try warnOfRemoval(directory) }
-        var nodeSettings = nodeSettings(log)
         nodeSettings.peers = peers.merging(joined?.peers ?? [:]) { $1 }
         nodeSettings.labels = settings.labels
         nodeSettings.capacityBytes = settings.capacityBytes.map { UInt64($0) }
@@ -99,6 +101,12 @@ struct NodeStart {
         return StandardErrorLog(form, level: level)
     }
 
+    private func makeLogger(_ log: StandardErrorLog, for node: inout NodeSettings) -> Logger {
+        node.log = LogControl(level: log.logLevel, slowMilliseconds: settings.slowMilliseconds)
+        let handler = NodeLog(log, control: node.log, history: node.history)
+        return Logger(label: "martlet") { _ in handler }
+    }
+
     private func makeFailpoints(_ logger: Logger) -> FailpointRegistry {
         let shown = FailpointSetting.text(settings.failpoints)
         if !shown.isEmpty || settings.enableFailpoints {
@@ -123,16 +131,25 @@ struct NodeStart {
     }
 
     private func openDirectory(
-        _ failpoints: FailpointRegistry, _ joining: StoreIdentity?
+        _ failpoints: FailpointRegistry, _ joined: JoinRequest.Joined?
     ) throws(StartError) -> (DataDirectory, bytesFound: UInt64?) {
         var generator = SystemRandomNumberGenerator()
+        let keys = try checks.masterKeys()
         let directory: DataDirectory
         do throws(DataDirectoryError) {
             directory = try DataDirectory(
                 path: settings.dataDirectory, now: .current, using: &generator,
-                joining: joining, failpoints: failpoints)
+                joining: joined?.identity, peerSecret: joined?.peerSecret, masterKeys: keys,
+                failpoints: failpoints)
         } catch {
             throw checks.startError(error)
+        }
+        for error in keys.map({ directory.resealCopies(with: $0, now: .current) }) ?? [] {
+            let fact = "a copy from a recovery may need an earlier key: "
+            report(
+                Diagnosis(
+                    .warning, "copy_not_rotated", fact + checks.startError(error).fact,
+                    advice: "keep that key and start again, or delete the copy"), format: format)
         }
         guard directory.identity.hasDatabase else { return (directory, nil) }
         do throws(StorageError) {

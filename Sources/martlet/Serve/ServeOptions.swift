@@ -16,6 +16,12 @@ struct ServeOptions: ParsableArguments {
     var dataDir: String?
 
     @Option(
+        help: ArgumentHelp(
+            "Encrypt the data with the first key in this file, which has 64 hexadecimal digits "
+                + "per line. [no encryption]", valueName: "file"), completion: .file())
+    var encryptionKeyFile: String?
+
+    @Option(
         parsing: .singleValue,
         help: ArgumentHelp(
             "The address and port at which the node answers. Repeat the option for several. "
@@ -132,6 +138,34 @@ struct ServeOptions: ParsableArguments {
         completion: .list(LogThreshold.allCases.map(\.rawValue)))
     var logLevel: String?
 
+    @Option(help: ArgumentHelp("Longer requests go to the slow log. [300ms]", valueName: "time"))
+    var slowRequest: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Send OpenTelemetry traces to this collector, as in http://127.0.0.1:4318. [none]",
+            valueName: "url"))
+    var otlpEndpoint: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Header fields for the collector, one `Name: value` per line.", valueName: "file"),
+        completion: .file())
+    var otlpHeaderFile: String?
+
+    @Option(
+        name: .customLong("otlp-ca"),
+        help: ArgumentHelp(
+            "The authorities that sign the collector's certificate, in PEM form.",
+            valueName: "file"), completion: .file())
+    var otlpCA: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The share of the requests without a traceparent that is traced, up to 1. [0]",
+            valueName: "ratio"))
+    var traceRatio: String?
+
     @Option(
         help: ArgumentHelp(
             "For tests: faults that occur from the start, as in log.sync=1*sleep(100).",
@@ -148,6 +182,7 @@ struct ServeOptions: ParsableArguments {
         for name in SettingName.allCases {
             switch name {
             case .dataDir: flags[name] = dataDir.map { [$0] }
+            case .encryptionKeyFile: flags[name] = encryptionKeyFile.map { [$0] }
             case .listen: flags[name] = listen.isEmpty ? nil : listen
             case .cores: flags[name] = cores.map { [$0] }
             case .cacheSize: flags[name] = cacheSize.map { [$0] }
@@ -166,6 +201,11 @@ struct ServeOptions: ParsableArguments {
             case .advertise: flags[name] = advertise.map { [$0] }
             case .logFormat: flags[name] = logFormat.map { [$0] }
             case .logLevel: flags[name] = logLevel.map { [$0] }
+            case .slowRequest: flags[name] = slowRequest.map { [$0] }
+            case .otlpEndpoint: flags[name] = otlpEndpoint.map { [$0] }
+            case .otlpHeaderFile: flags[name] = otlpHeaderFile.map { [$0] }
+            case .otlpCA: flags[name] = otlpCA.map { [$0] }
+            case .traceRatio: flags[name] = traceRatio.map { [$0] }
             case .failpoints: flags[name] = failpoints.map { [$0] }
             case .enableFailpoints: flags[name] = enableFailpoints ? ["true"] : nil
             }

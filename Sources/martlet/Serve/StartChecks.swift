@@ -26,6 +26,7 @@ struct StartChecks {
 
     let layers: LayeredSettings
     let settings: ServeSettings
+    let knownKeys = KnownKeys()
 
     /// A certificate that ends within two weeks should have been renewed by now.
     static let renewalSeconds: UInt64 = 14 * 86_400
@@ -123,6 +124,7 @@ struct StartChecks {
 
     private func data() throws(StartError) -> Assessment {
         let path = settings.dataDirectory
+        let keys = try masterKeys()
         var status = stat()
         guard stat(path, &status) == 0 else {
             guard errno == ENOENT else { throw unwritable(SystemError.last.reason) }
@@ -143,7 +145,9 @@ struct StartChecks {
             switch try DataDirectory.inspect(path) {
             case .empty: return .fine("\(shown) is empty")
             case .store(let identity):
-                return .fine("\(shown) is of cluster \"\(identity.clusterName)\"")
+                try DataDirectory.check(keys, for: identity, in: path)
+                let state = keys == nil ? "" : ", and encrypted"
+                return .fine("\(shown) is of cluster \"\(identity.clusterName)\"\(state)")
             }
         } catch {
             throw startError(error)

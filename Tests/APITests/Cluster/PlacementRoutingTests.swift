@@ -69,6 +69,7 @@ import Testing
         ("/v1/settings", #"{"merge_after_seconds":0}"#, "/merge_after_seconds"),
         ("/v1/settings", #"{"move_bytes_per_second":0}"#, "/move_bytes_per_second"),
         ("/v1/settings", #"{"balance":"no"}"#, "/balance"),
+        ("/v1/settings", #"{"leader_zone":"a b"}"#, "/leader_zone"),
     ])
     func mistakes(target: String, body: String, pointer: String) {
         let request = Self.request(target.hasSuffix("move") ? .post : .patch, target, body)
@@ -84,7 +85,8 @@ import Testing
             String(decoding: response.body, as: UTF8.self)
                 == #"{"history_seconds":60,"replica_count":3,"spread_by":["rack"],"#
                 + #""replace_after_seconds":600,"merge_after_seconds":600,"#
-                + #""move_bytes_per_second":134217728,"balance":false}"#
+                + #""move_bytes_per_second":134217728,"balance":false,"leader_zone":"","#
+                + #""async_outcomes":false}"#
                 + "\n")
     }
 

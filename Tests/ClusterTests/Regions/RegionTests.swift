@@ -37,7 +37,7 @@ import Testing
             }
             try await nodes.awaitRegions(2)
             for node in ThreeNodes.all {
-                #expect(try identity(nodes, node).contains("format: 3\n"))
+                #expect(try identity(nodes, node).contains(/(format|regions): 3\n/))
             }
             #expect(try nodes.command("transfer-leader 3 --region 2", at: 2).contains("leader\t3"))
             #expect(try await nodes.stores(3).filter { $0.role == "leader" }.map(\.store) == ["1"])
@@ -136,7 +136,7 @@ import Testing
             let cluster = try #require(plan.firstMatch(of: /--confirm ([0-9a-f]+)/)?.1)
             #expect(
                 try run("recover", "--lost", "1,3", "--confirm", String(cluster)).hasPrefix("done"))
-            #expect(try identity(nodes, 2).contains("format: 3\n"))
+            #expect(try identity(nodes, 2).contains(/(format|regions): 3\n/))
             try nodes.start(2)
             try await nodes.split(at: "c")
             try await write(keys.map { $0 + "2" }, nodes, at: 2)

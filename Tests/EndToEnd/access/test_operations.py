@@ -133,7 +133,9 @@ def test_no_secret_is_in_a_response_a_log_or_a_file(tokens):
     audit = [line for line in log.splitlines() if '"event":"audit"' in line]
     assert any('"audited"' in line for line in audit) and "planted-key" not in "".join(audit)
     metrics = tokens.admin.send("GET /metrics").text
-    assert "audited" not in metrics and "planted-key" not in metrics
+    named = {line.split("{")[0] for line in metrics.splitlines() if "audited" in line}
+    assert named == {"martlet_token_requests_total", "martlet_token_work_total"}
+    assert "planted-key" not in metrics
     seen = "\n".join([*texts, log, metrics])
     digests = [hashlib.sha256(secret.encode()).hexdigest() for secret in secrets]
     assert [word for word in (*secrets, *digests, peer_secret) if word[4:] in seen] == []

@@ -1,6 +1,8 @@
-"""The fixtures: clusters with small regions, and lone nodes."""
+"""The fixtures: clusters with small regions, lone nodes, and places for archives."""
 
 import pytest
+from archives import Archive
+from s3_servers import ScriptedS3
 from sizes import OPTIONS, REGION_SIZE
 
 
@@ -14,3 +16,15 @@ def new_cluster(new_cluster):
 @pytest.fixture
 def new_node(new_cluster):
     return lambda *options: new_cluster(1, *options)[0]
+
+
+@pytest.fixture
+def archive(programs, tmp_path):
+    return Archive(programs, tmp_path / "archive")
+
+
+@pytest.fixture
+def s3(programs):
+    with ScriptedS3(programs) as server:
+        yield server
+        server.shutdown()

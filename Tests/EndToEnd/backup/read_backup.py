@@ -1,4 +1,4 @@
-"""Reads a backup of format 1 without Martlet, as docs/backup-format.md describes it."""
+"""Reads a backup of format 1 without Martlet, as docs/reference/backup-format.md describes it."""
 
 import base64
 import json

@@ -27,16 +27,22 @@ CONNECTIONS = (22, 21, 21)
 TITLES = {
     "get": "GET",
     "put": "PUT",
+    "keyed put": "PUT with `Idempotency-Key`",
     "within": "transaction with two keys",
     "across": "transaction across two regions",
+    "keyed across": "transaction across two regions with `Idempotency-Key`",
     "latency": "transaction of one client, ms",
+    "keyed latency": "transaction of one client with `Idempotency-Key`, ms",
 }
+# The requests as the client libraries send them, and their plain forms, which etcd gets.
+KEYED = {"keyed put": "put", "keyed across": "across", "keyed latency": "latency"}
 # The measurements that take turns. Only with regions does it matter how far apart two keys are.
 GROUPS = {
     "get": [("get", ONE), ("get", ETCD)],
-    "put": [("put", ONE), ("put", MANY), ("put", ETCD)],
-    "txn": [("within", ONE), ("within", MANY), ("across", MANY), ("within", ETCD)],
-    "latency": [("latency", ONE), ("latency", MANY), ("latency", ETCD)],
+    "put": [("put", ONE), ("keyed put", ONE), ("put", MANY), ("put", ETCD)],
+    "txn": [("within", ONE), ("within", MANY), ("across", MANY), ("keyed across", MANY),
+            ("within", ETCD)],
+    "latency": [("latency", ONE), ("latency", MANY), ("keyed latency", MANY), ("latency", ETCD)],
 }
 METRICS = {
     "log entries": "martlet_raft_proposal_writes_count",
@@ -136,14 +142,16 @@ def start(stack, name):
 def report(figures, caption):
     def row(kind, what):
         one, many = figures.get((kind, ONE)), figures.get((kind, MANY))
-        etcd = figures.get(("within" if kind == "across" else kind, ETCD))
+        plain = KEYED.get(kind, kind)
+        etcd = figures.get(("within" if plain == "across" else plain, ETCD))
         return [TITLES[kind], *(results.median(each, what) for each in (one, many, etcd)),
                 results.ratio(one, etcd, what), results.ratio(many, etcd, what)]
 
     titles = [ONE, MANY, ETCD, f"{ONE} ÷ etcd", f"{MANY} ÷ etcd"]
-    rates = [row(kind, "rate") for kind in TITLES if kind != "latency"]
+    rates = [row(kind, "rate") for kind in TITLES if "latency" not in kind]
+    times = [row(kind, "p50") for kind in TITLES if "latency" in kind]
     results.save("across-rates", ["requests/s", *titles], rates, caption)
-    results.save("across-latency", ["median latency", *titles], [row("latency", "p50")])
+    results.save("across-latency", ["median latency", *titles], times)
     results.save("across-counts", ["per request", "cluster", *COUNTS, BUSIEST], [
         [kind, name, *(results.median(each, count) or None for count in [*COUNTS, BUSIEST])]
         for (kind, name), each in figures.items()])
@@ -159,7 +167,8 @@ def run():
         def prepare(kind, nodes):
             # The script is written once, so that the generators of a round start together.
             folder = stack.enter_context(tempfile.TemporaryDirectory())
-            return nodes, load.write_script(folder, request_for(kind, nodes)), kind
+            plain, script = (KEYED[kind], load.NEW_KEYS) if kind in KEYED else (kind, "")
+            return nodes, load.write_script(folder, request_for(plain, nodes), script), plain
 
         for title, group in groups.items():
             subjects = {

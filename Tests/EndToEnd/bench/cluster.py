@@ -47,14 +47,15 @@ class EtcdCluster(peers.Etcd):
 
     def start(self):
         self.ports = ports = {node: self.port + node * 2 for node in NODES}
-        members = ",".join(f"m{n}=http://127.0.0.1:{p + 1}" for n, p in ports.items())
+        urls = {node: self.advertised(port + 1) for node, port in ports.items()}
+        members = ",".join(f"m{node}={url}" for node, url in urls.items())
         for node, port in ports.items():
             client, peer = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{port + 1}"
             self.spawn(
                 "etcd", "--name", f"m{node}", "--data-dir",
                 os.path.join(self.folder, f"m{node}"), "--logger=zap",
                 "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", urls[node],
                 "--initial-cluster", members)
         for port in ports.values():
             self.wait_for(port)
@@ -63,6 +64,9 @@ class EtcdCluster(peers.Etcd):
         self.wait_for_leader()
         self.port, follower = self.roles(ports)
         self.follower = View(self, follower)
+
+    def advertised(self, port):
+        return f"http://127.0.0.1:{port}"
 
     def roles(self, ports):
         said = {}

@@ -2,28 +2,17 @@
 #
 #   make bench bench-docs PARTS=idempotency TABLES=idempotency
 #
-# Only a transaction without the header can use async commit. The last row shows that each column
-# has measured its path.
+# The last row shows how many transactions of each column have used async commit.
 import contextlib
 import tempfile
 
 import across
 import load
 import results
+from load import NEW_KEYS
 
 WITHOUT, WITH = "without `Idempotency-Key`", "with `Idempotency-Key`"
 ASYNC = "martlet_txn_async_commits_total"
-# Each request needs a key of its own, or it would only get a recorded response. Like a UUID, the
-# key begins with random digits.
-NEW_KEYS = r"""
-local plain, count = request, 0
-local run = io.open("/proc/sys/kernel/random/uuid"):read(18)
-request = function()
-  count = count + 1
-  local key = string.format("%08x-%s-%08x", math.random(2147483647), run, count)
-  return (plain():gsub("\r\n", "\r\nIdempotency-Key: " .. key .. "\r\n", 1))
-end
-"""
 
 
 def measure(nodes, lua, kind):

@@ -31,6 +31,17 @@ done = function(summary, latency, all)
     latency:percentile(50), latency:percentile(99)))
 end
 """
+# Each request needs an Idempotency-Key of its own, or it would only get a recorded response.
+# Like a UUID, the key begins with random digits.
+NEW_KEYS = r"""
+local plain, count = request, 0
+local run = io.open("/proc/sys/kernel/random/uuid"):read(18)
+request = function()
+  count = count + 1
+  local key = string.format("%08x-%s-%08x", math.random(2147483647), run, count)
+  return (plain():gsub("\r\n", "\r\nIdempotency-Key: " .. key .. "\r\n", 1))
+end
+"""
 
 
 def check(done, errors, what, output):

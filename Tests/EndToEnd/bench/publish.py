@@ -11,54 +11,86 @@ from pathlib import Path
 
 import chart
 import results
-from across import MANY, ONE, TITLES
+from across import KEYED, MANY, ONE, TITLES
 from bench import ETCD, KV, RAW, WEBDIS
 from peers import ROOT
 
 BLOCK = re.compile(r"(<!-- bench (\S+) -->\n).*?(<!-- end -->)", re.S)
-COLUMNS = [KV, RAW, ETCD, WEBDIS]
-HEADLINES = [
+NO_FIGURES = "This run has no figures here."
+COLUMNS = ["Martlet", ETCD, WEBDIS, "MongoDB"]
+CHARTED = [
     "one node: GET", "one node: PUT", "three nodes: PUT", f"three nodes: {TITLES['within']}",
     f"{MANY}: {TITLES['across']}"]
+BEYOND_CACHE = "one node, more data than cache"
+MIXES = {"A": "50 % updates", "B": "5 % updates", "C": "only reads", "E": "short scans"}
+HEADLINES = [
+    *CHARTED,
+    *(f"{place}: {TITLES[kind]}" for place in ("three nodes", MANY) for kind in KEYED),
+    f"three nodes: {TITLES['latency']}",
+    f"{BEYOND_CACHE}: {MIXES['A']}", f"{BEYOND_CACHE}: {MIXES['C']}",
+    f"{BEYOND_CACHE}: p99 with {MIXES['A']}, ms"]
 
 
 def comparisons(tables):
-    """Yields each comparison with etcd: its title, and its figures in the order of `COLUMNS`."""
+    """Yields each comparison with a peer: its title, and its figures in the order of `COLUMNS`."""
     def rows(name):
         table = tables.get(name, {"rows": []})
         return [(row[0], dict(zip(table["titles"], row, strict=True))) for row in table["rows"]]
 
     for title, row in rows("node"):
-        yield f"one node: {title}", [row[column] for column in COLUMNS]
+        yield f"one node: {title}", [row[KV], row[ETCD], row[WEBDIS], None]
     for title, row in rows("latency"):
-        yield f"one node: {title}", [None, row[RAW], row[ETCD], None]
-    for title, row in rows("across-rates") + rows("across-latency"):
-        for place, column in (("three nodes", ONE), (MANY, MANY)):
-            yield f"{place}: {title}", [row[column], None, row[ETCD], None]
+        yield f"one node, raw keys: {title}", [row[RAW], row[ETCD], None, None]
+    for title, row in rows("ycsb"):
+        mix, _, figure = title.partition(": ")
+        if form := {"operations/s": "{}", "p99, ms": "p99 with {}, ms"}.get(figure):
+            _, own, mongodb, _ = row.values()
+            yield f"{BEYOND_CACHE}: {form.format(MIXES[mix])}", [own, None, None, mongodb]
+    for place, column in (("three nodes", ONE), (MANY, MANY)):
+        for title, row in rows("across-rates") + rows("across-latency"):
+            yield f"{place}: {title}", [row[column], row[ETCD], None, None]
     for title, row in rows("locks") + rows("watches") + rows("backup"):
-        yield title, [row["Martlet"], None, row[ETCD], None]
+        yield title, [row["Martlet"], row[ETCD], None, None]
+
+
+def is_duration(title):
+    """The title of a duration ends with its unit. All other figures are rates."""
+    return title.endswith(", ms")
 
 
 def is_peer_faster(title, figures):
-    """The title of a duration ends with its unit. All other figures are rates."""
-    pairs = [(own, other) for own in figures[:2] for other in figures[2:] if own and other]
-    return any(other < own if title.endswith(", ms") else other > own for own, other in pairs)
+    own, *others = figures
+    return any(other < own if is_duration(title) else other > own for other in others if other)
 
 
 def summary(tables):
     """The rows of the README: the headlines, and each row in which a peer is faster."""
     return {title: figures for title, figures in comparisons(tables)
-            if title in HEADLINES or is_peer_faster(title, figures)}
+            if figures[0] and (title in HEADLINES or is_peer_faster(title, figures))}
 
 
-def write_chart(rates):
-    names = ["Martlet, /v1/kv", "Martlet, /v1/raw", ETCD, WEBDIS]
+def summary_tables(rows):
+    """Rates and durations have a table each, without the peers that have no figure in it."""
+    def table(heading, has_durations):
+        lines = [[title.removesuffix(", ms"), *figures]
+                 for title, figures in rows.items() if is_duration(title) == has_durations]
+        if not lines:
+            return NO_FIGURES
+        columns = [each for each in zip([heading, *COLUMNS], *lines, strict=True) if any(each[1:])]
+        titles, *lines = zip(*columns, strict=True)
+        return results.markdown(titles, lines)
+
+    return {"summary-rates": table("per second; higher is better", False),
+            "summary-latencies": table("milliseconds; lower is better", True)}
+
+
+def write_chart(rows):
     groups = {
-        title: [(name, rate, name.startswith("Martlet"))
-                for name, rate in zip(names, line, strict=True) if rate]
-        for title, line in rates.items() if title in HEADLINES}
+        title: [(name, rate, name == "Martlet")
+                for name, rate in zip(COLUMNS, line, strict=True) if rate]
+        for title, line in rows.items() if title in CHARTED}
     picture = chart.draw("Requests per second over HTTP/1.1 with 64 connections", groups)
-    Path(ROOT, "docs/performance.svg").write_text(picture)
+    Path(ROOT, "docs/reference/performance.svg").write_text(picture)
 
 
 def main():
@@ -68,9 +100,8 @@ def main():
         sys.exit("There are no results for these ROUNDS, SECONDS and ROWS. Run make bench first.")
     texts = {"method": tables.pop("method")}
     texts |= {name: results.markdown(**table) for name, table in tables.items()}
-    rates = summary(tables)
-    texts["summary"] = results.markdown(
-        ["per second, or ms", *COLUMNS], [[title, *line] for title, line in rates.items()])
+    rows = summary(tables)
+    texts |= summary_tables(rows)
     chosen = os.environ.get("TABLES", "").split()
     if missing := set(chosen) - set(tables):
         sys.exit(f"The run has no table {', '.join(missing)}. Choose from {', '.join(tables)}.")
@@ -82,11 +113,11 @@ def main():
             return match[0]
         if match[2] not in texts:
             print(f"The run has no table {match[2]}.", file=sys.stderr)
-        return f"{match[1]}\n{texts.get(match[2], 'This run has no figures here.')}\n\n{match[3]}"
+        return f"{match[1]}\n{texts.get(match[2], NO_FIGURES)}\n\n{match[3]}"
 
     if not chosen:
-        write_chart(rates)
-    for name in ("README.md", "docs/performance.md"):
+        write_chart(rows)
+    for name in ("README.md", "docs/reference/performance.md"):
         page = Path(ROOT, name)
         page.write_text(BLOCK.sub(block, page.read_text()))
     print(f"Wrote {', '.join(chosen) or 'all tables and the chart'} into the manual.")

@@ -59,6 +59,8 @@ def markdown(titles, rows, caption=""):
     def line(cells):
         return "| " + " | ".join(cells) + " |"
 
+    # A reader would otherwise expect the ratio of the two medians beside it.
+    titles = ["median ratio per round" if title == "ratio" else title for title in titles]
     is_text = [any(isinstance(row[n], str) for row in rows) for n in range(len(titles))]
     rule = "|" + "".join("---|" if text else "---:|" for text in is_text)
     lines = [caption, "", line(titles), rule, *(line(map(cell, row)) for row in rows)]

@@ -2,7 +2,7 @@
 #
 #   make bench                      all parts; forgets the results of the previous run
 #   make bench PARTS="tls across"   repeats some parts, and keeps the results of the others
-#   make bench-docs                 writes the results into docs/performance.md and README.md
+#   make bench-docs                 writes the results into the manual and README.md
 #
 # ROUNDS and SECONDS set the length of each measurement. ROWS sets the size of the data that is
 # resumed, backed up, queried and copied, and that of YCSB. BENCH_PORT is the first of 200 ports.
@@ -27,14 +27,18 @@ SUITES = ROOT / "Tests/EndToEnd"
 PARTS = {
     "node": ("bench/bench.py", 14),
     "ycsb": ("bench/ycsb.py", 40),
-    "across": ("bench/across.py", 12),
+    "across": ("bench/across.py", 15),
     "idempotency": ("bench/idempotency.py", 6),
+    "distance": ("bench/distance.py", 28),
     "locks": ("bench/locks.py", 7),
     "failover": ("bench/failover.py", 2),
     "tls": ("bench/tls.py", 2),
     "tokens": ("bench/tokens.py", 4),
+    "tenants": ("bench/tenants.py", 12),
+    "encryption": ("bench/encryption.py", 4),
     "watches": ("bench/watches.py", 7),
     "backup": ("backup/bench.py", 4),
+    "archive": ("backup/bench_archive.py", 12),
     "queries": ("package/bench_queries.py", 5),
     "sql": ("postgres/bench.py", 8),
     "scaling": ("scaling/bench.py", 3),

@@ -64,7 +64,7 @@ def prepare_resumption(server):
 
 
 def main():
-    source = os.path.join(os.path.dirname(__file__), "watch_load.cpp")
+    source = os.path.join(os.path.dirname(__file__), "generators", "watch_load.cpp")
     subprocess.run(["g++", "-std=c++17", "-O2", "-o", GENERATOR, source, "-lnghttp2"], check=True)
     with bench.running(cluster.MartletCluster) as nodes, bench.running(cluster.EtcdCluster) as etcd:
         servers = {"Martlet": nodes, "etcd": etcd}

@@ -31,7 +31,7 @@ OPENMETRICS = "application/openmetrics-text"
 COMMON = {
     "access-control-allow-origin", "access-control-expose-headers", "cache-control", "connection",
     "content-encoding", "content-length", "content-type", "date", "martlet-request-id", "vary",
-    "x-content-type-options"}
+    "x-content-type-options", "server-timing", "timing-allow-origin"}
 # A streamed answer has these too.
 STREAMED = {"transfer-encoding", "x-accel-buffering"}
 
@@ -88,6 +88,8 @@ class Contract:
                 ("/v1/raw/kv/", "/v1/raw/kv/{key}"), ("/v1/kv/", "/v1/kv/{key}"),
                 ("/v1/txns/", "/v1/txns/{txn_id}"),
                 ("/v1/tokens/", "/v1/tokens/{name}"),
+                ("/v1/requests/", "/v1/requests/{id}"),
+                ("/v1/quotas/", "/v1/quotas/{name}"),
                 ("/v1/restores/", "/v1/restores/{restore_id}"),
                 ("/problems/", "/problems/{code}"),
                 ("/v1/stores/", "/v1/stores/{store_id}"),

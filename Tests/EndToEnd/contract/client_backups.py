@@ -11,7 +11,11 @@ backups = BackupsApi(client)
 kv.put_value("saved/a", b"\xff")
 kv.put_value("saved/b", b"one")
 full = bytes(backups.take_backup(prefix="saved/"))
+cursor = backups.list_backup_changes().cursor
 kv.put_value("saved/b", b"two")
+commits = backups.list_backup_changes(after=cursor).commits
+same([each.value for commit in commits for each in commit.changes if each.key == "saved/b"],
+     ["two"])
 since = json.loads(full.splitlines()[0])["version"]
 later = bytes(backups.take_backup(prefix="saved/", since=since))
 

@@ -8,7 +8,7 @@ from martlet_client import models
 
 
 def begin(key):
-    ops = [op("get", key=key, lock=True)]
+    ops = [op("get", key=key, lock_mode="update")]
     begun = transactions.begin_txn(txn_options=models.TxnOptions(ttl_seconds=600, ops=ops))
     same((begun.state, begun.results[0].found), ("open", False))
     return begun.txn_id

@@ -1,6 +1,10 @@
 #!/usr/bin/env python3
 """Splits and lists regions with the generated Python client: client_regions.py FOLDER URL"""
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
 from client_versioned import client, fails, same
+from harness import send, until
 from martlet_client import ClusterApi, models
 
 cluster = ClusterApi(client)
@@ -27,6 +31,22 @@ lower, upper = split("1", key="a", space="kv")
 same((lower.start_space, lower.end_space, upper.start, upper.start_space), ("raw", "kv", "a", "kv"))
 same(cluster.list_regions(key="A", space="kv").regions[0].region_id, lower.region_id)
 same(cluster.get_load(limit=1).missing_stores, [])
+same(cluster.list_requests(token="none", watches=True).requests, [])
+same(cluster.list_slow_requests(limit=1).missing_stores, [])
+fails(404, "request_not_found", cluster.cancel_request, "1-0-0-0")
+with ThreadPoolExecutor() as pool:
+    poll = pool.submit(send, sys.argv[2], "GET", "/v1/changes?key=none&wait_seconds=60")
+    running = until(lambda: cluster.list_requests(watches=True).requests)[-1].id
+    same(cluster.cancel_request(running).id, running)
+    same(poll.result().code, "request_cancelled")
+same(cluster.list_events(event="region_split", limit=1).events[0].store_id, "1")
+same(cluster.change_log_settings(models.LogChange(slow_ms=900)).stores[0].slow_ms, 900)
+same(cluster.get_log_settings(store=1).missing_stores, [])
+same(cluster.get_store_report().store_id, "1")
+same(bytes(cluster.take_profile(seconds=1)[:2]), b"\x1f\x8b")
+cluster.put_quota("shop", models.QuotaSetting(space="kv", prefix="shop/", bytes=2**40))
+same([(each.prefix, each.exceeded) for each in cluster.list_quotas().quotas], [("shop/", False)])
+same(cluster.remove_quota("shop").quotas, [])
 query = models.SizeQuery(space="kv", ranges=[models.KvRange(prefix="no such folder/")])
 same([each.bytes for each in cluster.estimate_sizes(query).sizes], [0])
 print("regions")

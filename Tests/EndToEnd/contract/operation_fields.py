@@ -34,8 +34,8 @@ KV = TXN | {
 COMMIT = {
     "put": {"key", "value", "ttl_seconds"}, "delete": {"key"}, "delete_range": {*BOUNDS, "all"}}
 STEP = {
-    "get": {"key", "lock"}, "put": COMMIT["put"], "delete": {"key"}, "scan": TXN["scan"],
-    "count": {*BOUNDS}, **dict.fromkeys(PATCHES, COMMIT["put"] | {"create"})}
+    "get": {"key", "lock"}, "put": COMMIT["put"] | {"must_be_absent"}, "delete": {"key"},
+    "scan": TXN["scan"], "count": {*BOUNDS}, **dict.fromkeys(PATCHES, COMMIT["put"] | {"create"})}
 BODIES = {
     ("POST", "/v1/regions/{region_id}/split"): ({"get": {"key", "space"}}, "get"),
     ("POST", "/v1/regions/merge"): ({"get": {"key", "space"}}, "get"),

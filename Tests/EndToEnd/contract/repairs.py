@@ -2,7 +2,7 @@
 import base64
 
 from operation_fields import (
-    BOUNDS, CONDITIONS, OPS, OWN_TAG, PATCHES, RAW, RULE, STEPS, TWINS, is_version, plain)
+    BOUNDS, CONDITIONS, KV, OPS, OWN_TAG, PATCHES, RAW, RULE, STEPS, TWINS, is_version, plain)
 
 
 def repaired(space, op, raw, conditions=()):
@@ -98,7 +98,7 @@ def repaired_comparison(raw):
 
 def repaired_lists(space, names, body):
     """A put in place of an op that the space does not have."""
-    body = dict(body)
+    body = {name: body[name] for name in body if name != "compare" or space is not KV}
     for name in names:
         if name in body:
             ops = [op if op["op"] in space else op | {"op": "put"} for op in body[name][:OPS]]

@@ -14,8 +14,8 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from json_rules import judge_member, judge_patch, judge_prefix  # noqa: E402
 from operation_fields import (  # noqa: E402
-    ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY, RULE,
-    PATCHES, STEPS, STEP_PARAMETERS, STEP_PATHS, TAGS, VALUES, VALUE_BYTES, is_version, plain)
+    ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, KV, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY,
+    RULE, PATCHES, STEPS, STEP_PARAMETERS, STEP_PATHS, TAGS, VALUES, VALUE_BYTES, is_version, plain)
 from query_samples import QUERY_PATHS, is_sample, repaired_query  # noqa: E402
 from repairs import repaired, repaired_undo, repaired_lists, repaired_rule  # noqa: E402
 from twins import Wrong, decoded  # noqa: E402
@@ -123,8 +123,8 @@ def judge_lists(space, names, body):
     ops = [op for name in names for op in body.get(name, [])]
     if not ops and not body.get("compare"):
         raise Wrong("at least one operation or comparison")
-    if any(op["op"] not in space for op in ops):
-        raise Wrong("an op goes with its space")
+    if any(op["op"] not in space for op in ops) or (space is KV and "compare" in body):
+        raise Wrong("an op goes with its space, and a batch compares only as a step")
     for op in ops:
         judge(space, op["op"], op)
     for comparison in body.get("compare", []):
@@ -204,8 +204,8 @@ def broken_rule(case):
         for name, value in (case.query or {}).items()}
     try:
         judge_rule(query)
-        if case.path in STEP_PATHS and query.keys() & STEP_PARAMETERS:
-            raise Wrong("a step has an id that the node gave")
+        if query.keys() & (STEP_PARAMETERS if case.path in STEP_PATHS else {"after", "stored"}):
+            raise Wrong("the id of a step, and the place of an archive, come from the node")
         if case.path == "/v1/txns" and isinstance(case.body, dict):
             if keys := {name: case.body[name] for name in case.body.keys() & {"key", "key_base64"}}:
                 judge(RAW, "get", keys)
@@ -229,8 +229,8 @@ def broken_rule(case):
             judge_undo(case.body)
         if isinstance(case.body, dict):
             judge_placement(case)
-        if case.path == "/v1/sizes" and isinstance(case.body, dict):
-            for bounds in map(decoded, case.body.get("ranges", [])):
+        if case.path in ("/v1/sizes", "/v1/txns") and isinstance(case.body, dict):
+            for bounds in map(decoded, case.body.get("ranges") or case.body.get("reserve") or []):
                 judge_range("scan", bounds)
                 if any(len(bound) > KEY_BYTES for bound in bounds.values()):
                     raise Wrong("bounds are limited in bytes")
@@ -240,6 +240,8 @@ def broken_rule(case):
                 judge(RAW, "get", keys)
         if case.path == "/v1/changes":
             judge_changes(query)
+        if case.path.endswith(("events", "requests")) and query.keys() & {"since", "until"}:
+            raise Wrong("a time has the form of RFC 3339")
         if case.path == "/v1/version" and query.keys() & {"time", "age_seconds"}:
             raise Wrong("a time that is over, or an age")
         if where in LISTS and isinstance(case.body, dict):

@@ -1,5 +1,6 @@
 """openapi.yaml by itself and as a node serves it, the formats of /metrics, and the manual page."""
 
+import re
 import sys
 
 import pytest
@@ -26,6 +27,17 @@ def test_what_is_served_is_the_file(recorded):
     with recorded() as url:
         assert send(url, "GET", "/openapi.yaml").body == DESCRIPTION.read_bytes()
         assert send(url, "GET", "/openapi.json").json() == yaml.safe_load(DESCRIPTION.read_bytes())
+
+
+def test_the_reference_explains_all_codes_as_a_node_does(recorded):
+    page = (ROOT / "docs/reference/errors.md").read_text("utf-8").replace("\\", "")
+    rows = re.findall(r"(?m)^\| (\d+) \| `(\w+)` \| `(\w+)` \| (.*) \|$", page)
+    with recorded() as url:
+        for status, code, retry, advice in rows:
+            explanation = send(url, "GET", f"/problems/{code}").text
+            assert explanation.endswith(f"status: {status}\nretry: {retry}\n\n{advice}\n")
+        listed = send(url, "GET", "/problems").json()["detail"].partition("one of")[2]
+    assert {row[1] for row in rows} == set(re.findall(r"\w+", listed))
 
 
 def test_both_formats_of_the_metrics_are_clean(recorded, tmp_path):

@@ -6,9 +6,9 @@ schemathesis.toml seeds and bounds the run. schemathesis_hooks.py says what is e
 from harness import WAIT_SECONDS
 from tools import DESCRIPTION, HERE, installed, succeed
 
-# A random failpoint would break the node, and a random admin's token would lock the test out.
-# Watches never end, and /v1/changes has the same parameters.
-EXCLUDED = "^/v1/(debug/failpoints|tokens/|watch$)"
+# A random failpoint would break the node, and a random token or quota would lock the test out.
+# Watches never end, and /v1/changes has the same parameters. A profile takes up to a minute.
+EXCLUDED = "^/v1/(debug/(failpoints|profile)|tokens/|quotas/|watch$)"
 
 
 def test_all_checks_pass(recorded):

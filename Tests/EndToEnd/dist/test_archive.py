@@ -1,13 +1,15 @@
 """The archive of `make dist` in fresh roots of Debian. debootstrap and chroot need root."""
 
+import gzip
 import os
 import shutil
 import subprocess
 import tarfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from harness import SMALL, Node, clean_environment, patience
+from harness import SMALL, Node, clean_environment, patience, until
 
 pytestmark = pytest.mark.long
 
@@ -77,3 +79,13 @@ def test_it_runs_with_only_libc_and_openssl(archive, root, tmp_path):
         # For this command, the program starts itself again.
         assert kv("lock", "job", "--", "/bin/echo", "locked") == "locked\n"
         assert node.send("GET", "/ui/").status == 200
+
+        def has_names():
+            with ThreadPoolExecutor() as pool:
+                profile = pool.submit(node.send, "GET", "/v1/debug/profile?seconds=1")
+                while not profile.done():
+                    node.send("GET", "/metrics")
+            assert profile.result().status == 200, profile.result()
+            return b"Runtime.Core." in gzip.decompress(profile.result().body)
+
+        until(has_names, "a profile with the names of functions")

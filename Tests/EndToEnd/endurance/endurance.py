@@ -58,8 +58,10 @@ COLUMNS = [RATE, MEDIAN, TAIL, CPU, MEMORY, DATA, LOG, HISTORY]
 class Load:
     """Runs workloads at a fixed pace, and counts their requests."""
 
-    def __init__(self, nodes):
+    def __init__(self, nodes, measured=None):
         self.nodes = nodes
+        # The nodes of the report, which must keep running.
+        self.measured = measured or nodes
         self.stop = threading.Event()
         self.latencies = collections.deque()
         self.repeated = collections.deque()
@@ -125,11 +127,11 @@ class Report:
         self.repeated = collections.Counter()
         self.requests = self.outcomes = 0
         self.began = self.sampled = time.monotonic()
-        self.cpu = sum(node.cpu_seconds() for node in load.nodes)
+        self.cpu = sum(node.cpu_seconds() for node in load.measured)
         print("minute", *(f"{column.title:>10}" for column in COLUMNS), sep="  ", flush=True)
 
     def sample(self):
-        nodes, now = self.load.nodes, time.monotonic()
+        nodes, now = self.load.measured, time.monotonic()
         latencies = sorted(drain(self.load.latencies))
         self.requests += len(latencies)
         self.outcomes += len(drain(self.load.outcomes))
@@ -158,13 +160,17 @@ class Report:
         )
         print(f"{(self.sampled - self.began) / 60:6.1f}", *cells, sep="  ", flush=True)
 
-    def judge(self):
-        """Prints a verdict for each column, and returns the titles of those that are not flat."""
+    def require_flat(self, minutes, columns=COLUMNS):
+        """Prints a verdict for each of the columns, and fails unless all are flat."""
+        if minutes < MINUTES_JUDGED:
+            print(f"Growth is judged only in runs of {MINUTES_JUDGED} minutes or more.")
+            return
         # Outcomes are kept for a day. Half of them were written between the compared quarters.
         outcomes = self.outcomes / 2 * OUTCOME_BYTES / MIB
         print(f"The outcomes of Idempotency-Keys may add {outcomes:.1f} MiB of data.")
         failed = []
-        for column, values in self.series.items():
+        for column in columns:
+            values = self.series[column]
             early, late = flatness.bands(values)
             if column is RATE:
                 # The time between two responses must not grow.
@@ -174,7 +180,7 @@ class Report:
             verdict = "flat" if is_flat else "NOT FLAT"
             print(f"{column.title:>15}: second quarter {early}, last quarter {late}: {verdict}")
             failed += [] if is_flat else [column.title]
-        return failed
+        require(not failed, f"not flat: {', '.join(failed)}")
 
 
 def observe(load, minutes):
@@ -223,11 +229,7 @@ def main():
             run.result()
         hot_key.check(nodes[0])
     print(f"{report.requests} requests, all results correct; repeated: {dict(report.repeated)}")
-    if minutes < MINUTES_JUDGED:
-        print(f"Growth is judged only in runs of {MINUTES_JUDGED} minutes or more.")
-        return
-    failed = report.judge()
-    require(not failed, f"not flat: {', '.join(failed)}")
+    report.require_flat(minutes)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Requests at and around the limits of docs/limits.md, for limits.py.
+"""Requests at and around the limits of docs/reference/limits.md, for limits.py.
 
 A case receives a `Trial`, sends requests through it, and states which responses are correct. Cases
 may run in any order: they change no value of the fixture, and other writes go to `draft/`.

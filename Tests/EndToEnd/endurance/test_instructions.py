@@ -130,7 +130,9 @@ def counted(tmp_path_factory):
     # Valgrind would take minutes to read the debug information.
     program = folder / "martlet"
     subprocess.run(["objcopy", "--strip-debug", PROGRAM, program], check=True, timeout=WAIT_SECONDS)
-    with CountedNode(folder, "--cores", "1", "--cache-size", "1GiB", program=program) as node:
+    # On a slow machine, ordinary requests would go to the slow log, and that would be counted.
+    options = ["--cores", "1", "--cache-size", "1GiB", "--slow-request", "60s"]
+    with CountedNode(folder, *options, program=program) as node:
         for prefix, value in {"a": VALUE, "b": VALUE, "c": ROW, "z": VALUE}.items():
             node.succeed("POST", "/v1/txn", {"then": puts(keys(prefix), value)})
         node.control("instrumentation", "on")

@@ -9,6 +9,7 @@ import re
 import subprocess
 
 from harness import ROOT, WAIT_SECONDS, environment, require
+from harness.pages import blocks, check_console
 
 
 def steps():
@@ -22,7 +23,7 @@ def steps():
 
 
 def test_the_examples_work_on_three_nodes_with_regions(cluster, tmp_path):
-    cluster.divide(["b", "img/v", "session/", "users/"], ["account/", "account/b", "credit/b"])
+    cluster.divide(["b", "img/v", "session/", "users/"], ["account/", "account/b", "stock/"])
     assignments, count = [], 0
     for (command, expected), node in zip(steps(), itertools.cycle(cluster)):
         if re.fullmatch(r"\w+=\S*", command):
@@ -46,3 +47,13 @@ def test_the_examples_work_on_three_nodes_with_regions(cluster, tmp_path):
         )
         count += 1
     require(count >= 15, "the README is not read as it is written")
+
+
+def test_the_watch_reports_the_sale(programs):
+    (block,) = (each for each in blocks("../README.md", "sh") if "/v1/watch" in each)
+    watch = programs.start("bash", "-c", block.replace("http://127.0.0.1:7171", programs.url))
+    watch.await_events("progress")
+    check_console("../README.md", programs)
+    watch.await_events("commit")
+    _, shown = block.split("\n# ")
+    assert re.search(re.escape(shown).replace("…", r"\d+"), watch.text)

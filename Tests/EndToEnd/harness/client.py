@@ -70,6 +70,9 @@ class Client:
         # The node closes a connection that is idle for a minute.
         if time.monotonic() - self.used > 30:
             self.close()
+        # A reset during the handshake leaves no socket, and so no response to read.
+        if not self.connection.sock:
+            self.connection.connect()
         # A node may refuse a request and close the connection before it has read the body.
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):
             self.connection.request(method, path, body, fields | dict(headers or {}))

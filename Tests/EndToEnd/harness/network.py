@@ -1,72 +1,44 @@
-"""A cluster whose stores call each other through relays, so that a test can cut single links."""
+"""A cluster whose stores call each other through relays, so that a test controls single links."""
 
-import contextlib
-import select
-import socket
-import socketserver
-import threading
+import collections
+import functools
+from typing import Any
 
 from .cluster import Cluster
 from .node import Node
+from .relay import Link, Relay
 
-# How soon a relay notices a cut or the end of the test.
-POLL_SECONDS = 0.05
+Ends = tuple[Node | None, Node]
 
 
 class Network(Cluster):
-    """Clients use the nodes' own ports, which no cut affects."""
+    """Clients use the nodes' own ports, which have no cuts and no delay."""
 
-    def __enter__(self) -> "Network":
-        self.relays: list[Relay] = []
+    def __init__(self, *arguments: Any, round_trip: float = 0, **settings: Any) -> None:
+        super().__init__(*arguments, **settings)
+        self.relays: list[tuple[bytes, Node]] = []
+        # The seconds between any two nodes, and between single nodes and all others.
+        self.round_trip = round_trip
+        self.distant: dict[Node | None, float] = {}
+        self.bytes_per_second = 0
         # The pairs of a calling and a called node whose connections are closed.
-        self.cuts: set[tuple[Node, Node]] = set()
-        super().__enter__()
-        return self
+        self.cuts: set[Ends] = set()
+        self.links: dict[Ends, Link] = collections.defaultdict(Link)
 
     def cut(self, one: Node, other: Node) -> None:
         self.cuts |= {(one, other), (other, one)}
 
     def new_node(self, *options: str) -> Node:
         node: Node = super().new_node(*options)
-        relay = self.ends.enter_context(Relay(self, node))
-        threading.Thread(target=relay.serve_forever, args=[POLL_SECONDS], daemon=True).start()
-        self.ends.callback(relay.shutdown)
-        self.relays.append(relay)
+        relay = self.ends.enter_context(Relay(node.port, functools.partial(self.link_to, node)))
+        self.relays.append((relay.url.encode(), node))
         node.options += ["--advertise", relay.url]
         return node
 
-
-class Relay(socketserver.ThreadingTCPServer):
-    daemon_threads = True
-
-    def __init__(self, network: Network, node: Node) -> None:
-        super().__init__(("127.0.0.1", 0), Connection)
-        self.network, self.node = network, node
-        self.url = f"http://127.0.0.1:{self.server_address[1]}"
-
-
-class Connection(socketserver.BaseRequestHandler):
-    server: Relay
-
-    def handle(self) -> None:
-        # The caller sees the failure of the node as the end of its connection.
-        with (
-            contextlib.suppress(ConnectionError),
-            socket.create_connection(("127.0.0.1", self.server.node.port)) as far,
-        ):
-            self.carry({self.request: far, far: self.request})
-
-    def carry(self, opposite: dict[socket.socket, socket.socket]) -> None:
-        network, caller = self.server.network, None
-        for end in opposite:
-            end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        while (caller, self.server.node) not in network.cuts:
-            for end in select.select(list(opposite), [], [], POLL_SECONDS)[0]:
-                data = end.recv(1 << 16)
-                if caller is None and end is self.request:
-                    # A greeting contains the address of its sender.
-                    named = (each.node for each in network.relays if each.url.encode() in data)
-                    caller = next(named, None)
-                if not data or (caller, self.server.node) in network.cuts:
-                    return
-                opposite[end].sendall(data)
+    def link_to(self, called: Node, greeting: bytes) -> Link:
+        """A greeting contains the address of its sender."""
+        ends = (next((node for url, node in self.relays if url in greeting), None), called)
+        link = self.links[ends]
+        link.round_trip = max(self.distant.get(end, self.round_trip) for end in ends)
+        link.bytes_per_second, link.is_cut = self.bytes_per_second, ends in self.cuts
+        return link

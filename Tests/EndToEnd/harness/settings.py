@@ -52,6 +52,9 @@ WAIT_SECONDS = patience(120)
 def clean_environment():
     """The variables of this process without MARTLET_*, which the program reads as settings."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith("MARTLET_")}
+    # With this file, which `make test-encrypted` names, the stores of all tests are encrypted.
+    if key_file := os.environ.get("MARTLET_TEST_KEY_FILE"):
+        kept["MARTLET_ENCRYPTION_KEY_FILE"] = key_file
     # Commands keep their own timeouts unless more patience is asked for.
     return kept | ({"MARTLET_TIMEOUT": f"{patience(30)}s"} if PATIENCE > 1 else {})
 

@@ -8,7 +8,6 @@ import threading
 from pathlib import Path
 
 import pytest
-from browser import Browser
 from harness import ROOT, WAIT_SECONDS, clean_environment
 
 FOLDER = Path(__file__).resolve().parent
@@ -26,13 +25,6 @@ def site(tmp_path_factory):
         threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
         yield server
         server.shutdown()
-
-
-@pytest.fixture(scope="session")
-def chromium(tmp_path_factory):
-    browser = Browser(tmp_path_factory.mktemp("browser"))
-    yield browser
-    browser.close()
 
 
 @pytest.fixture

@@ -54,6 +54,12 @@ export async function aBrowserMayHaveSentARefusedWriteBefore(db) {
   await fails("window" in globalThis ? "outcome_unknown" : "not_ready", () => db.put("a", 1));
 }
 
+export async function aWriteAboveAQuotaIsNotRepeated(db) {
+  const seen = intercept(/entry/, refuse(507, "quota_exceeded"));
+  await fails("quota_exceeded", () => db.put("a", 1));
+  equal(seen.length, 1);
+}
+
 export async function requestsTakeTurns(db) {
   const [abort, turns] = [new AbortController(), "window" in globalThis ? 4 : 64];
   const seen = intercept(/entry/, ...times(turns, () => hang));

@@ -34,13 +34,13 @@ def test_the_packed_client_has_types_and_runs_the_examples(node, tmp_path):
         copy.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(file, copy)
     (tmp_path / "package.json").write_text('{"type": "module"}')
-    run("sh", "-ec", blocks("javascript.md", "sh")[0])
+    run("sh", "-ec", blocks("clients/javascript.md", "sh")[0])
     shutil.rmtree(tmp_path / "Sources")
     (installed,) = (tmp_path / "node_modules").glob("[!.]*")
     assert json.loads((installed / "package.json").read_text())["version"] == martlet.__version__
     assert (installed / "LICENSE").read_text() == (ROOT / "LICENSE").read_text()
 
-    program, output = ("".join(blocks("javascript.md", kind)) for kind in ("js", "text"))
+    program, output = ("".join(blocks("clients/javascript.md", kind)) for kind in ("js", "text"))
     assert output_of(program) == output
     example = re.search(r"(?s)```js(.*?)```", (installed / "README.md").read_text())[1]
     assert output_of(example) == "London\n"
@@ -51,7 +51,7 @@ def test_the_packed_client_has_types_and_runs_the_examples(node, tmp_path):
 
 def test_the_web_application(start, site, chromium):
     node = start("--allow-origin", site.url)
-    (source,) = blocks("web-application.md", "html")
+    (source,) = blocks("clients/web-application.md", "html")
     (site.folder / "questions.html").write_text(source.replace(ADDRESS, node.url))
     chromium.open(f"{site.url}/questions.html")
     chromium.wait("#status", ["Live"])

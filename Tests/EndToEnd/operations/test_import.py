@@ -45,11 +45,6 @@ AMBIGUOUS = {
 }
 
 
-@pytest.fixture
-def shell(programs):
-    return lambda script, status=0: programs.run("sh", "-c", script, status=status)
-
-
 def stored(node, key):
     return node.send("GET", f"/v1/kv/t/{key}").text
 

@@ -50,11 +50,6 @@ TABLES = {
 }
 
 
-@pytest.fixture
-def shell(programs):
-    return lambda script, status=0: programs.run("sh", "-c", script, status=status)
-
-
 def stored(node, prefix="t/"):
     entries = node.get(f"/v1/scan?prefix={prefix}")["entries"]
     return {entry["key"].removeprefix(prefix): entry["value"] for entry in entries}

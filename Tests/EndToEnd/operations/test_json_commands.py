@@ -10,11 +10,6 @@ EXACT = r'{"n":123456789012345678901234567890,"f":0.10,"s":"\u0061\n","value_jso
 LIKE = """'[{"op":"increment","path":"/n","value":1}]'"""
 
 
-@pytest.fixture
-def shell(programs):
-    return lambda script, status=0: programs.run("sh", "-ec", script, status=status)
-
-
 def test_a_patch_changes_members_or_nothing(node, shell):
     assert "key_not_found" in shell("martlet kv patch a {}", 1).messages
     version = shell("""echo '{"n":1}' | martlet kv patch a --create --ttl 1h""").text.strip()

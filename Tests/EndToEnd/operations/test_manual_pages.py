@@ -5,7 +5,7 @@ import re
 import pytest
 import yaml
 from harness import ROOT, SMALL, Node
-from harness.pages import check_console, check_examples
+from harness.pages import check_console, check_examples, first_block
 from harness.tracked import tracked
 
 
@@ -20,16 +20,18 @@ def node(tmp_path_factory):
     "page",
     [
         "backup.md",
-        "command-line.md",
+        "clients/command-line.md",
+        "diagnosis.md",
         "expiry.md",
-        "import.md",
+        "tables/import.md",
         "json.md",
-        "limits.md",
+        "keys.md",
+        "reference/limits.md",
         "locks.md",
-        "metrics.md",
+        "reference/metrics.md",
         "operations.md",
         "reads.md",
-        "settings.md",
+        "reference/settings.md",
     ],
 )
 def test_the_commands_print_what_the_page_shows(page, programs):
@@ -37,9 +39,33 @@ def test_the_commands_print_what_the_page_shows(page, programs):
     assert re.findall(r"error\[(\w+)\]", programs.started[-1].text) in ([], ["lock_taken"])
 
 
+def test_the_data_of_the_first_pages_does_not_disturb_later_examples(programs):
+    later = ["clients/command-line.md", "tables/import.md", "tables/queries.md"]
+    for page in ["../README.md", "json.md", *later]:
+        check_console(page, programs)
+
+
+def test_the_commit_loop_runs_on_an_empty_node(node, programs):
+    loop = first_block("transactions.md", [("http://127.0.0.1:7171", node.url)])
+    programs.run("bash", "-c", loop)
+    assert node.send("GET", "/v1/kv/number").text == "2"
+
+
 @pytest.mark.parametrize("page", ["getting-started.md", "keys.md", "locks.md"])
 def test_the_programs_print_what_the_page_shows(page, node, tmp_path):
     check_examples(page, node.url, tmp_path)
+
+
+def test_the_limits_are_those_of_the_node(shared_node):
+    factors = {"": 1, "bytes": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40}
+    factors |= {"s": 1, "min": 60, "h": 3600, "days": 86400}
+    shown = {}
+    page = prose(ROOT / "docs/reference/limits.md")
+    for names, values in re.findall(r"(?m)^\| (`.*?) \| (.*?) \|", page):
+        for name, value in zip(names.split(", "), values.split(", "), strict=True):
+            number, _, unit = value.partition(" ")
+            shown[name.strip("`")] = int(number.replace(",", "")) * factors[unit]
+    assert shown == shared_node.get("/v1/limits")
 
 
 def test_every_alert_has_an_entry():

@@ -37,7 +37,7 @@ def test_an_unpacked_archive_serves(shell):
 
 
 def test_the_playground_serves_the_web_page(shell):
-    script = first_block("page.md", [("playground", f"playground --port {port_of(shell)}")])
+    script = first_block("clients/page.md", [("playground", f"playground --port {port_of(shell)}")])
     nodes = shell.start("bash", "-ec", f"exec {script}")
     try:
         nodes.await_that(lambda: f"{shell.url}/ui/" in nodes.text + nodes.messages, "the address")
@@ -84,12 +84,12 @@ def test_an_upgrade_begins_once_the_node_may_stop(cluster, shell):
 def test_a_cluster_is_measured(start, shell):
     node = start()
     briefly = f"{node.url} --keys 100 --warmup 0s --duration 1s --rate 100"
-    shell.run("bash", "-ec", first_block("performance.md", [(ADDRESS, briefly)]))
+    shell.run("bash", "-ec", first_block("reference/performance.md", [(ADDRESS, briefly)]))
     assert node.get("/v1/raw/count?prefix=bench:")["count"] == 100
 
 
 def test_prometheus_takes_the_targets_and_the_alerts(shell):
-    settings = blocks("metrics.md", "yaml") + blocks("alerts.md", "yaml")
+    settings = blocks("reference/metrics.md", "yaml") + blocks("alerts.md", "yaml")
     (shell.folder / "prometheus.yml").write_text("".join(settings))
     shutil.copy(ROOT / "docker/prometheus/martlet.rules.yml", shell.folder)
     assert "1 rule files found" in shell.run("promtool", "check", "config", "prometheus.yml").text

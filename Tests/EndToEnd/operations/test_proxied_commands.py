@@ -14,18 +14,13 @@ INCREMENTS = [
 ]
 
 
-@pytest.fixture
-def shell(programs):
-    return lambda script, status=0: programs.run("sh", "-ec", script, status=status)
-
-
 def keys(node):
     return [entry["key"] for entry in node.get("/v1/scan")["entries"]]
 
 
 def test_the_configuration_of_the_manual_serves_every_kind_of_request(start, programs, shell):
     node = start()
-    manual = (ROOT / "docs/command-line.md").read_text()
+    manual = (ROOT / "docs/clients/command-line.md").read_text()
     location = re.search(r"```nginx\n(.*?)```", manual, re.DOTALL)[1]
     programs.url = start_nginx(programs, location.replace("http://127.0.0.1:7171", node.url))
     programs.url += "/martlet/"

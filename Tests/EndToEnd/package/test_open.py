@@ -34,6 +34,15 @@ def test_the_block_sees_its_writes_and_commits_them(db):
         assert empty.id is None
 
 
+def test_a_lock_has_a_mode(db, node):
+    with db.transaction(**PATIENT) as one, db.transaction(**PATIENT) as two:
+        assert [one.get("a", lock="shared")] == two.get_many(["a"], lock="exists") == [None]
+        assert {each["mode"] for each in holders(node)} == {"shared", "exists"}
+        pytest.raises(martlet.LockTimeout, two.get, "a", lock="update", wait=0)
+        with pytest.raises(martlet.MartletError, match="exists, shared, update or exclusive"):
+            two.get("a", lock="read")
+
+
 def test_writes_and_scans_take_several_requests(db):
     values = {f"k{n:04}": "x" * (4 * MIB if n < 4 else 1) for n in range(1500)}
     with db.transaction(**PATIENT) as tx:

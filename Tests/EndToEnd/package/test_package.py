@@ -49,7 +49,7 @@ def test_the_examples_of_the_manual_run_in_an_empty_environment(node, tmp_path, 
     assert installed.version == martlet.__version__
     assert installed.read_text("licenses/LICENSE") == (ROOT / "LICENSE").read_text()
     python = tmp_path / "venv/bin/python"
-    check_examples("python.md", node.url, tmp_path, python, CLEAN)
+    check_examples("clients/python.md", node.url, tmp_path, python, CLEAN)
     example = installed.read_text("METADATA").split("```")[1].removeprefix("python")
     command = [python, "-c", example.replace("http://127.0.0.1:7171", node.url)]
     assert subprocess.check_output(command, env=CLEAN, cwd=tmp_path) == b"London\n"

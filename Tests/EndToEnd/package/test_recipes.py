@@ -1,5 +1,5 @@
-"""The programs in docs/recipes.md, as a reader saves them: alone, at once, when one fails, and
-with hostile input."""
+"""The programs in docs/clients/recipes.md, as a reader saves them: alone, at once, when one fails,
+and with hostile input."""
 
 import fcntl
 import re
@@ -19,7 +19,7 @@ class Recipes:
         self.folder = folder
         self.url = url
         self.started = []
-        programs = blocks("recipes.md", "python", "sh")
+        programs = blocks("clients/recipes.md", "python", "sh")
         assert len(programs) == 7
         for program in programs:
             (folder / program.split()[1]).write_text(program)
@@ -71,7 +71,8 @@ def state(db):
 
 
 def test_the_page_shows_what_happens(recipes):
-    text = "".join(blocks("recipes.md", "console")).replace("http://127.0.0.1:7171", recipes.url)
+    text = "".join(blocks("clients/recipes.md", "console"))
+    text = text.replace("http://127.0.0.1:7171", recipes.url)
     steps = re.findall(r"(?m)^\$ (.*)\n((?:[^$].*\n)*)", text)
     assert len(steps) == 11
     variables = ""
@@ -141,35 +142,26 @@ def test_no_child_of_a_finished_command_survives_its_lock(recipes):
     until(lambda: not recipes.is_running(), "the child has ended")
 
 
-def test_a_failed_leader_is_replaced(recipes):
-    recipes.change("leader.sh", ":10}", f":{patience(3)}}}")
-    recipes.change("leader.sh", "sleep 2", "sleep 0.2")
-    first = recipes.start("sh", "leader.sh")
-    until(lambda: first.text() == "leader\n", "the first one leads")
-    second = recipes.start("sh", "leader.sh")
+def test_a_failed_leader_is_replaced(db, recipes):
+    elected = "follower\nleader\n"
+    recipes.change("leader.py", "ttl=10", f"ttl={patience(3)}")
+    first = recipes.start("python3", "leader.py")
+    until(lambda: db.get("scheduler/host"), "the first one works")
+    second = recipes.start("python3", "leader.py")
     until(lambda: second.text() == "follower\n", "the second one follows")
-    assert first.text() == "leader\n"
-    first.kill()
-    until(lambda: second.text() == "follower\nleader\n", "the second one leads")
+    assert first.text() == elected
+    first.send_signal(signal.SIGSTOP)
+    until(lambda: second.text() == elected, "the second one leads")
+    first.send_signal(signal.SIGCONT)
+    until(lambda: first.text() == f"{elected}follower\n", "the first one steps down")
 
 
-def test_the_shell_scripts_use_the_next_address(db, recipes, proxy):
+def test_the_shell_script_uses_the_next_address(db, recipes, proxy):
     with refusing_address() as refusing:
         recipes.url = f"{refusing}, {proxy.url},{db.url}"
         proxy.steps = ["lose"]
         assert recipes.run("sh", "allowed.sh", "ada") == (0, "")
         assert state(db) == {"recent/ada": "1", "requests/ada": "1"}
-        recipes.change("leader.sh", "sleep 2", "sleep 0.2")
-        recipes.change("leader.sh", "--max-time 2", f"--max-time {WAIT_SECONDS}")
-        recipes.change("leader.sh", ":10}", ":1000}")
-        candidate = recipes.start("sh", "leader.sh")
-        until(lambda: candidate.text() == "follower\nleader\n", "it leads")
-    proxy.is_write, proxy.steps = lambda _: True, [(503, b"")]
-    until(lambda: not proxy.steps, "a renewal fails")
-    for _ in range(2):
-        before = db.get("leader")
-        until(lambda before=before: db.get("leader") != before, "another node renews the key")
-    assert candidate.text() == "follower\nleader\n"
 
 
 @pytest.mark.parametrize(

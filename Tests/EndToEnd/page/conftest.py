@@ -1,14 +1,6 @@
 """One browser and one lone node for all tests. Each test uses keys of its own."""
 
 import pytest
-from browser import Browser
-
-
-@pytest.fixture(scope="session")
-def chromium(tmp_path_factory):
-    browser = Browser(tmp_path_factory.mktemp("browser"))
-    yield browser
-    browser.close()
 
 
 @pytest.fixture

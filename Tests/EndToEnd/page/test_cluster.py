@@ -233,6 +233,7 @@ def test_every_view_fits_a_phone_in_the_dark(page, node):
         f"keys?key={key}": "#key pre",
         "keys?prefix=wide&as=table": "#table td",
         "regions": ROWS,
+        "requests": "#by-client",
         "transactions": "#history",
         "access": "#tokens .notice",
     }

@@ -77,6 +77,7 @@ def proxy(sql, schema):
     with ThreadingHTTPServer(("127.0.0.1", 0), Relay) as server:
         server.faults, server.disturbed, server.spares_reads = [], [], False
         server.closes_connections, server.refusal_to_begin = False, None
+        server.refusal_of_modes = None
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         sql.attach(schema, f"http://127.0.0.1:{server.server_port}")
         sql.run("CREATE TABLE counter (id int PRIMARY KEY, n int)")

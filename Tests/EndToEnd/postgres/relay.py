@@ -1,10 +1,14 @@
 """A proxy's handler that loses, cuts or replaces what passes between PostgreSQL and a node."""
 
 import os
+import re
 from http.server import BaseHTTPRequestHandler
 
 from harness import Client
 from sessions import PATIENCE
+
+#: What version 0.3.0 does not know.
+RECENT_FIELDS = re.compile(rb'"lock":"|"lock".*"compare"|"keep"|"must_be_absent"')
 
 
 class Relay(BaseHTTPRequestHandler):
@@ -23,6 +27,9 @@ class Relay(BaseHTTPRequestHandler):
         self.call = (self.command, self.path, body, headers)
         if self.server.refusal_to_begin and self.path.startswith("/v1/txns"):
             self.answer(*self.server.refusal_to_begin)
+            return
+        if self.server.refusal_of_modes and RECENT_FIELDS.search(body):
+            self.answer(*self.server.refusal_of_modes)
             return
         is_commit = "Idempotency-Key" in self.headers or "/commit" in self.path
         if self.server.spares_reads and not is_commit:

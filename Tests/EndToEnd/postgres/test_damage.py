@@ -8,6 +8,7 @@ import random
 import re
 
 import pytest
+from harness import until
 from sessions import request
 
 ROUNDS = int(os.environ.get("FUZZ_ROUNDS", "1"))
@@ -76,6 +77,10 @@ def test_damaged_descriptions(sql, schema, table):
         failures += survives(sql, f"CALL martlet.refresh(current_schema); {statement}")
     request("PUT", path, original)
     assert 10 * ROUNDS < failures < 95 * ROUNDS
+    # A background worker may have loaded one of the damaged descriptions, or still be loading it.
+    workers = "SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'martlet refresh'"
+    until(lambda: sql.value(workers) == "0", "the end of the workers")
+    sql.run("CALL martlet.refresh(current_schema)")
     assert sql.value("SELECT n FROM t") == "1.50"
 
 

@@ -1,4 +1,4 @@
-"""Another Swift package depends on a version of the library, as docs/swift.md describes it."""
+"""Another Swift package depends on a version of the library, as in docs/clients/swift.md."""
 
 import contextlib
 import os
@@ -39,7 +39,7 @@ def built(tmp_path_factory):
     """The folder with the programs `App`, from the manual, and `Count`."""
     folder = tmp_path_factory.mktemp("swift")
     publish(folder / "martlet")
-    first, manifest, *others = blocks("swift.md", "swift")
+    first, manifest, *others = blocks("clients/swift.md", "swift")
     manifest = manifest.replace("URL", folder.as_uri()).replace('branch: "main"', 'from: "1.0.0"')
     assert "1.0.0" in manifest
     target = '.executableTarget(name: "Count", dependencies: package.targets[0].dependencies)'
@@ -67,7 +67,7 @@ def test_the_program_needs_no_library_of_the_node(built):
 
 
 def test_the_program_prints_what_the_manual_shows(built, programs):
-    assert programs.run(built / "App").text == "".join(blocks("swift.md", "text"))
+    assert programs.run(built / "App").text == "".join(blocks("clients/swift.md", "text"))
 
 
 def test_a_token_is_sent_and_a_dead_node_does_not_hide_its_absence(built, new_cluster, programs):

@@ -17,8 +17,8 @@ def put(key, value="1"):
     return {"op": "put", "key": key, "value": str(value)}
 
 
-def lock(key):
-    return {"op": "get", "key": key, "lock": True}
+def lock(key, mode=True):
+    return {"op": "get", "key": key, "lock": mode}
 
 
 def ok(response):

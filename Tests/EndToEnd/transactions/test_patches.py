@@ -173,3 +173,16 @@ def test_the_commit_conflicts_if_a_patched_value_has_expired(cluster):
     until(lambda: not stored(cluster), "the expiry")
     problem(txn.commit(), 409, "txn_conflict")
     assert not stored(cluster)
+
+
+@pytest.mark.parametrize("key", ["a", "z"])
+def test_waiting_patches_of_one_key_share_entries(cluster, key):
+    def entries():
+        return sum(cluster[n].metric("martlet_raft_proposal_writes_count") for n in range(3))
+
+    before = entries()
+    ops = [patch(key, create=True, return_entry=True)] * 600
+    results = ok(cluster[0].send("POST", "/v1/batch", {"ops": ops})).json()["results"]
+    assert [each["entry"]["value"] for each in results] == [f'{{"n":{n + 1}}}' for n in range(600)]
+    assert len({each["version"] for each in results}) == 600
+    assert entries() - before < 60

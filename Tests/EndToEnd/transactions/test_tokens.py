@@ -45,6 +45,10 @@ def test_each_step_needs_the_right_to_its_keys(cluster):
         txn.lock("w/1"),
         txn.lock("r/1"),
         txn.put("r/1"),
+        txn.batch(put("w/2") | {"must_be_absent": True}),
+        txn.step(
+            "POST", "/v1/batch", {"ops": [put("w/2")], "compare": [{"key": "w/1", "exists": True}]}
+        ),
         txn.step("GET", "/v1/scan"),
         txn.step("POST", "/v1/batch", {"ops": [{"op": "get", "key": "r/1"}]}, lock="true"),
         txn.commit({"ops": [put("r/1")]}),

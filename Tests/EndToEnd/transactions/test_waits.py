@@ -170,6 +170,7 @@ def test_an_idle_transaction_expires_and_others_keep_their_locks(cluster):
 
 def test_the_command_lists_open_transactions(cluster):
     assert Txn(cluster, lock("k")).id in cluster.command("txn", "list")
+    assert "  127.0.0.1\n" in cluster.command("txn", "list", "-o", "table")
 
 
 def unlock(key):

@@ -124,6 +124,7 @@ import Testing
     @Test func theStoredFormIsFrozen() {
         var terms = TokenTerms.keys(.both, "p")
         (terms.role, terms.requestsPerSecond, terms.bytesPerSecond) = (.backup, 2, 3)
+        terms.workPerSecond = 4
         (terms.streams, terms.isAudited) = (4, true)
         var whole = TokenTable.Changes(base: 0, head: TokenTable.of().head)
         whole.tokens = [.named("a", terms, id: 7, expiresAt: WallTime(milliseconds: 8))]
@@ -132,9 +133,9 @@ import Testing
         let right: Bytes = [0x12, 7, 0x08, 1, 0x12, 1, 0x70, 0x18, 3]
         let parts: [Bytes] = [
             head, SecretDigest.of("peers").bytes, [0x20, 1],
-            [0x1A, 70, 0x08, 7, 0x12, 1, 0x61, 0x1A, 32], SecretDigest.of("a").bytes,
-            [0x22, 25, 0x0A, 6], Bytes("backup".utf8), right, [0x18, 2, 0x20, 3, 0x28, 4, 0x30, 1],
-            [0x28, 1, 0x30, 8],
+            [0x1A, 72, 0x08, 7, 0x12, 1, 0x61, 0x1A, 32], SecretDigest.of("a").bytes,
+            [0x22, 27, 0x0A, 6], Bytes("backup".utf8), right, [0x18, 2, 0x20, 3, 0x28, 4, 0x30, 1],
+            [0x38, 4], [0x28, 1, 0x30, 8],
         ]
         #expect(whole.encoded == Bytes(parts.joined()))
     }

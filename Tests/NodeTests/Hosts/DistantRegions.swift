@@ -162,7 +162,7 @@ final class DistantRegions {
             part.outcome = outcome(of: prewrite.work, at: .newest)
             return .commitStep(.prepared(part))
         case .commitStep(.finish(_, let verdict, _)): return .commitStep(.finished(verdict))
-        case .commitStep(.finishLater(_, let at)): return .commitStep(.finished(.committed(at)))
+        case .commitStep(.finishLater(_, let at, _)): return .commitStep(.finished(.committed(at)))
         case .commitStep(.grant):
             return .commitStep(.granted(TimestampGrant(first: version, safePoint: .zero)))
         case .commitStep: return .commitStep(.timestamp(version))

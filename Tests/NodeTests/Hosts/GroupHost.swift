@@ -156,7 +156,7 @@ final class GroupMember {
             case .sendFromLog(_, let message): sendFromLog(message)
             case .sendSnapshot(_, let id, _, _, _): snapshots.append(id)
             case .stopSnapshots: snapshots = []
-            case .read(let token, let read, let view, let wall):
+            case .read(let token, let read, let view, let wall, _):
                 reads.append((token, read, view ?? engine.view(), wall))
             case .send(let envelope):
                 for member in envelope.members {

@@ -37,8 +37,12 @@ struct NodeHost: ~Copyable {
     private var requests: [ExchangeID: Request] = [:]
     private(set) var responses: [ExchangeID: [Response]] = [:]
     private(set) var released: [ExchangeID] = []
+    private(set) var news: [RequestNews] = []
+    /// What each read on a reader thread reports.
+    var readCost = ReadCost()
+    var sender = Sender()
     private(set) var stopped: Set<ReadToken> = []
-    private var reads: [(ReadToken, EngineRead, (any EngineView)?, ReadTime)] = []
+    private(set) var reads: [(ReadToken, EngineRead, (any EngineView)?, ReadTime)] = []
     private var events: [(UnitAddress.Unit, Event)] = []
     private var stream: Int32 = 0
     private var failpoints = FailpointTable(generator: SeededGenerator(seed: 1))
@@ -87,9 +91,10 @@ struct NodeHost: ~Copyable {
         for name in HeaderName.allCases {
             if let value = fields[name] { headers.append(name, Bytes(value.utf8)) }
         }
-        let request = Request(
+        var request = Request(
             method: method, target: Bytes(target.utf8), headers: headers,
             body: body.map { Bytes($0.utf8) })
+        request.sender = sender
         requests[exchange] = request
         if asksByEnvelope {
             handle(.gateway, .request(exchange, request))
@@ -174,7 +179,7 @@ struct NodeHost: ~Copyable {
                     on: engine, view, at: wall, tier: .disk,
                     isWanted: { !stopped.contains(token) })
                 guard let outcome else { return }
-                handle(.shard, .readFinished(token, .success(outcome)))
+                handle(.shard, .readFinished(token, .success(outcome), readCost))
             } catch {
                 handle(.shard, .readFinished(token, .failure(error)))
             }
@@ -185,7 +190,7 @@ struct NodeHost: ~Copyable {
         switch effect {
         case .append, .apply, .compact, .damaged, .outdone, .ledBy, .refusedForSpace:
             _ = store.take(effect)
-        case .read(let token, let read, let view, let wall):
+        case .read(let token, let read, let view, let wall, _):
             reads.append((token, read, view, wall))
         case .send(let envelope):
             runLengths.append(envelope.members.count)
@@ -198,6 +203,7 @@ struct NodeHost: ~Copyable {
             .commandStores, .readBody, .stream, .placement, .access:
             break
         case .compute(let task): events.append((.gateway, .computed(task.run())))
+        case .news(let one): news.append(one)
         case .released(let exchange): released.append(exchange)
         case .commandFailpoints(let token, let command):
             events.append((.gateway, .failpoints(token, failpoints.perform(command))))

@@ -190,7 +190,7 @@ final class RegionStore {
         }
         appends.removeAll { !heldLogs.contains($0.group) }
         while !holdsReads,
-            case (let core, .read(let token, let read, let view, let time))? = reads.popLast()
+            case (let core, .read(let token, let read, let view, let time, _))? = reads.popLast()
         {
             let found = try #require(try read.run(on: engine, view, at: time, tier: .disk))
             post(.readFinished(token, .success(found)), to: core)

@@ -130,7 +130,7 @@ struct ShardHost {
         shard.step(event, at: now, into: &effects)
         for effect in effects {
             switch effect {
-            case .read(let token, let read, let view, let wall):
+            case .read(let token, let read, let view, let wall, _):
                 reads.append((token, read, view, wall))
             case .send(let envelope):
                 for case .reply(let reply) in envelope.members.map(\.body) {
@@ -139,7 +139,8 @@ struct ShardHost {
             case .stopRead(let token): stopped.insert(token)
             case .append, .apply, .compact, .damaged, .outdone, .ledBy, .refusedForSpace:
                 _ = store.take(effect)
-            case .respond, .readBody, .compute, .released, .scrape, .sendFromLog, .sendSnapshot,
+            case .respond, .news, .readBody, .compute, .released, .scrape, .sendFromLog,
+                .sendSnapshot,
                 .discardSnapshot,
                 .stopSnapshots, .changed, .commandFailpoints, .commandStores, .stream,
                 .placement, .access:

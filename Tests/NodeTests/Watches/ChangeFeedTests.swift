@@ -43,7 +43,7 @@ private struct Feeding {
                         \.position.version.rawValue)
                 }
             case .failed(let watch, let failure, _): failures[watch.stream] = failure
-            case .accepted, .caughtUp: break
+            case .archiving, .accepted, .caughtUp: break
             }
         }
     }

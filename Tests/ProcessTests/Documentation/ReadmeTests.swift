@@ -53,25 +53,8 @@ import Testing
         }
     }
 
-    /// The table says what the node says, all of it and nothing else.
-    @Test func theLimitsAreThoseOfTheNode() throws {
-        let text = try Self.text("docs/limits.md")
-        var shown: [String: Int] = [:]
-        for row in text.matches(of: /(?m)^\| (`\w+`(?:, `\w+`)*) \| ([\d, ]+) \|/) {
-            let names = row.1.split(separator: ", ").map { String($0.dropFirst().dropLast()) }
-            let numbers = row.2.split(separator: ", ").compactMap { Int($0) }
-            try #require(names.count == numbers.count, "\(row.0)")
-            for (name, number) in zip(names, numbers) { shown[name] = number }
-        }
-        try RecordedNode.run { node in
-            let said = try Tool.curl("\(node.url)/v1/limits").output
-            let limits = try JSONDecoder().decode([String: Int].self, from: said)
-            #expect(shown == limits)
-        }
-    }
-
-    /// Each swap of one key is on disk before the next one looks.
-    @Test func swapsOfOneKeyCostASyncEach() throws {
+    /// Each swap of one key sees the one before it, also in the same entry.
+    @Test func swapsOfOneKeyShareTheirSyncs() throws {
         try RecordedNode.run { node in
             func syncs() throws -> Int {
                 let text = try Tool.curl("\(node.url)/metrics").text
@@ -89,13 +72,13 @@ import Testing
                 "\(node.url)/v1/raw/batch")
             #expect(answer.text.components(separatedBy: #""swapped":true"#).count == 51)
             let after = try syncs()
-            #expect(after - before >= 50)
+            #expect((1..<25).contains(after - before))
         }
     }
 
     /// Examples whose outcome needs no accident; each status is in the table.
     @Test func theExitStatusesAreThoseOfTheTable() throws {
-        let text = try Self.text("docs/command-line.md")
+        let text = try Self.text("docs/clients/command-line.md")
         let rows = text.matches(of: /(?m)^\| (\d+) \| [^|]+ \| (.*) \|$/)
         #expect(
             rows.map { String($0.1) } == [

@@ -47,8 +47,11 @@ import Testing
             #expect(try get("/v1/raw/kv/none").contains("key_not_found"))
             let shown = try get("/metrics").matches(of: #/(?m)^\# TYPE (\w+) /#).map { $0.1 }
             let table = try String(
-                contentsOf: Tool.root.appending(path: "docs/metrics.md"), encoding: .utf8)
+                contentsOf: Tool.root.appending(path: "docs/reference/metrics.md"), encoding: .utf8)
             let listed = table.matches(of: /(?m)^\| `(\w+)` \|/).map { $0.1 }
+                // This node has no links, tokens or quotas.
+                .filter { $0.firstMatch(of: /^martlet_(quota_used|token_(work|requests))_/) == nil }
+                .filter { $0 != "martlet_peer_round_trip_seconds" }
             #expect(listed.count > 40)
             // These appear only on the leader of an active cluster.
             let ofPlanner = listed.drop { $0 != "martlet_placement_regions" }.prefix(11)

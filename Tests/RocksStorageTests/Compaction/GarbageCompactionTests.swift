@@ -90,6 +90,24 @@ extension RocksEngine {
         #expect(try count(engine.view()) == 8_970)
     }
 
+    /// For quotas. A range without garbage must not be compacted again and again.
+    @Test func oneHiddenValueIsFoundInItsRangeAndOnlyOnce() throws {
+        let engine = try RocksSubject().rocks
+        try fill(engine, count: 100) { _ in 10_000 }
+        let ranges = [KeyRange(end: key(50)), KeyRange(start: key(50))]
+        func found() throws -> [Bool] {
+            try ranges.map { try engine.hasGarbage(in: $0, expired: WallTime(milliseconds: 0)) }
+        }
+        #expect(try found() == [false, false])
+        try delete([7], in: engine, sync: false)
+        #expect(try found() == [true, false])
+        #expect(try engine.removeGarbage(in: ranges[0], flushing: true))
+        var batch = WriteBatch()
+        batch.put(.raw, key(99), [1, 0])
+        try engine.write(batch, sync: false)
+        #expect(try found() == [false, true])
+    }
+
     @Test func scatteredDeletesRewriteOnlyTheTablesWhereTheyAreDense() throws {
         let engine = try RocksSubject().rocks
         try fill(engine, count: 20_000) { _ in 500 }

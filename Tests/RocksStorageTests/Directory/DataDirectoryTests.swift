@@ -47,9 +47,25 @@ import Testing
         #expect(throws: StorageError.self) { try directory.readTokens() }
     }
 
+    @Test func furtherFeaturesAreNamedAndImplyNoTokens() throws {
+        try take().allow(.outcomes)
+        #expect(try take().identity.features == [.outcomes])
+        try take().allowServices()
+        let identity = try String(contentsOfFile: path + "/IDENTITY", encoding: .utf8)
+        #expect(identity.contains("\nformat: 6\nregions: 2\nfeatures: outcomes tokens\n"))
+    }
+
+    @Test func onlyThisReleaseFoundsClustersWithAsyncOutcomes() throws {
+        let directory = try take()
+        try write("replicas: 5\n", "FOUNDED")
+        #expect(try !directory.isFoundedWithAsyncOutcomes())
+        try directory.writeFounding(replicas: 5)
+        #expect(try directory.isFoundedWithAsyncOutcomes())
+    }
+
     @Test func aNewClusterDropsTheSecretOfAnInterruptedJoin() throws {
         try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-        try DataDirectory.keep(peerSecret: "mlp_a", in: path)
+        try write("mlp_a\n", "PEER_SECRET")
         #expect(try take().readPeerSecret() == nil)
     }
 
@@ -186,9 +202,9 @@ import Testing
         let body =
             String(decoding: identity.encoded, as: UTF8.self)
             .split(separator: "\n").dropLast().joined(separator: "\n")
-            .replacingOccurrences(of: "format: 2", with: "format: 6") + "\nnew: thing\n"
+            .replacingOccurrences(of: "format: 2", with: "format: 7") + "\nnew: thing\n"
         try write(body + "checksum: \(checksum(body))\n", "IDENTITY")
-        #expect(refusal() == .newerFormat(path: path, found: 6, supported: 5))
+        #expect(refusal() == .newerFormat(path: path, found: 7, supported: 6))
     }
 
     /// An unreleased format is not converted.

@@ -16,10 +16,11 @@ private final class SmallDisk: Sendable {
     private let folder = TemporaryFolder()
     var path: String { folder.path }
 
+    private static let inodes = 1000
+
     init?(megabytes: Int) {
-        guard mount("tmpfs", folder.path, "tmpfs", 0, "size=\(megabytes)m") == 0 else {
-            return nil
-        }
+        let options = "size=\(megabytes)m,nr_inodes=\(Self.inodes)"
+        guard mount("tmpfs", folder.path, "tmpfs", 0, options) == 0 else { return nil }
     }
 
     deinit { umount2(folder.path, Int32(MNT_DETACH)) }
@@ -40,6 +41,11 @@ private final class SmallDisk: Sendable {
             // RocksDB's info log has taken the last page since the space was measured.
         }
         try file.close()
+    }
+
+    func takeAllInodes() throws {
+        try #require(mkdir(path + "/filler", 0o700) == 0)
+        try #require((0..<Self.inodes).contains { mkdir("\(path)/filler/\($0)", 0o700) != 0 })
     }
 
     func empty() throws { try FileManager.default.removeItem(atPath: path + "/filler") }
@@ -65,6 +71,26 @@ private final class SmallDisk: Sendable {
         #expect(try engine.lookAtDisk().space.isFull)
         #expect(try engine.reclaim())
         #expect(try history.verify(engine) == 40)
+        #expect(engine.statistics().backgroundErrors == 0)
+    }
+
+    @Test(.enabled(if: SmallDisk.isPossible), arguments: [false, true])
+    func aFlushWaitsForRoom(lacksInodes: Bool) throws {
+        let disk = try #require(SmallDisk(megabytes: 64))
+        let engine = try RocksEngine(
+            path: disk.path + "/db", options: .small, creating: true, lease: disk)
+        try engine.write(history.batch(1).batch, sync: false)
+        if lacksInodes { try disk.takeAllInodes() } else { try disk.fill(leaving: 0) }
+        let ended = DispatchSemaphore(value: 0)
+        Thread.detachNewThread {
+            #expect(throws: Never.self) { try engine.flush() }
+            ended.signal()
+        }
+        try #require(ended.wait(timeout: .now() + 0.5) == .timedOut, "it has not waited")
+        try disk.empty()
+        try #require(ended.wait(timeout: .now() + 60) == .success)
+        try engine.write(history.batch(2).batch, sync: true)
+        #expect(try history.verify(engine) == 2)
         #expect(engine.statistics().backgroundErrors == 0)
     }
 

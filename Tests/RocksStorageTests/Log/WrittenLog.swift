@@ -6,6 +6,7 @@ import LogSuite
 import Raft
 import Replication
 import RocksStorage
+import Sealing
 import Storage
 
 extension RocksLogOptions {
@@ -86,18 +87,22 @@ struct WrittenLog {
     let bytes: Bytes
     private let folder = TemporaryFolder()
     private let name: String
+    private let keys: KeyRing?
     /// What `SYNCED` held when so many of the writes had returned.
     private let mark: Data?
 
     /// - Parameter synced: how many of the writes; nil: all.
-    init(_ history: NumberedLogs, count: UInt64, synced: Int? = nil) throws {
+    init(_ history: NumberedLogs, count: UInt64, synced: Int? = nil, keys: KeyRing? = nil) throws {
         var batches: [LogBatch] = []
         _ = history.models(after: count) { batches.append($0) }
-        try self.init(batches, synced: synced)
+        try self.init(batches, synced: synced, keys: keys)
     }
 
-    init(_ batches: [LogBatch], synced: Int? = nil) throws {
-        let subject = try RocksLogSubject(folder, options: RocksLogOptions(beside: .small))
+    init(_ batches: [LogBatch], synced: Int? = nil, keys: KeyRing? = nil) throws {
+        self.keys = keys
+        var options = RocksLogOptions(beside: .small)
+        options.dataKeys = keys
+        let subject = try RocksLogSubject(folder, options: options)
         let markPath = folder.path + "/log/SYNCED"
         var mark: Data?
         for (index, batch) in batches.enumerated() {
@@ -114,16 +119,23 @@ struct WrittenLog {
         bytes = Bytes(contents ?? Data())
     }
 
-    /// The offsets of the records in a log of one block. Each has a checksum, a length and a type.
-    var recordStarts: [Int] {
-        var starts: [Int] = []
-        var offset = 0
-        while offset < bytes.count {
-            starts.append(offset)
-            offset += 7 + Int(bytes[offset + 4]) + Int(bytes[offset + 5]) << 8
+    static let blockBytes = 32 << 10
+
+    /// The records of a plain log. Each has a checksum, a length and a type. A write has one record
+    /// in each block that it touches, and the last six bytes of a block may be padding.
+    var records: [(start: Int, end: Int, endsWrite: Bool)] {
+        var records: [(start: Int, end: Int, endsWrite: Bool)] = []
+        var start = 0
+        while start < bytes.count {
+            let end = start + 7 + Int(bytes[start + 4]) + Int(bytes[start + 5]) << 8
+            records.append((start, end, [1, 4].contains(bytes[start + 6])))
+            let rest = Self.blockBytes - end % Self.blockBytes
+            start = rest < 7 ? end + rest : end
         }
-        return starts
+        return records
     }
+
+    var recordStarts: [Int] { records.map(\.start) }
 
     func open(_ bytes: Bytes) throws -> RocksLog {
         let copy = TemporaryFolder()
@@ -131,6 +143,8 @@ struct WrittenLog {
         try FileManager.default.copyItem(atPath: folder.path + "/log", toPath: path)
         try Data(bytes).write(to: URL(fileURLWithPath: path + "/" + name))
         if let mark { try mark.write(to: URL(fileURLWithPath: path + "/SYNCED")) }
-        return try RocksLog(path: path, options: .small, creating: false, lease: copy)
+        var options = RocksLogOptions.small
+        options.dataKeys = keys
+        return try RocksLog(path: path, options: options, creating: false, lease: copy)
     }
 }

@@ -4,18 +4,22 @@ import Base
 import Failpoints
 import Foundation
 import Injection
+import ProcessSupport
 import Replication
 import RocksStorage
+import Sealing
 import Storage
 import Testing
 
 @Suite struct InstallTests {
     private let folder = TemporaryFolder()
+    private var keys = RocksOptions.small.dataKeys
 
     private func directory(_ name: String, _ seed: UInt64 = 1) throws -> DataDirectory {
         var generator = SeededGenerator(seed: seed)
         return try DataDirectory(
-            path: folder.path + "/" + name, now: WallTime(milliseconds: 1), using: &generator)
+            path: folder.path + "/" + name, now: WallTime(milliseconds: 1), using: &generator,
+            masterKeys: keys)
     }
 
     private func key(_ number: Int) -> Key { Key([UInt8(number >> 8), UInt8(number & 0xFF)]) }
@@ -87,6 +91,22 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: folder.path + "/second/snapshots"))
     }
 
+    /// The tables have a writer of their own, and their ingestion opens them for writing again. A
+    /// second header from that would show only at the next start.
+    @Test(arguments: [Failpoint.snapshotMarked, .snapshotTakenIn])
+    mutating func anEncryptedStoreKeepsItsSnapshotsEncrypted(point: Failpoint) throws {
+        keys = KeyRing(.random())
+        let second = try interrupted(at: point)
+        try Tool.shell(
+            "grep -q ^MRTSEAL1 snapshots/*/SNAPSHOT && ! grep -r BytewiseComparator .",
+            in: URL(filePath: second.path))
+        for _ in 0..<2 {
+            let engine = try second.openStore(.small).engine
+            try second.finishInstall(engine)
+            try expectInPlace(engine)
+        }
+    }
+
     /// RocksDB then gives the tables a sequence number of their own. History: it wrote the number
     /// into them, and refused to take them in again, so that the store never started.
     @Test func aStartEndsItAlthoughTheOldDataWasRead() throws {
@@ -101,7 +121,7 @@ import Testing
         _ = try interrupted(at: point)
         let path = folder.path + "/second"
         do {
-            let seen = try #require(try DataDirectory(lookingAt: path))
+            let seen = try #require(try DataDirectory(lookingAt: path, masterKeys: keys))
             let engine = try seen.lookAtStore(.small).engine
             #expect(try seen.unfinishedInstall(engine))
         }

@@ -80,7 +80,7 @@ import Testing
                 #expect(try await cluster.get("z", at: node) == "old")
                 let identity = String(
                     decoding: try cluster.file("IDENTITY", of: node), as: UTF8.self)
-                #expect(identity.contains("format: 4\n"))
+                #expect(identity.contains(/(format|regions): 4\n/))
                 #expect(try !cluster.file("CLUSTER", of: node).isEmpty)
             }
         }

@@ -31,7 +31,7 @@ import Testing
         let begun = try begin(atLeast: 7)
         let number = try #require(begun)
         let complete = SnapshotAnswer(origin: UInt64(number), wanted: 1, isComplete: true)
-        let events: [SnapshotSending.Event] = [.deadlineReached, .welcomed, .answered(complete)]
+        let events: [SnapshotSending.Event] = [.deadlineReached, .welcomed(), .answered(complete)]
         let steps = events.map { transfers.step(number, $0, at: .origin).next }
         #expect(steps == [.sends, .sends, .ends(Self.identity)])
         #expect(transfers.route(of: number) == nil)

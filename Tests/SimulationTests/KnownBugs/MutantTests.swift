@@ -9,7 +9,12 @@ import Testing
 
     /// Bugs of the node itself exist only where `MARTLET_MUTATIONS` is defined: not in the release
     /// build, whose node is the one that ships.
-    static let nodeBugs = KnownBug.all.filter { if case .node = $0 { true } else { false } }
+    static let nodeBugs = KnownBug.all.filter {
+        switch $0 {
+        case .node, .shortcut: true
+        default: false
+        }
+    }
 
     /// Most are found by the first seeds, `flushReportedTooFar` by one in some hundred. The test
     /// ends with the first seed that finds the bug.

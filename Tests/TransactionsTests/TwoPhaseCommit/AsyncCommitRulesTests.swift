@@ -75,7 +75,7 @@ import Transactions
                 identity: name.map { TransactionIdentity(anchor: all[0], name: $0) })
             let borders = Array(all[1..<regions])
             return CommitPlan(transaction, limits: CommitLimits(), borders: borders)?
-                .allowsAsyncCommit
+                .allowsAsyncCommit(storesResults: false)
         }
         #expect(allows(keys: 1_000, regions: 16) == true)
         #expect(allows(keys: 1_001, regions: 2) == false)

@@ -45,9 +45,30 @@ void crocks_speed_up_memtables(rocksdb_options_t *options);
 /// gone, or null. The result is freed with rocksdb_free. Blocks.
 char *crocks_missing_file(rocksdb_t *database, char **error);
 
-/// Lets a database with these options survive failures of files (GuardedFiles.cpp). Returns false
-/// and changes nothing if the C++ object is not at the expected place.
-bool crocks_guard_files(rocksdb_options_t *options);
+/// The beginning and the size of the header of an encrypted file: see FileCipher.h.
+#define CROCKS_MAGIC "MRTCRYP1"
+#define CROCKS_HEADER_BYTES 4096
+
+/// A file system that lets a database survive failures of files (GuardedFiles.cpp).
+typedef struct crocks_files crocks_files;
+
+/// - keys: 32 bytes each. The first encrypts, and all decrypt. Without any, the files are plain.
+crocks_files *crocks_files_create(const uint8_t *keys, size_t key_count);
+void crocks_files_destroy(crocks_files *files);
+
+/// `files` has to outlive everything that is made with these options. Returns false and changes
+/// nothing if the C++ object is not at the expected place.
+bool crocks_use_files(rocksdb_options_t *options, crocks_files *files);
+
+/// Reads the contents of a file in order, as RocksDB would see them.
+typedef struct crocks_reader crocks_reader;
+
+crocks_reader *crocks_reader_open(crocks_files *files, const char *path, char **error);
+/// Returns less than `count` only at the end.
+size_t crocks_reader_read(crocks_reader *reader, void *buffer, size_t count, char **error);
+/// Writes the rest to a new file, and syncs that.
+void crocks_reader_copy(crocks_reader *reader, crocks_files *files, const char *path, char **error);
+void crocks_reader_close(crocks_reader *reader);
 
 /// Prevents RocksDB from writing a sequence number into the tables that it ingests. Such a write
 /// would also change other hard links to the file, which could then not be ingested again.

@@ -16,7 +16,7 @@ struct Candidates {
     ExecProcNodeMtd produce;
     AttrNumber handle_column;
     MartletRef writer;
-    bool runs_ahead, has_begun, has_ended;
+    bool deletes, runs_ahead, has_begun, has_ended;
     // The slots of the batch, their memory, and the next one.
     List *batch;
     MemoryContext memory;
@@ -50,6 +50,7 @@ Candidates *open_candidates(ModifyTableState *node, MartletRef writer, bool is_v
         .produce = source->ExecProcNodeReal,
         .handle_column = ExecFindJunkAttributeInTlist(source->plan->targetlist, "ctid"),
         .writer = writer,
+        .deletes = node->operation == CMD_DELETE,
         .runs_ahead = !is_volatile && !may_lock_between_rows(node)};
     return rows;
 }
@@ -87,7 +88,7 @@ static void read_batch(Candidates *rows) {
         add_to_batch(rows, slot);
         if (MemoryContextMemAllocated(rows->memory, false) >= BYTES_AHEAD) break;
     }
-    if (count > 1) require(martlet_rows_lock_ahead(rows->writer, handles, count));
+    if (count > 1) require(martlet_rows_lock_ahead(rows->writer, handles, count, rows->deletes));
 }
 
 TupleTableSlot *next_candidate(Candidates *rows) {

@@ -34,7 +34,12 @@ static LOCKTAG tag_of(uint64 hash) {
     return tag;
 }
 
-static LOCKMODE mode_of(bool is_shared) { return is_shared ? ShareLock : ExclusiveLock; }
+// The modes with which PostgreSQL queues for its own rows, by the numbers of LockStrength.
+static LOCKMODE mode_of(int strength) {
+    static const LOCKMODE modes[] = {AccessShareLock, RowShareLock, ExclusiveLock,
+                                     AccessExclusiveLock};
+    return modes[strength];
+}
 
 static bool has_response(int milliseconds) {
     struct pollfd state = {.fd = watched_socket, .events = POLLIN};
@@ -67,7 +72,7 @@ static bool only_ends_wait(const ErrorData *error) {
 }
 
 // The locks belong to the whole transaction, because RowLocks follows the savepoints.
-static bool acquire(uint64 hash, bool is_shared, int milliseconds, bool *is_taken) {
+static bool acquire(uint64 hash, int strength, int milliseconds, bool *is_taken) {
     LOCKTAG tag = tag_of(hash);
     MemoryContext context = CurrentMemoryContext;
     ResourceOwner owner = CurrentResourceOwner;
@@ -76,9 +81,9 @@ static bool acquire(uint64 hash, bool is_shared, int milliseconds, bool *is_take
     lock_error = NULL;
     PG_TRY();
     {
-        if (LockAcquire(&tag, mode_of(is_shared), false, true) == LOCKACQUIRE_NOT_AVAIL &&
+        if (LockAcquire(&tag, mode_of(strength), false, true) == LOCKACQUIRE_NOT_AVAIL &&
             milliseconds != 0)
-            wait_for_lock(&tag, mode_of(is_shared), milliseconds);
+            wait_for_lock(&tag, mode_of(strength), milliseconds);
         CHECK_FOR_INTERRUPTS();
     }
     PG_CATCH();
@@ -92,41 +97,41 @@ static bool acquire(uint64 hash, bool is_shared, int milliseconds, bool *is_take
     }
     PG_END_TRY();
     CurrentResourceOwner = owner;
-    *is_taken = LockHeldByMe(&tag, mode_of(is_shared));
-    if (lock_error && *is_taken) martlet_host_unlock(hash, is_shared);
+    *is_taken = LockHeldByMe(&tag, mode_of(strength));
+    if (lock_error && *is_taken) martlet_host_unlock(hash, strength);
     return !lock_error;
 }
 
 // History: (1) two sessions share a row, and both update it; (2) the cluster ends one, which has
 // not left PostgreSQL's queue yet; (3) PostgreSQL ends the other. So the cluster decides first.
-bool martlet_host_lock(uint64_t hash, bool is_shared, int milliseconds, int socket,
+bool martlet_host_lock(uint64_t hash, int strength, int milliseconds, int socket,
                        bool *is_taken) {
     watched_socket = socket;
-    if (acquire(hash, is_shared, milliseconds, is_taken)) return true;
+    if (acquire(hash, strength, milliseconds, is_taken)) return true;
     if (lock_error->sqlerrcode != ERRCODE_T_R_DEADLOCK_DETECTED) return false;
     if (has_cancelled) QueryCancelPending = false;
     ErrorData *deadlock = take_lock_error();
     for (int left = CLUSTER_DEADLOCK_MILLISECONDS; left > 0; left -= WATCH_MILLISECONDS) {
         bool is_answered = has_response(WATCH_MILLISECONDS);
-        if (!acquire(hash, is_shared, 0, is_taken)) return false;
+        if (!acquire(hash, strength, 0, is_taken)) return false;
         if (is_answered || *is_taken) return true;
     }
     lock_error = deadlock;
     return false;
 }
 
-void martlet_host_unlock(uint64_t hash, bool is_shared) {
+void martlet_host_unlock(uint64_t hash, int strength) {
     LOCKTAG tag = tag_of(hash);
     ResourceOwner owner = CurrentResourceOwner;
     CurrentResourceOwner = TopTransactionResourceOwner;
-    LockRelease(&tag, mode_of(is_shared), false);
+    LockRelease(&tag, mode_of(strength), false);
     CurrentResourceOwner = owner;
 }
 
-bool martlet_host_is_excluded(uint64_t hash) {
+bool martlet_host_is_excluded(uint64_t hash, int strength) {
     LOCKTAG tag = tag_of(hash);
     int holders;
-    pfree(GetLockConflicts(&tag, ShareLock, &holders));
+    pfree(GetLockConflicts(&tag, mode_of(strength), &holders));
     return holders > 0;
 }
 

@@ -79,6 +79,7 @@ static void begin_scan(ForeignScanState *node, int flags) {
     state->options.is_written =
         planned(plan, PLAN_IS_EXACT) && !IsolationUsesXactSnapshot() &&
         list_member_int(estate->es_plannedstmt->resultRelations, plan->scan.scanrelid);
+    state->options.is_deleted = estate->es_plannedstmt->commandType == CMD_DELETE;
     // A cursor shows the state at its declaration, and not at its first FETCH.
     if (is_declaring_cursor)
         require(martlet_fix_statement(state->statement->id, state->table->description.id));

@@ -161,7 +161,8 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
     switch (event) {
     case XACT_EVENT_PRE_COMMIT:
         if (!martlet_has_writes()) {
-            if (martlet_has_strict_table_lock()) require(martlet_commit());
+            if (martlet_has_strict_table_lock() || martlet_has_strict_row_lock())
+                require(martlet_commit());
             break;
         }
         if (first_local_write != InvalidSubTransactionId) note_local_rows();
@@ -197,7 +198,7 @@ static void roll_back_locks(SubTransactionId id) {
     is_cleaning_up = false;
     if (!is_done)
         warn_of_leftovers("the transaction has lost its row locks in Martlet",
-                          "Its commit fails if another transaction changes these rows.");
+                          "Repeat the transaction if its commit fails.");
 }
 
 static void end_subtransaction(SubXactEvent event, SubTransactionId id,

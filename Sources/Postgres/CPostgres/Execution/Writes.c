@@ -9,6 +9,7 @@
 #include "commands/trigger.h"
 #include "executor/nodeModifyTable.h"
 #include "optimizer/appendinfo.h"
+#include "tcop/pquery.h"
 
 // How often ON CONFLICT starts again because other transactions have changed the conflicting row.
 #define UPSERT_ATTEMPTS 1000
@@ -27,6 +28,7 @@ typedef struct {
     // Whether a COPY checks references in place of their trigger, and its first pending check.
     bool checks_references;
     int first_check;
+    ExpectedChecks *expected;
     // Whether the insert trigger was turned off for a row that ON CONFLICT has updated.
     bool has_hidden_trigger;
 } Writer;
@@ -131,6 +133,7 @@ static TupleTableSlot *update_conflict(Writer *writer, ResultRelInfo *target, ES
     check_row(target, slot, estate);
     if (!is_still_writable(writer, handle)) return NULL;
     write_row(target, slot, handle);
+    expect_row(writer->expected, action->oc_Existing, slot);
     // The only row triggers here are those of foreign keys.
     TriggerDesc *triggers = target->ri_TrigDesc;
     if (triggers && triggers->trig_update_after_row) {
@@ -158,6 +161,7 @@ static TupleTableSlot *upsert(Writer *writer, ResultRelInfo *target, EState *est
                                              target->ri_onConflict != NULL, &handle));
         if (handle == NO_HANDLE) {
             require(martlet_writer_apply(writer->ref));
+            expect_row(writer->expected, NULL, slot);
             return slot;
         }
         if (!target->ri_onConflict) return NULL;
@@ -193,6 +197,7 @@ static TupleTableSlot *insert_row(EState *estate, ResultRelInfo *target, TupleTa
         require(martlet_writer_finish(writer->ref, false));
     } else {
         write_row(target, slot, NO_HANDLE);
+        expect_row(writer->expected, NULL, slot);
     }
     if (writer->checks_references) postpone_references(writer->table, slot);
     if (writer->batch_size > 0 && ++writer->copied % writer->batch_size == 0) commit_part(writer);
@@ -210,6 +215,7 @@ static TupleTableSlot *change_row(EState *estate, ResultRelInfo *target, TupleTa
     if (is_written) {
         if (!is_update && target->ri_projectReturning) read_row(writer, writer->claimed, slot);
         write_row(target, is_update ? slot : NULL, writer->claimed);
+        expect_row(writer->expected, target->ri_oldTupleSlot, slot);
     }
     MemoryContextSwitchTo(outer);
     return is_written ? slot : NULL;
@@ -277,7 +283,11 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *nu
     Writer *writer = open_writer(target->ri_RelationDesc, estate, estate->es_output_cid);
     target->ri_FdwState = writer;
     writer->node = node;
-    if (node->operation != CMD_DELETE) martlet_note_storing_statement();
+    if (node->operation != CMD_DELETE) {
+        martlet_note_storing_statement();
+        int event = node->operation == CMD_INSERT ? TRIGGER_TYPE_INSERT : TRIGGER_TYPE_UPDATE;
+        writer->expected = expect_checks(target, writer->table, event);
+    }
     if (node->operation != CMD_INSERT) {
         writer->candidates = open_candidates(node, writer->ref, linitial_int(numbers));
         ExecSetExecProcNode(outerPlanState(node), claim_next_row);
@@ -295,6 +305,15 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *nu
                "Use UPDATE, and INSERT if it has changed no row.");
 }
 
+// Whether the commit follows at once, so that nothing can tell which of both finds a duplicate.
+static bool is_lone_copy(const TriggerDesc *triggers) {
+    if (triggers && (triggers->trig_insert_before_row || triggers->trig_insert_after_row ||
+                     triggers->trig_insert_after_statement))
+        return false;
+    return ActivePortal && ActivePortal->commandTag == CMDTAG_COPY && batch_rows == 0 &&
+           !IsTransactionBlock() && !IsSubTransaction() && !IsolationUsesXactSnapshot();
+}
+
 static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
     refuse_after_local_write();
     if (batch_rows > 0 && IsolationUsesXactSnapshot())
@@ -304,12 +323,15 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
     target->ri_FdwState = writer;
     martlet_note_storing_statement();
     writer->batch_size = batch_rows;
+    if (is_lone_copy(target->ri_TrigDesc)) require(martlet_writer_postpone_checks(writer->ref));
     // Only an AFTER trigger could notice that the checks of all rows run together.
     bool is_observed =
         has_user_trigger(target->ri_RelationDesc, TRIGGER_TYPE_AFTER, TRIGGER_TYPE_INSERT) ||
         (target->ri_TrigDesc && target->ri_TrigDesc->trig_insert_after_statement);
-    writer->checks_references =
-        (batch_rows > 0 || !is_observed) && replace_child_trigger(target->ri_TrigDesc);
+    if (batch_rows > 0 || !is_observed)
+        writer->checks_references = replace_child_trigger(target->ri_TrigDesc);
+    else
+        writer->expected = expect_checks(target, writer->table, TRIGGER_TYPE_INSERT);
     writer->first_check = count_pending_checks();
 }
 

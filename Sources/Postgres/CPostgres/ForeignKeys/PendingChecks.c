@@ -4,9 +4,6 @@
 
 #include "catalog/pg_constraint.h"
 
-// Checks whose parents are locked and found together: as many as a step of a transaction takes.
-#define CHECKS_AT_ONCE 1000
-
 typedef struct {
     Oid relation;
     char *key;
@@ -69,31 +66,16 @@ static void run_check(PendingCheck *check, bool commits) {
     check->done = GetCurrentSubTransactionId();
 }
 
-// Finds the parents for the next checks, with two requests for each foreign key.
-static void hold_parents(int first, bool commits) {
-    List *open = NIL;
+static List *next_references(int first) {
+    List *references = NIL;
     for (int i = first; i < Min(first + CHECKS_AT_ONCE, list_length(checks)); i++) {
-        PendingCheck *check = list_nth(checks, i);
-        if (check->kind == CHECK_PARENT && check->done == InvalidSubTransactionId)
-            open = lappend(open, check);
+        const PendingCheck *check = list_nth(checks, i);
+        if (check->kind != CHECK_PARENT || check->done != InvalidSubTransactionId) continue;
+        Reference *reference = palloc(sizeof(Reference));
+        *reference = (Reference){check->relation, check->key, check->values};
+        references = lappend(references, reference);
     }
-    const MartletCell **references = palloc(sizeof(MartletCell *) * list_length(open));
-    while (open) {
-        const PendingCheck *model = linitial(open);
-        int count = 0;
-        ListCell *cell;
-        foreach (cell, open) {
-            const PendingCheck *check = lfirst(cell);
-            if (strcmp(check->key, model->key) != 0) continue;
-            references[count++] = check->values;
-            open = foreach_delete_current(open, cell);
-        }
-        if (count == 1 || !is_martlet_table(model->relation)) continue;
-        Table *table = open_table_by_oid(model->relation);
-        const MartletForeignKey *key = foreign_key_with_id(table, model->key);
-        if (key && (commits || !is_deferred(key)))
-            require(martlet_hold_parents(&open_link(table, key)->ids, references, count));
-    }
+    return references;
 }
 
 void run_pending_checks(int first, bool commits) {
@@ -103,7 +85,7 @@ void run_pending_checks(int first, bool commits) {
     MemoryContext outer = MemoryContextSwitchTo(memory);
     for (int i = first; i < list_length(checks); i++) {
         CHECK_FOR_INTERRUPTS();
-        if ((i - first) % CHECKS_AT_ONCE == 0) hold_parents(i, commits);
+        if ((i - first) % CHECKS_AT_ONCE == 0) hold_parents(next_references(i), commits);
         PendingCheck *check = list_nth(checks, i);
         if (check->done == InvalidSubTransactionId) run_check(check, commits);
         MemoryContextReset(memory);

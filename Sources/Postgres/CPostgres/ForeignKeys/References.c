@@ -83,7 +83,6 @@ static void report_child(const Link *link, const MartletCell *values, bool is_re
 }
 
 void check_reference(const Link *link, const MartletCell *values, MartletReferenceCheck check) {
-    if (check == CHECK_PARENT) require(martlet_lock_reference(&link->ids, values, true));
     bool holds;
     require(martlet_check_reference(&link->ids, values, check, &holds));
     if (holds) return;
@@ -91,17 +90,49 @@ void check_reference(const Link *link, const MartletCell *values, MartletReferen
     report_child(link, values, check == CHECK_RESTRICT);
 }
 
+void hold_parents(List *references, bool commits) {
+    int total = list_length(references), count = 0, taken = 0;
+    if (total < 2) return;
+    const MartletCell **values = palloc(sizeof(MartletCell *) * total);
+    MartletReferences *groups = palloc(sizeof(MartletReferences) * total);
+    for (List *rest = list_copy(references); rest;) {
+        const Reference *model = linitial(rest);
+        int first = taken;
+        ListCell *cell;
+        foreach (cell, rest) {
+            const Reference *reference = lfirst(cell);
+            if (strcmp(reference->key, model->key) != 0) continue;
+            values[taken++] = reference->values;
+            rest = foreach_delete_current(rest, cell);
+        }
+        if (!is_martlet_table(model->relation)) continue;
+        Table *table = open_table_by_oid(model->relation);
+        const MartletForeignKey *key = foreign_key_with_id(table, model->key);
+        if (key && (commits || !is_deferred(key)))
+            groups[count++] =
+                (MartletReferences){open_link(table, key)->ids, values + first, taken - first};
+    }
+    require(martlet_hold_parents(groups, count));
+}
+
+const MartletCell *new_reference(const Table *table, const MartletForeignKey *key,
+                                 TupleTableSlot *old, TupleTableSlot *new) {
+    if (!is_child(table, key)) return NULL;
+    MartletCell *values = values_in(table, key->columns, new);
+    int nulls = count_nulls(key, values);
+    if (nulls == key->columns.count || (nulls > 0 && !key->is_full)) return NULL;
+    if (old && nulls == 0 && are_identical(key, values_in(table, key->columns, old), values))
+        return NULL;
+    return values;
+}
+
 static void check_child(const Table *table, TupleTableSlot *old, TupleTableSlot *new,
                         bool postpones) {
     ListCell *cell;
     foreach (cell, foreign_keys_of(&table->description)) {
         const MartletForeignKey *key = lfirst(cell);
-        if (!is_child(table, key)) continue;
-        MartletCell *values = values_in(table, key->columns, new);
-        int nulls = count_nulls(key, values);
-        if (nulls == key->columns.count || (nulls > 0 && !key->is_full)) continue;
-        if (old && nulls == 0 && are_identical(key, values_in(table, key->columns, old), values))
-            continue;
+        const MartletCell *values = new_reference(table, key, old, new);
+        if (!values) continue;
         if (postpones || is_deferred(key))
             postpone_check(table->oid, key, values, CHECK_PARENT);
         else
@@ -201,7 +232,6 @@ static void follow_parent(const Table *table, const MartletForeignKey *key, Tupl
     MartletCell *new = new_row ? values_in(table, key->parent_columns, new_row) : NULL;
     if (count_nulls(key, old) > 0 || (new && are_identical(key, old, new))) return;
     Link *link = open_link(table, key);
-    require(martlet_lock_reference(&link->ids, old, false));
     char action = new ? key->on_update : key->on_delete;
     if (action == FKCONSTR_ACTION_NOACTION && is_deferred(key)) {
         postpone_check(table->oid, key, old, CHECK_NO_ACTION);
@@ -223,11 +253,12 @@ Datum martlet_enforce_foreign_keys(PG_FUNCTION_ARGS) {
     if (!CALLED_AS_TRIGGER(fcinfo) || !event->tg_trigger->tgisinternal)
         refuse("calling martlet.enforce_foreign_keys", "Use ALTER TABLE ... ADD FOREIGN KEY.");
     Table *table = open_table(event->tg_relation);
-    // PostgreSQL reports a duplicate before a missing parent.
+    // PostgreSQL reports a duplicate before a missing parent. A changed key waits for its sharers.
     require(martlet_check_new_keys(table->description.id));
     TupleTableSlot *first = event->tg_trigslot;
     TupleTableSlot *second = TRIGGER_FIRED_BY_UPDATE(event->tg_event) ? event->tg_newslot : NULL;
     if (TRIGGER_FOR_INSERT(event->tg_trigger->tgtype)) {
+        prepare_next_row(fcinfo->flinfo->fn_extra);
         check_child(table, second ? first : NULL, second ? second : first, false);
     } else {
         ListCell *cell;
@@ -237,13 +268,18 @@ Datum martlet_enforce_foreign_keys(PG_FUNCTION_ARGS) {
     return PointerGetDatum(NULL);
 }
 
-bool replace_child_trigger(TriggerDesc *triggers) {
+Trigger *child_trigger(TriggerDesc *triggers) {
     for (int i = 0; triggers && i < triggers->numtriggers; i++) {
         Trigger *trigger = &triggers->triggers[i];
-        if (!trigger->tgisinternal || !TRIGGER_FOR_INSERT(trigger->tgtype)) continue;
-        bool is_enabled = trigger->tgenabled != TRIGGER_DISABLED;
-        trigger->tgenabled = TRIGGER_DISABLED;
-        return is_enabled && SessionReplicationRole != SESSION_REPLICATION_ROLE_REPLICA;
+        if (trigger->tgisinternal && TRIGGER_FOR_INSERT(trigger->tgtype)) return trigger;
     }
-    return false;
+    return NULL;
+}
+
+bool replace_child_trigger(TriggerDesc *triggers) {
+    Trigger *trigger = child_trigger(triggers);
+    if (!trigger) return false;
+    bool is_enabled = trigger->tgenabled != TRIGGER_DISABLED;
+    trigger->tgenabled = TRIGGER_DISABLED;
+    return is_enabled && SessionReplicationRole != SESSION_REPLICATION_ROLE_REPLICA;
 }

@@ -101,6 +101,13 @@ typedef struct {
     int64_t child, parent;
 } MartletLink;
 
+// The values of several children in the columns of one foreign key.
+typedef struct {
+    MartletLink link;
+    const MartletCell *NONNULL const *NONNULL values;
+    int count;
+} MartletReferences;
+
 // The first concerns a value that a child has got, and the others one that a parent has lost.
 typedef enum {
     CHECK_PARENT,
@@ -126,8 +133,8 @@ typedef struct {
     bool is_reverse;
     // Whether the rows are ordered by the text column that follows the selected values.
     bool sorts_text;
-    // Whether the statement reads nothing else, and whether it writes each row of the scan.
-    bool is_only_read, is_written;
+    // Whether the statement reads nothing else, and writes or even deletes each row of the scan.
+    bool is_only_read, is_written, is_deleted;
     // How many rows the query probably needs, or 0.
     int limit;
     // The positions of the columns that are decoded.
@@ -265,9 +272,9 @@ int martlet_host_isolation(void); // 0: read committed, 1: repeatable read, 2: s
 uint32_t martlet_host_subtransaction(void);
 // Waits for a time or until the socket is readable; -1 leaves either out. After an error it returns
 // false, and the caller fails with 57014.
-bool martlet_host_lock(uint64_t hash, bool is_shared, int milliseconds, int socket, bool *is_taken);
-void martlet_host_unlock(uint64_t hash, bool is_shared);
-bool martlet_host_is_excluded(uint64_t hash);
+bool martlet_host_lock(uint64_t hash, int strength, int milliseconds, int socket, bool *is_taken);
+void martlet_host_unlock(uint64_t hash, int strength);
+bool martlet_host_is_excluded(uint64_t hash, int strength);
 int martlet_host_lock_capacity(void);
 // Evaluates the predicate of an index. It reports an error like martlet_host_lock.
 bool martlet_host_test_row(const char *schema, const char *table, const char *predicate,
@@ -291,6 +298,7 @@ void martlet_release_locks(void);
 // See TableLocks. The subtransaction 0 releases all.
 bool martlet_lock_table(int64_t table, bool is_strict, bool waits);
 bool martlet_has_strict_table_lock(void);
+bool martlet_has_strict_row_lock(void);
 bool martlet_release_table_locks(uint32_t subtransaction);
 bool martlet_take_snapshot(const MartletCluster *cluster);
 bool martlet_fix_statement(int64_t statement, int64_t table);
@@ -314,9 +322,7 @@ bool martlet_check_table(int64_t table, MartletTexts *differences);
 // Foreign keys; see TableLink. A reference has one cell for each column of its key.
 bool martlet_list_foreign_keys(int64_t table, MartletForeignKey *NULLABLE *NONNULL keys);
 bool martlet_has_foreign_key(int64_t table, const MartletForeignKey *key, bool *has_equal_key);
-bool martlet_lock_reference(const MartletLink *link, const MartletCell *values, bool is_shared);
-bool martlet_hold_parents(const MartletLink *link,
-                          const MartletCell *NONNULL const *NONNULL references, int count);
+bool martlet_hold_parents(const MartletReferences *groups, int count);
 bool martlet_check_reference(const MartletLink *link, const MartletCell *values,
                              MartletReferenceCheck check, bool *holds);
 bool martlet_find_orphan(const MartletLink *link, bool is_rewritten,
@@ -377,7 +383,9 @@ bool martlet_writer_finish(MartletRef writer, bool commits);
 // A newer row gets a new handle, because a join may offer the old one again.
 bool martlet_row_refresh(MartletRef writer, int64_t *handle, MartletRowLock lock, bool waits,
                          MartletFreshness *freshness);
-bool martlet_rows_lock_ahead(MartletRef writer, const int64_t *handles, int count);
+bool martlet_rows_lock_ahead(MartletRef writer, const int64_t *handles, int count, bool deletes);
+// Leaves the search for duplicates to the commit.
+bool martlet_writer_postpone_checks(MartletRef writer);
 bool martlet_row_hold(MartletRef writer, int64_t handle, MartletRowLock lock);
 bool martlet_row_read(MartletRef writer, int64_t handle, MartletRow *row);
 

@@ -15,6 +15,16 @@ typedef struct {
     MartletLink ids;
 } Link;
 
+// Checks whose parents are locked and found together: as many as a step of a transaction takes.
+#define CHECKS_AT_ONCE 1000
+
+// The values that a row of a table has in the columns of the foreign key with an id.
+typedef struct {
+    Oid relation;
+    const char *key;
+    const MartletCell *values;
+} Reference;
+
 // Links.c
 // The keys from and to a table.
 List *foreign_keys_of(const MartletDescription *table);
@@ -68,10 +78,25 @@ void update_reference_triggers(Oid relation);
 void check_reference(const Link *link, const MartletCell *values, MartletReferenceCheck check);
 pg_attribute_noreturn() void report_orphan(const Link *link, const MartletCell *values);
 bool has_user_trigger(Relation relation, int timing, int event);
+// The values that a written row has to find in the parent, or NULL. An insertion has no old row.
+const MartletCell *new_reference(const Table *table, const MartletForeignKey *key,
+                                 TupleTableSlot *old, TupleTableSlot *new);
+// Locks and finds the parents of references, with few requests for each foreign key. Only before a
+// commit does this include the deferred keys.
+void hold_parents(List *references, bool commits);
+// The trigger for new children, or NULL.
+Trigger *child_trigger(TriggerDesc *triggers);
 // Turns off the trigger for new children in a statement. Returns whether it would have fired.
 bool replace_child_trigger(TriggerDesc *triggers);
 // Makes the checks of a new row pending.
 void postpone_references(const Table *table, TupleTableSlot *row);
+
+// ExpectedChecks.c. NULL stands for a statement that locks no parents ahead.
+typedef struct ExpectedChecks ExpectedChecks;
+ExpectedChecks *expect_checks(ResultRelInfo *target, const Table *table, int event);
+void expect_row(ExpectedChecks *expected, TupleTableSlot *old, TupleTableSlot *new);
+// Precedes the checks of each row.
+void prepare_next_row(ExpectedChecks *expected);
 
 // PendingChecks.c
 bool is_deferred(const MartletForeignKey *key);

@@ -3,27 +3,121 @@
 internal import Base
 
 extension ClusterTransaction {
-    /// - Parameter prepare: sends the steps, and returns the body; nil if the transaction is gone.
+    /// History if the part of a `COPY` waited itself: (1) A locks a row; (2) its part waits for B;
+    /// (3) B waits for the row, and the cluster sees no cycle. So the part ends, `outer` waits, and
+    /// the part begins again.
+    /// - Parameter prepare: sends the steps, and returns the body; nil if it has to begin again.
     /// - Returns: the last response, or nil if the cluster has no open transactions.
     func commit(
-        near anchor: Key, mirrors: MirrorLocks?, prepare: () throws(SQLError) -> Bytes?
+        near anchor: Key, beside surplus: SurplusParents, mirrors: MirrorLocks?,
+        prepare: () throws(SQLError) -> Bytes?
+    ) throws(SQLError) -> Reply? {
+        var waits = Waits(cluster: cluster, mirrors: mirrors)
+        while true {
+            do throws(SQLError) {
+                return try attempt(near: anchor, beside: surplus, mirrors: mirrors, prepare)
+            } catch {
+                // An unknown outcome has another state, and must not be repeated.
+                guard let name = obstacle.take(), error.state == .serializationFailure,
+                    let outer, !outer.holds(name.key)
+                else { throw error }
+                try outer.wait(forObstacle: name, &waits)
+            }
+        }
+    }
+
+    /// It keeps a parent, which the part can share, and frees a key that the part writes.
+    private func wait(forObstacle name: LockName, _ waits: inout Waits) throws(SQLError) {
+        guard name.strength != .exists else {
+            try wait(forParent: name.key, &waits)
+            try stage(parents: [name.key], mirrors: waits.mirrors)
+            return
+        }
+        // A delete is stopped again although its key was free for an update.
+        let strength = waits.last?.name.key == name.key ? .exclusive : name.strength
+        let start = held.lastNumber
+        guard try queue(waits.wait(for: name.key, as: strength)) else {
+            throw .conflict(on: name.key)
+        }
+        try unlock(after: start)
+    }
+
+    private func attempt(
+        near anchor: Key, beside surplus: SurplusParents, mirrors: MirrorLocks?,
+        _ prepare: () throws(SQLError) -> Bytes?
     ) throws(SQLError) -> Reply? {
         defer { rollBack() }
         for _ in 0..<Limits.sqlLockLosses {
-            if id == nil, try begin(near: anchor) == nil { return nil }
+            if id == nil { try beginForCommit(near: anchor) }
+            guard id != nil else { return nil }
             let isFresh = count == 0
             guard let body = try prepare(), let id else { continue }
-            let reply = try finish(id, with: body, mirrors: mirrors)
+            let reply = try finish(id, with: body, beside: surplus, mirrors: mirrors)
             if reply.status == 200 || Cluster.member("code", of: reply) == "txn_conflict" {
                 reset()
                 return reply
             }
+            if cluster.mayHaveLockModes, cluster.refusesLockModes(by: reply) { continue }
             if reply.isDenied, isFresh { return reply }
             guard try hasEnded(by: reply) else { return reply }
         }
         throw SQLError(
             .serializationFailure, "the transaction or its snapshot has expired in Martlet",
             hint: "Repeat the transaction, or raise the cluster's history_seconds.")
+    }
+
+    /// Commits without writes. Returns false if a lock was lost.
+    func commitLocks() throws(SQLError) -> Bool {
+        guard let id else { return false }
+        let reply = try finish(id, with: [], beside: SurplusParents([]), mirrors: nil)
+        guard try !hasEnded(by: reply) else { return false }
+        _ = try Cluster.body(of: reply)
+        reset()
+        return true
+    }
+
+    /// Locks parent rows, and waits for the busy ones. Returns false if the transaction is gone.
+    @discardableResult
+    func stage(parents keys: [Key], mirrors: MirrorLocks?) throws(SQLError) -> Bool {
+        var (rest, waits) = (keys, Waits(cluster: cluster, mirrors: mirrors))
+        while let busy = try tryToLock(parents: rest[...]), let first = busy.first {
+            try wait(forParent: first, &waits)
+            rest = busy
+        }
+        return id != nil
+    }
+
+    /// Returns the rows that are busy, or nil if the transaction is gone.
+    func tryToLock(parents keys: ArraySlice<Key>) throws(SQLError) -> [Key]? {
+        var (rest, size, busy) = (keys, Limits.sqlKeysPerStep, [Key]())
+        while !rest.isEmpty, id != nil, cluster.mayHaveLockModes {
+            let part = rest.prefix(size)
+            let call = step(isRecent: true) { $0.locks(part, as: .exists) }
+            let reply = try cluster.exchange([call])[0]
+            if try hasEnded(by: reply) || cluster.refusesLockModes(by: reply) { break }
+            if size > 1, reply.exceedsLimit {
+                size /= 2
+                continue
+            }
+            let results = try Self.results(in: reply, count: part.count)
+            busy += zip(part, results).filter { $1 == nil }.map(\.0)
+            rest = rest.dropFirst(size)
+        }
+        return id == nil ? nil : busy
+    }
+
+    private func wait(forParent key: Key, _ waits: inout Waits) throws(SQLError) {
+        guard try queue(waits.wait(for: key, as: .exists)) else { throw .conflict(on: key) }
+    }
+
+    /// The transaction takes the busy ones itself, so each round leaves fewer.
+    private func lock(_ surplus: SurplusParents, _ waits: inout Waits) throws(SQLError) {
+        while id != nil, case let busy = try surplus.lock(for: self), !busy.isEmpty {
+            surplus.release()
+            for key in busy { try wait(forParent: key, &waits) }
+            // A wait may end without its lock.
+            try stage(parents: busy, mirrors: waits.mirrors)
+        }
     }
 
     /// Adds keys without a lock to the read set. Returns false if the transaction is gone.
@@ -44,24 +138,30 @@ extension ClusterTransaction {
     }
 
     /// Each key has one final value, so a repeated or delayed step does no harm.
-    /// - Returns: false if the transaction is gone.
-    func stage(writes: [CommitBody.Write], mirrors: MirrorLocks?) throws(SQLError) -> Bool {
+    /// - Returns: false if the transaction is gone, or the cluster takes no `must_be_absent`.
+    func stage(writes: [CommitBody.Write], creating newKeys: Set<Key>, mirrors: MirrorLocks?)
+        throws(SQLError) -> Bool
+    {
         guard !writes.isEmpty else { return true }
         var (rest, waits) = (writes[...], Waits(cluster: cluster, mirrors: mirrors))
         // Writes take every lock that is left, so some are set aside until the end.
-        let spare = writes.prefix(Limits.sqlSpareLocks).map { $0.key.companion("w") }
-        guard try send({ $0.locks(spare) }) else { return false }
+        let spare = writes.prefix(Limits.sqlSpareLocks).map(\.key.companion)
+        guard try send({ $0.locks(spare, as: .exclusive) }) else { return false }
         while !rest.isEmpty, id != nil {
             var (part, bytes) = (CommitBody(), 0)
+            part.newKeys = newKeys
             for write in rest.prefix(Limits.sqlKeysPerStep) where bytes < Limits.sqlBytesPerBatch {
                 part.writes.append(write)
                 bytes += write.key.bytes.count + (write.value?.count ?? 0)
             }
-            let reply = try cluster.exchange([step { part.writeOperations("ops", to: &$0) }])[0]
+            let call = step(isRecent: !newKeys.isEmpty) { part.writeOperations("ops", to: &$0) }
+            let reply = try cluster.exchange([call])[0]
             if try hasEnded(by: reply) { return false }
+            if call.isRecent, cluster.refusesLockModes(by: reply) { return false }
             let results = try Self.results(in: reply, count: part.writes.count)
             if let busy = results.firstIndex(where: { $0 == nil }) {
-                try queue(for: part.writes[busy].key, waits.wait(for: part.writes[busy].key))
+                let (key, value) = part.writes[busy]
+                try queue(waits.wait(for: key, as: value == nil ? .exclusive : .update))
             } else {
                 rest = rest.dropFirst(results.count)
             }
@@ -82,15 +182,18 @@ extension ClusterTransaction {
     ///
     /// History: (1) a copy of the commit is delayed; (2) the next one meets a lock; (3) the wait is
     /// cancelled; (4) the first copy commits. So after a lost copy, a failure is no outcome.
-    private func finish(_ id: String, with body: Bytes, mirrors: MirrorLocks?) throws(SQLError)
-        -> Reply
-    {
+    private func finish(
+        _ id: String, with body: Bytes, beside surplus: SurplusParents, mirrors: MirrorLocks?
+    ) throws(SQLError) -> Reply {
+        defer { surplus.release() }
         let uncertainWrites = cluster.uncertainWrites
         var waits = Waits(cluster: cluster, mirrors: mirrors)
         let target = Bytes("/v1/txns/\(id)/commit?wait_seconds=0".utf8)
-        let call = HTTPCall(target: target, body: body, isOpenCommit: true).forCoordinator
+        var call = HTTPCall(target: target, body: body, isOpenCommit: true).forCoordinator
+        call.isRecent = cluster.mayHaveLockModes
         do throws(SQLError) {
             while true {
+                try lock(surplus, &waits)
                 let reply = try cluster.exchange([call])[0]
                 guard reply.status == 409, Cluster.member("code", of: reply) == "lock_timeout"
                 else {
@@ -102,7 +205,10 @@ extension ClusterTransaction {
                 guard let key = JSON(reply.body).object?.bytes("key", "key_base64") else {
                     throw .unexpectedResponse("a lock without a key")
                 }
-                guard try queue(for: Key(key), waits.wait(for: Key(key))) else {
+                surplus.release()
+                // Only a delete is stopped although the transaction may update its key.
+                let strength: LockStrength = held.contains(Key(key), .update) ? .exclusive : .update
+                guard try queue(waits.wait(for: Key(key), as: strength)) else {
                     throw .conflict(on: Key(key))
                 }
             }
@@ -116,13 +222,23 @@ extension ClusterTransaction {
     private struct Waits {
         let cluster: Cluster
         let mirrors: MirrorLocks?
-        var last: (key: Key, wait: LockWait)?
+        var last: LockWait?
 
-        mutating func wait(for key: Key) -> LockWait {
-            if let last, last.key == key { return last.wait }
-            let wait = LockWait(for: LockName(key: key), on: cluster, mirrors: mirrors)
-            last = (key, wait)
+        mutating func wait(for key: Key, as strength: LockStrength) -> LockWait {
+            let name = LockName(key: key, strength: strength)
+            if let last, last.name == name { return last }
+            let wait = LockWait(for: name, on: cluster, mirrors: mirrors)
+            last = wait
             return wait
         }
+    }
+}
+
+extension Key {
+    /// A key next to this one, and so in its region. No key of a table contains `#`.
+    fileprivate var companion: Key {
+        var stem = Bytes(bytes.prefix(Limits.sqlLockStemBytes))
+        if stem.count < bytes.count { stem += Fingerprint(of: bytes).low.hex.utf8 }
+        return Key(stem + "#w".utf8)
     }
 }

@@ -1,7 +1,10 @@
 /// The open transaction that holds the locks of a SQL transaction in the cluster.
 ///
 /// It begins with its first lock. If the cluster ends it, the next request begins another one
-/// without the earlier locks. That is safe, because the commit checks all that it depends on.
+/// without the earlier locks. `RowLocks` decides whether the SQL transaction may go on then.
+///
+/// Nodes of version 0.3.0 refuse modes, `compare` and `must_be_absent`. Each request is then built
+/// again without them, so that its locks are exclusive.
 internal import Base
 
 final class ClusterTransaction {
@@ -12,91 +15,168 @@ final class ClusterTransaction {
     }
 
     let cluster: Cluster
+    /// For the part of a `COPY`: the transaction that has the other locks of its session.
+    let outer: ClusterTransaction?
+    /// The lock for which `outer` has to wait in place of this transaction.
+    var obstacle: LockName?
     private(set) var id: String?
-    /// Grows with each lock, so that later locks can be told from earlier ones.
-    private(set) var lastNumber = 0
-    /// The versions of the rows that are locked and have no shared holders.
-    var rowVersions: [Key: UInt64] = [:]
-    /// A key is noted before it is requested, because a cancelled request may still have got it.
-    private var log: [(key: Key, number: Int)] = []
-    private var held: Set<Key> = []
+    private(set) var held = HeldLocks()
+    /// Grows whenever an open transaction ends.
+    private(set) var generation = 0
     private var isOwned = false
     private var losses = 0
     private var hasLostLocks = false
 
-    init(on cluster: Cluster) { self.cluster = cluster }
+    init(on cluster: Cluster, within outer: ClusterTransaction? = nil) {
+        (self.cluster, self.outer) = (cluster, outer)
+    }
 
+    var isBesideLocks: Bool { outer?.count ?? 0 > 0 }
     var count: Int { held.count }
     var isAvailable: Bool { losses < Limits.sqlLockLosses && cluster.mayHaveOpenTransactions }
 
     func holds(_ key: Key) -> Bool { held.contains(key) }
 
-    /// Locks those keys that are free, and then runs further reads in the same round trip.
+    /// Locks those keys that are free.
+    /// - Parameter table: the values are returned only if it still has its description.
+    /// - Parameter isExact: no lock is better than an exclusive one.
     /// - Returns: nil if the cluster gives this transaction no such locks.
     func tryToLock(
-        _ keys: [Key], then reads: [HTTPCall] = []
-    ) throws(SQLError) -> (grants: [Grant], replies: [Reply])? {
+        _ keys: [Key], as strength: LockStrength, of table: Table? = nil, isExact: Bool = false
+    ) throws(SQLError) -> [Grant]? {
         while isAvailable {
-            let replies: [Reply]
-            if id == nil {
-                guard let first = try begin(near: keys[0], locking: keys, then: reads) else {
-                    return nil
-                }
-                replies = first
-                note(keys)
-            } else {
-                let new = note(keys)
-                replies = try cluster.exchange([step { $0.locks(keys) }] + reads)
-                if try hasEnded(by: replies[0]) { continue }
-                guard !replies[0].exceedsLimit else {
-                    forget(new)
-                    return nil
-                }
+            let hasModes = cluster.mayHaveLockModes
+            guard hasModes || !isExact else { return nil }
+            let known = hasModes ? table.flatMap(cluster.descriptions.comparison) : nil
+            let reads = known == nil ? table.map { [HTTPCall.entry($0.descriptionKey)] } ?? [] : []
+            func members(_ json: inout JSONWriter) {
+                json.locks(keys, as: hasModes ? strength : .exclusive)
+                if let known { json.objects("compare", [known]) { $0.write(to: &$1) } }
             }
-            let grants = try Self.results(in: replies[0], count: keys.count).map {
-                result throws(SQLError) -> Grant in
-                if let result { .locked(try StoredRow(result: result)) } else { .busy }
+            let (start, isFirst) = (held.lastNumber, id == nil)
+            if !isFirst { held.note(keys, as: strength) }
+            let replies =
+                isFirst
+                ? try begin(near: keys[0], isOwned: true, members, then: reads)
+                : try cluster.exchange([step(isRecent: hasModes, members)] + reads)
+            if !isFirst, try hasEnded(by: replies[0]) { continue }
+            if replies[0].status < 300 {
+                if isFirst { held.note(keys, as: strength) }
+                let grants = try accept(replies[0], for: keys, after: start)
+                if let table, !reads.isEmpty { _ = try cluster.version(of: table, in: replies[1]) }
+                return grants
             }
-            forget(zip(keys, grants).filter { $1 == .busy }.map(\.0))
-            return (grants, Array(replies.dropFirst()))
+            held.revert(after: start)
+            if replies[0].exceedsLimit {
+                guard keys.count > 1, Cluster.member("code", of: replies[0]) == "answer_too_large"
+                else { return nil }
+                let (low, high) = (
+                    Array(keys[..<(keys.count / 2)]), Array(keys[(keys.count / 2)...])
+                )
+                guard let first = try tryToLock(low, as: strength, of: table, isExact: isExact)
+                else { return nil }
+                return try tryToLock(high, as: strength, of: table, isExact: isExact).map {
+                    first + $0
+                }
+            } else if replies[0].status == 412, let known {
+                cluster.descriptions.forget(known.key)
+            } else if !hasModes || !cluster.refusesLockModes(by: replies[0]) {
+                try noteLackOfTransactions(by: replies[0])
+            }
         }
         return nil
+    }
+
+    private func accept(_ reply: Reply, for keys: [Key], after start: Int) throws(SQLError)
+        -> [Grant]
+    {
+        var (grants, busy) = ([Grant](), Set<Key>())
+        for (key, result) in zip(keys, try Self.results(in: reply, count: keys.count)) {
+            guard let result else {
+                busy.insert(key)
+                grants.append(.busy)
+                continue
+            }
+            let row = try StoredRow(result: result)
+            held.note(row, at: key)
+            grants.append(.locked(row))
+        }
+        if !busy.isEmpty { held.revert(after: start, among: busy) }
+        return grants
     }
 
     /// Waits in the queue of a key with one request. That may fail, so the caller tries again.
     /// - Returns: false if the transaction has no room for the lock.
     @discardableResult
-    func queue(for key: Key, _ wait: LockWait) throws(SQLError) -> Bool {
-        guard let id else { return true }
+    func queue(_ wait: LockWait) throws(SQLError) -> Bool {
+        try queue(wait, comparing: nil).reply?.exceedsLimit != true
+    }
+
+    /// The same for a row. After a short wait it returns the grant, which spares the next waiters
+    /// a request. During a long one the session may sleep in PostgreSQL, and its reply grows old.
+    func queue(_ wait: LockWait, forRowOf table: Table?) throws(SQLError) -> [Grant]? {
+        let known = cluster.mayHaveLockModes ? table.flatMap(cluster.descriptions.comparison) : nil
+        let start = held.lastNumber
+        let (reply, isFresh) = try queue(wait, comparing: known)
+        guard let reply, reply.status < 300, isFresh, known != nil else { return nil }
+        return try accept(reply, for: [wait.name.key], after: start)
+    }
+
+    private func queue(_ wait: LockWait, comparing known: Comparison?) throws(SQLError) -> (
+        reply: Reply?, isFresh: Bool
+    ) {
+        guard let id else { return (nil, false) }
+        guard !isBesideLocks else {
+            obstacle = wait.name
+            throw .conflict(on: wait.name.key)
+        }
         _ = try wait.remainingMilliseconds()
-        note([key])
-        let call = step(seconds: Limits.sqlLockWaitSeconds) { $0.locks([key]) }
+        let (start, hasModes) = (held.lastNumber, cluster.mayHaveLockModes)
+        held.note([wait.name.key], as: wait.name.strength)
+        let call = step(seconds: Limits.sqlLockWaitSeconds, isRecent: hasModes) {
+            $0.locks([wait.name.key], as: hasModes ? wait.name.strength : .exclusive)
+            if let known { $0.objects("compare", [known]) { $0.write(to: &$1) } }
+        }
+        var isFresh = true
         let probe = HTTPCall.get("/v1/txns/\(id)").forCoordinator
         let reply = try cluster.wait(for: call, probing: probe) {
             [hasLostLocks] () throws(SQLError) in
+            isFresh = false
             if hasLostLocks { try wait.proceedAfterLoss() } else { try wait.proceed() }
         }
-        guard let reply, try !hasEnded(by: reply) else { return true }
-        return !reply.exceedsLimit
-    }
-
-    func lock(_ key: Key, _ wait: LockWait) throws(SQLError) {
-        while try tryToLock([key])?.grants == [.busy] { try queue(for: key, wait) }
-    }
-
-    func unlock(_ keys: [Key]) throws(SQLError) {
-        let own = keys.filter(holds)
-        for start in stride(from: 0, to: own.count, by: Limits.sqlKeysPerStep) {
-            let part = Array(own[start...].prefix(Limits.sqlKeysPerStep))
-            let reply = try cluster.exchange([step { $0.operations("unlock", on: part) }])[0]
-            if try hasEnded(by: reply) { return }
-            _ = try Cluster.body(of: reply)
-            forget(part)
+        guard let reply, try !hasEnded(by: reply) else { return (nil, false) }
+        if reply.status == 412 || reply.exceedsLimit
+            || hasModes && cluster.refusesLockModes(by: reply)
+        {
+            held.revert(after: start)
         }
+        return (reply, isFresh)
     }
 
-    func unlock(after number: Int, except kept: Key? = nil) throws(SQLError) {
-        try unlock(log.reversed().prefix { $0.number > number }.map(\.key).filter { $0 != kept })
+    /// Returns the locks, or only those of these keys, to their state at a number.
+    func unlock(after number: Int, among keys: Set<Key>? = nil) throws(SQLError) {
+        var rest = held.changes(after: number, among: keys)[...]
+        while !rest.isEmpty {
+            let hasModes = cluster.mayHaveLockModes
+            let part = rest.prefix(Limits.sqlKeysPerStep).filter { hasModes || $0.strength == nil }
+            if !part.isEmpty {
+                let reply = try cluster.exchange([step(isRecent: hasModes) { $0.unlocks(part) }])[0]
+                if try hasEnded(by: reply) { return }
+                if hasModes, cluster.refusesLockModes(by: reply) { continue }
+                _ = try Cluster.body(of: reply)
+            }
+            rest = rest.dropFirst(Limits.sqlKeysPerStep)
+        }
+        held.revert(after: number, among: keys)
+    }
+
+    /// Whether the transaction has outlasted its first request, which it does not behind a proxy
+    /// that closes connections. A session asks only until it has seen one that did.
+    func hasSurvived() throws(SQLError) -> Bool {
+        guard let id, !cluster.keepsTransactions else { return id != nil }
+        let call = HTTPCall.post("/v1/txns/\(id)/keepalive") { _ in }
+        cluster.keepsTransactions = try !hasEnded(by: cluster.exchange([call.forCoordinator])[0])
+        return cluster.keepsTransactions
     }
 
     /// Releases all locks. Without a response, the end of the connection or of the idle time does.
@@ -112,32 +192,35 @@ final class ClusterTransaction {
     }
 
     func reset() {
-        if !held.isEmpty { hasLostLocks = true }
-        (id, log, held, rowVersions) = (nil, [], [], [:])
+        if held.count > 0 { hasLostLocks = true }
+        held.removeAll()
+        (id, generation) = (nil, generation + 1)
     }
 
     // MARK: Requests
 
-    /// A transaction without keys serves only a commit. It does not depend on a connection, so it
+    /// Begins a transaction that serves only a commit. It does not depend on a connection, so it
     /// also works behind a proxy that closes them.
-    func begin(
-        near anchor: Key, locking keys: [Key] = [], then reads: [HTTPCall] = []
-    ) throws(SQLError) -> [Reply]? {
-        guard cluster.mayHaveOpenTransactions else { return nil }
-        isOwned = !keys.isEmpty
+    func beginForCommit(near anchor: Key) throws(SQLError) {
+        guard cluster.mayHaveOpenTransactions else { return }
+        let reply = try begin(near: anchor, isOwned: false, { _ in }, then: [])[0]
+        if id == nil, !reply.exceedsLimit { try noteLackOfTransactions(by: reply) }
+    }
+
+    private func begin(
+        near anchor: Key, isOwned: Bool, _ members: (inout JSONWriter) -> Void,
+        then reads: [HTTPCall]
+    ) throws(SQLError) -> [Reply] {
+        self.isOwned = isOwned
         var call = HTTPCall.post("/v1/txns?wait_seconds=0") { json in
             json.key(anchor)
             json.member("ends_with_connection", isOwned)
             json.member("ttl_seconds", isOwned ? Limits.sqlLockSeconds : Limits.sqlLeaseSeconds)
-            if isOwned { json.locks(keys) }
+            members(&json)
         }
-        call.isBegin = true
+        call.isRecent = true
         let replies = try cluster.exchange([call] + reads, on: isOwned ? .owner : .pooled)
-        if replies[0].status == 404 || Cluster.isOutdated(replies[0]) {
-            cluster.noteLackOfOpenTransactions()
-            return nil
-        }
-        guard !replies[0].exceedsLimit else { return nil }
+        guard replies[0].status < 300 else { return replies }
         guard let name = try Cluster.body(of: replies[0])["txn_id"]?.string else {
             throw .unexpectedResponse("a transaction without an id")
         }
@@ -145,8 +228,18 @@ final class ClusterTransaction {
         return replies
     }
 
-    func step(seconds: Int = 0, _ members: (inout JSONWriter) -> Void) -> HTTPCall {
-        .post("/v1/batch?txn=\(id ?? "")&wait_seconds=\(seconds)", members).forCoordinator
+    /// Throws if the refusal has any other reason.
+    private func noteLackOfTransactions(by refusal: Reply) throws(SQLError) {
+        if refusal.status != 404, !Cluster.isOutdated(refusal) { _ = try Cluster.body(of: refusal) }
+        cluster.noteLackOfOpenTransactions()
+    }
+
+    func step(seconds: Int = 0, isRecent: Bool = false, _ members: (inout JSONWriter) -> Void)
+        -> HTTPCall
+    {
+        var call = HTTPCall.post("/v1/batch?txn=\(id ?? "")&wait_seconds=\(seconds)", members)
+        call.isRecent = isRecent
+        return call.forCoordinator
     }
 
     /// Whether the open transaction is gone. Throws if the SQL transaction has to fail with it.
@@ -168,7 +261,7 @@ final class ClusterTransaction {
         case _ where reply.isDenied: abandon()
         default: return false
         }
-        losses += 1
+        (losses, cluster.keepsTransactions) = (losses + 1, false)
         return true
     }
 
@@ -184,27 +277,6 @@ final class ClusterTransaction {
             return nil
         }
     }
-
-    /// Returns the keys that are new.
-    @discardableResult
-    private func note(_ keys: [Key]) -> [Key] {
-        let new = keys.filter { held.insert($0).inserted }
-        lastNumber += 1
-        log += new.map { ($0, lastNumber) }
-        return new
-    }
-
-    private func forget(_ keys: [Key]) {
-        var missing = keys.count { held.remove($0) != nil }
-        for key in keys { rowVersions[key] = nil }
-        // They are nearly always the last ones.
-        var start = log.count
-        while missing > 0 {
-            start -= 1
-            if !held.contains(log[start].key) { missing -= 1 }
-        }
-        log.replaceSubrange(start..., with: log[start...].filter { held.contains($0.key) })
-    }
 }
 
 extension JSONWriter {
@@ -215,10 +287,22 @@ extension JSONWriter {
         }
     }
 
-    mutating func locks(_ keys: [Key]) {
+    mutating func locks(_ keys: some Sequence<Key>, as strength: LockStrength) {
         objects("ops", keys) { key, json in
             Read.get(key).write(to: &json)
-            json.member("lock", true)
+            if strength == .exclusive {
+                json.member("lock", true)
+            } else {
+                json.member("lock", strength.name)
+            }
+        }
+    }
+
+    fileprivate mutating func unlocks(_ locks: [HeldLocks.Former]) {
+        objects("ops", locks) { lock, json in
+            json.member("op", "unlock")
+            json.key(lock.key)
+            if let kept = lock.strength { json.member("keep", kept.name) }
         }
     }
 }

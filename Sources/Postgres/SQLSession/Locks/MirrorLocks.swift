@@ -2,12 +2,7 @@
 ///
 /// They let PostgreSQL see the waits between the sessions of one server, for its deadlock detector
 /// and for `pg_blocking_pids`. They also order these sessions when the cluster has no locks.
-package import Base
-
-package struct LockName: Hashable, Sendable {
-    package var key: Key
-    package var isShared = false
-}
+internal import Base
 
 /// The lock table of PostgreSQL. It releases all locks at the end of the transaction.
 package protocol MirrorTable: AnyObject {
@@ -17,8 +12,8 @@ package protocol MirrorTable: AnyObject {
     /// Waits for a time, or with nil without a limit. The response to a waiting request ends that.
     func take(_ name: LockName, milliseconds: Int?) throws(SQLError) -> Bool
     func release(_ name: LockName)
-    /// Whether another session has it exclusively, and does not only wait for that.
-    func hasExclusiveHolder(_ name: LockName) -> Bool
+    /// Whether another session has a conflicting mode, and does not only wait for that.
+    func hasHolder(against name: LockName) -> Bool
 }
 
 final class MirrorLocks {
@@ -31,7 +26,11 @@ final class MirrorLocks {
 
     var count: Int { log.count }
 
-    func holds(_ name: LockName) -> Bool { held.contains(name) }
+    func holds(_ name: LockName) -> Bool {
+        LockStrength.allCases.contains {
+            $0 >= name.strength && held.contains(LockName(key: name.key, strength: $0))
+        }
+    }
 
     /// Returns false if the lock is busy. Beyond the budget it is released again at once.
     func take(_ name: LockName, isExplicit: Bool, milliseconds: Int?) throws(SQLError) -> Bool {
@@ -53,13 +52,8 @@ final class MirrorLocks {
     }
 
     /// Waits while another session of this server has the lock, and does not keep it.
-    /// - Returns: false if that session still has it.
-    @discardableResult
-    func waitForHolder(of name: LockName, milliseconds: Int?) throws(SQLError) -> Bool {
-        guard !holds(name) else { return true }
-        guard try table.take(name, milliseconds: milliseconds) else { return false }
-        table.release(name)
-        return true
+    func waitForHolder(of name: LockName, milliseconds: Int?) throws(SQLError) {
+        if !holds(name), try table.take(name, milliseconds: milliseconds) { table.release(name) }
     }
 
     func keep(first count: Int) {
@@ -75,7 +69,7 @@ final class MirrorLocks {
 /// The wait for one lock, which may take several requests.
 final class LockWait {
     private let cluster: Cluster
-    private let name: LockName
+    let name: LockName
     private let mirrors: MirrorLocks?
     private lazy var start = transport.milliseconds
 
@@ -84,14 +78,6 @@ final class LockWait {
     }
 
     private var transport: any Transport { cluster.transport }
-
-    /// The same wait, while the holder has the mirror of this key.
-    func behind(_ key: Key) -> LockWait {
-        let wait = LockWait(
-            for: LockName(key: key, isShared: name.isShared), on: cluster, mirrors: mirrors)
-        wait.start = start
-        return wait
-    }
 
     /// The time until `lock_timeout`, counted from the first call; nil if there is none.
     func remainingMilliseconds() throws(SQLError) -> Int? {

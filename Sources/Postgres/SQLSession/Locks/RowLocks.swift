@@ -1,7 +1,8 @@
-/// The locks of a SQL transaction on rows, unique keys and referenced values.
+/// The locks of a SQL transaction on rows and unique keys.
 ///
-/// Each is taken in the cluster, and then mirrored in PostgreSQL. Locks only make transactions wait
-/// instead of fail; the commit checks its expectations anyway. See docs/dev/row-locks.md.
+/// Each is taken in the cluster, and then mirrored in PostgreSQL. Those of writes only make
+/// transactions wait instead of fail, because the commit checks its expectations anyway. The lock
+/// of a `FOR` clause is *strict*: its loss fails the commit. See docs/dev/row-locks.md.
 package import Base
 
 package final class RowLocks {
@@ -9,10 +10,24 @@ package final class RowLocks {
         /// An update that keeps the unique keys of its row, and any other change.
         case write, removal
         case forUpdate, forNoKeyUpdate, forShare, forKeyShare
+        /// The row to which a child refers, and a unique key that a command takes or frees.
+        case parent, uniqueKey
 
-        var isExplicit: Bool { self != .write && self != .removal }
-        var isShared: Bool { self == .forShare || self == .forKeyShare }
-        var excludesKeySharers: Bool { self == .removal || self == .forUpdate }
+        var isExplicit: Bool {
+            switch self {
+            case .forUpdate, .forNoKeyUpdate, .forShare, .forKeyShare: true
+            case .write, .removal, .parent, .uniqueKey: false
+            }
+        }
+
+        var strength: LockStrength {
+            switch self {
+            case .forKeyShare, .parent: .exists
+            case .forShare: .shared
+            case .write, .forNoKeyUpdate, .uniqueKey: .update
+            case .removal, .forUpdate: .exclusive
+            }
+        }
     }
 
     enum Outcome {
@@ -21,8 +36,8 @@ package final class RowLocks {
         case unlocked
         /// The row has to be read again.
         case locked
-        /// The cluster has returned the newest row, and after it the further reads.
-        case read(StoredRow?, [Reply])
+        /// The cluster has returned the newest row.
+        case read(StoredRow?)
     }
 
     /// A moment between two locks.
@@ -30,8 +45,12 @@ package final class RowLocks {
 
     let remote: ClusterTransaction
     let mirrors: MirrorLocks
-    /// Rows that were locked for an update while others had them `FOR KEY SHARE`.
-    var keyShared: Set<Key> = []
+    /// The row of each referenced key that was locked, so that a commit can lock it again.
+    var parentRows: [Key: Key] = [:]
+    /// The same for the keys beyond the limit of locks (`SurplusParents`).
+    var surplusRows: [Key: Key] = [:]
+    /// Where the first strict lock was taken. All later ones end no sooner.
+    private var strict: (subtransaction: UInt32, generation: Int)?
     /// The first lock after each change of the subtransaction.
     private var savepoints: [(subtransaction: UInt32, mark: Mark)] = []
 
@@ -42,97 +61,182 @@ package final class RowLocks {
     var cluster: Cluster { remote.cluster }
 
     func mark() -> Mark {
-        let (mark, current) = ((remote.lastNumber, mirrors.count), mirrors.table.subtransaction)
+        let (mark, current) = (
+            (remote.held.lastNumber, mirrors.count), mirrors.table.subtransaction
+        )
         if savepoints.last?.subtransaction != current { savepoints.append((current, mark)) }
         return mark
     }
 
-    func lock(
-        row key: Key, of table: Table, _ wanted: Mode, waits: Bool, then reads: [HTTPCall]
-    ) throws(SQLError) -> Outcome {
-        // Without the cluster, only the mirror of the row lets a sharer wait for its deletion.
-        let mode = wanted == .forKeyShare && !remote.isAvailable ? .forShare : wanted
-        let name = LockName(key: mode == .forKeyShare ? key.keyShare : key, isShared: mode.isShared)
-        let limit = mode.isExplicit ? Limits.sqlLocksForClauses : Limits.sqlLocksForWrites
-        let start = mark()
-        var outcome = Outcome.unlocked
-        let isTaken = try take(name, isExplicit: mode.isExplicit, waits: waits, below: limit) {
-            wait throws(SQLError) in
-            outcome =
-                mode.isShared
-                ? try share(row: key, of: table, mode, wait, then: reads)
-                : try exclude(row: key, of: table, mode, wait, then: reads)
-            if case .busy = outcome { return false } else { return true }
+    /// How many further keys the cluster is asked to lock in a mode.
+    func room(for mode: Mode) -> Int {
+        let limit =
+            mode.isExplicit
+            ? Limits.sqlLocksForClauses
+            : mode == .uniqueKey ? Limits.sqlLocksForKeys : Limits.sqlLocksForWrites
+        return max(
+            0,
+            min(
+                limit - remote.count,
+                mode == .parent ? Limits.sqlLockedParents - parentRows.count : .max))
+    }
+
+    /// History: (1) A loses its lock in the cluster, and keeps the mirror; (2) B gets that lock and
+    /// waits for the mirror; (3) A's commit waits for B. So B gives its lock back.
+    /// - Parameter table: its description is checked with the same request.
+    func lock(_ key: Key, of table: Table?, for mode: Mode, waits: Bool) throws(SQLError) -> Outcome
+    {
+        let (name, start) = (LockName(key: key, strength: mode.strength), mark())
+        func mirror(within milliseconds: Int?) throws(SQLError) -> Bool {
+            try mirrors.take(name, isExplicit: mode.isExplicit, milliseconds: milliseconds)
         }
-        guard isTaken else { return .busy }
-        if !mode.isShared, try !passLocalKeySharers(of: key, mode, waits: waits) {
+        var usesCluster = remote.holds(key) || room(for: mode) > 0
+        // The cluster has to see a wait, even beyond the budget.
+        if !usesCluster, waits { usesCluster = try !mirror(within: 0) && room(for: .forUpdate) > 0 }
+        if !waits, try !mirror(within: 0), mirrors.table.hasHolder(against: name) { return .busy }
+        let wait = LockWait(for: name, on: cluster, mirrors: mirrors)
+        var pause = Limits.sqlLostMirrorMilliseconds
+        var awaited: [ClusterTransaction.Grant]?
+        func nextGrants() throws(SQLError) -> [ClusterTransaction.Grant]? {
+            if let grants = awaited.take() { return grants }
+            return try remote.tryToLock(
+                [key], as: mode.strength, of: table, isExact: mode == .parent)
+        }
+        while usesCluster, let grants = try nextGrants() {
+            guard case .locked(let row) = grants[0] else {
+                guard waits else {
+                    try release(since: start)
+                    return .busy
+                }
+                awaited = try remote.queue(wait, forRowOf: table)
+                continue
+            }
+            if mode.isExplicit, try !remote.hasSurvived() { continue }
+            if try mirror(within: 0) || !waits { return .read(row) }
+            // As with a local row, it passes a session that only waits. PostgreSQL lets a holder of
+            // a weaker mirror pass as soon as that begins to wait.
+            if !mirrors.table.hasHolder(against: name) {
+                _ = try mirror(within: mirrors.holds(LockName(key: key, strength: .exists)) ? 1 : 0)
+                return .read(row)
+            }
+            if try mirror(within: Limits.sqlMirrorWaitMilliseconds) {
+                // If the lock has not lasted either, A may have changed the row meanwhile.
+                return try remote.hasSurvived() ? .read(row) : .locked
+            }
             try release(since: start)
-            return .busy
+            // A may get its lock back, and then the cluster has to see that B waits.
+            try wait.proceed(within: pause)
+            pause = min(2 * pause, Limits.sqlLockSeconds * 1000)
         }
-        guard case .unlocked = outcome else { return outcome }
+        // PostgreSQL applies `lock_timeout` to this wait.
+        guard try mirror(within: waits ? nil : 0) else { return .busy }
         return mirrors.holds(name) ? .locked : .unlocked
     }
 
-    /// Locks rows with one request, up to the first that needs a wait or is gone. So a statement
-    /// never waits while it has a row that it has not reached.
-    /// - Returns: the further reads.
-    func lockAhead(_ rows: [Key], of table: Table, then reads: [HTTPCall]) throws(SQLError)
-        -> [Reply]
-    {
-        let keys = Array(rows.prefix(max(0, Limits.sqlLocksForWrites - remote.count)))
-        _ = mark()
+    /// Locks keys with one request, up to the first that needs a wait or has an unwanted value. So
+    /// a statement never waits while it has a key that it has not reached.
+    /// - Returns: the values of the locked keys, or nil if the cluster gives no such locks.
+    func lockAhead(
+        _ keys: [Key], of table: Table?, for mode: Mode,
+        while isWanted: (Int, StoredRow?) throws(SQLError) -> Bool = { _, _ in true }
+    ) throws(SQLError) -> [StoredRow?]? {
+        let start = mark()
         guard !keys.isEmpty,
-            let (grants, replies) = try remote.tryToLock(
-                keys, then: [.entry(table.sharingKey)] + reads)
-        else { return [] }
-        var kept = 0
-        if try SQLTransaction.row(in: replies[0]) == nil {
-            for (key, grant) in zip(keys, grants) {
-                guard case .locked(let row?) = grant,
-                    try mirrors.take(LockName(key: key), isExplicit: false, milliseconds: 0)
-                else { break }
-                remote.rowVersions[key] = row.version
-                _ = try passLocalKeySharers(of: key, .write, waits: false)
-                kept += 1
-            }
+            let grants = try remote.tryToLock(
+                keys, as: mode.strength, of: table, isExact: mode == .parent)
+        else { return nil }
+        var rows: [StoredRow?] = []
+        for (key, grant) in zip(keys, grants) {
+            guard case .locked(let row) = grant, try isWanted(rows.count, row),
+                try mirrors.take(
+                    LockName(key: key, strength: mode.strength), isExplicit: false, milliseconds: 0)
+            else { break }
+            rows.append(row)
         }
-        try remote.unlock(Array(keys[kept...]))
-        return Array(replies.dropFirst())
+        guard rows.count < keys.count else { return rows }
+        try remote.unlock(after: start.remote, among: Set(keys).subtracting(keys[..<rows.count]))
+        return rows
     }
 
     /// Locks unique keys that a command takes or frees, in one request if all are free.
-    /// - Returns: their values and the further reads, or nil if the caller has to read them.
-    package func lock(
-        keys: [Key], then reads: [HTTPCall]
-    ) throws(SQLError) -> (rows: [StoredRow?], replies: [Reply])? {
-        let start = mark()
-        if remote.count < Limits.sqlLocksForKeys,
-            let (grants, replies) = try remote.tryToLock(keys, then: reads)
-        {
-            var rows: [StoredRow?] = []
-            for (key, grant) in zip(keys, grants) {
-                guard case .locked(let row) = grant,
-                    try mirrors.take(LockName(key: key), isExplicit: false, milliseconds: 0)
-                else { break }
-                rows.append(row)
-            }
-            if rows.count == keys.count { return (rows, replies) }
-            // Two commands with the same keys in the same order must not deadlock.
-            try release(since: start)
-        }
-        for key in keys {
-            try take(LockName(key: key)) { wait throws(SQLError) in try remote.lock(key, wait) }
+    /// - Returns: their values, or nil if the caller has to read them.
+    package func lock(keys: [Key], of table: Table?) throws(SQLError) -> [StoredRow?]? {
+        let rows = room(for: .uniqueKey) > 0 ? try lockAhead(keys, of: table, for: .uniqueKey) : nil
+        if rows?.count == keys.count { return rows }
+        for key in keys.dropFirst(rows?.count ?? 0) {
+            _ = try lock(key, of: nil, for: .uniqueKey, waits: true)
         }
         return nil
     }
+
+    /// Makes the locks of updated rows exclusive. Returns false if that needs a wait and may not.
+    @discardableResult
+    func excludeKeySharers(of rows: [Key], waits: Bool) throws(SQLError) -> Bool {
+        // No other transaction has seen a row that this one has inserted.
+        func isShareable(_ key: Key) -> Bool {
+            !remote.held.contains(key, .exclusive) && remote.held.versions[key] != 0
+        }
+        let held = rows.filter { isShareable($0) && remote.holds($0) }
+        if held.count > 1 { _ = try lockAhead(held, of: nil, for: .removal) }
+        for key in rows where isShareable(key) {
+            let name = LockName(key: key, strength: .exclusive)
+            if !remote.holds(key), try mirrors.take(name, isExplicit: false, milliseconds: 0) {
+                continue
+            }
+            if case .busy = try lock(key, of: nil, for: .removal, waits: waits) { return false }
+        }
+        return true
+    }
+
+    // MARK: Strict locks
+
+    package var isStrict: Bool { strict != nil }
+
+    /// Makes the commit depend on the lock of a key. Returns false if the cluster has none.
+    func insist(on key: Key) throws(SQLError) -> Bool {
+        guard remote.holds(key), try remote.hasSurvived() else { return false }
+        strict = strict ?? (mirrors.table.subtransaction, remote.generation)
+        return true
+    }
+
+    /// History: (1) A locks a folder, and sees no files; (2) A loses it, and B commits a file;
+    /// (3) A finds the folder unchanged, and deletes both.
+    var hasLostStrictLocks: Bool { strict.map { $0.generation != remote.generation } ?? false }
+
+    /// Ends a transaction without writes. Only a commit finds out whether a lock was interrupted.
+    func confirmStrictLocks() throws(SQLError) {
+        guard isStrict else { return }
+        do throws(SQLError) {
+            guard !hasLostStrictLocks, try remote.commitLocks() else { throw .lostLock }
+        } catch  where error.state == .transactionResolutionUnknown { throw .lostLock }
+    }
+
+    func noteCommit() { (strict, parentRows, surplusRows) = (nil, [:], [:]) }
+
+    // MARK: Releases
 
     func release(since mark: Mark) throws(SQLError) {
         mirrors.keep(first: mark.mirrors)
         try remote.unlock(after: mark.remote)
     }
 
+    func release(parents keys: [Key], since mark: Mark) throws(SQLError) {
+        for key in keys { (parentRows[key], surplusRows[key]) = (nil, nil) }
+        try release(since: mark)
+    }
+
+    /// Their children are committed, which makes room for the parents of the next part. A row stays
+    /// locked if a write or a `FOR` clause may need it.
+    func forget(parents keys: Set<Key>) throws(SQLError) {
+        let rows = keys.compactMap { parentRows[$0] ?? surplusRows[$0] }
+            .filter { !remote.held.contains($0, .shared) }
+        if !isStrict { try remote.unlock(after: 0, among: Set(rows)) }
+        for key in keys { (parentRows[key], surplusRows[key]) = (nil, nil) }
+    }
+
     /// Releases the locks of a subtransaction and of those inside it, or after a failure all locks.
     package func rollBack(subtransaction: UInt32) throws(SQLError) {
+        if let since = strict?.subtransaction, since >= subtransaction { strict = nil }
         var first: Mark?
         while let last = savepoints.last, last.subtransaction >= subtransaction {
             first = savepoints.removeLast().mark
@@ -146,135 +250,4 @@ package final class RowLocks {
     }
 
     package func end() { remote.rollBack() }
-
-    /// Waits for the lock of a unique key or a referenced value.
-    func take(_ name: LockName, inCluster: (LockWait) throws(SQLError) -> Void) throws(SQLError) {
-        _ = try take(name, isExplicit: false, waits: true, below: Limits.sqlLocksForKeys) {
-            wait throws(SQLError) in
-            if let wait { try inCluster(wait) }
-            return true
-        }
-    }
-
-    /// History: (1) A loses its lock in the cluster, and keeps the mirror; (2) B gets that lock and
-    /// waits for the mirror; (3) A's commit waits for B. So B gives its lock back.
-    private func take(
-        _ name: LockName, isExplicit: Bool, waits: Bool, below budget: Int,
-        inCluster: (LockWait?) throws(SQLError) -> Bool
-    ) throws(SQLError) -> Bool {
-        func mirror(within milliseconds: Int?) throws(SQLError) -> Bool {
-            try mirrors.take(name, isExplicit: isExplicit, milliseconds: milliseconds)
-        }
-        var limit = budget
-        var usesCluster: Bool { remote.isAvailable && remote.count < limit }
-        let start = mark()
-        guard waits else {
-            guard try mirror(within: 0) else { return false }
-            guard usesCluster, try !inCluster(nil) else { return true }
-            try release(since: start)
-            return false
-        }
-        let wait = LockWait(for: name, on: cluster, mirrors: mirrors)
-        if !usesCluster {
-            if try mirror(within: 0) { return true }
-            // The cluster has to see this wait, even beyond the budget.
-            limit = Limits.sqlLocksForClauses
-        }
-        var pause = Limits.sqlLostMirrorMilliseconds
-        while usesCluster {
-            _ = try inCluster(wait)
-            if try mirror(within: 0) { return true }
-            // As with a local row, a sharer passes a writer that only waits.
-            if name.isShared, usesCluster, !mirrors.table.hasExclusiveHolder(name) { return true }
-            if try mirror(within: Limits.sqlMirrorWaitMilliseconds) { return true }
-            try release(since: start)
-            // A may get its lock back, and then the cluster has to see that B waits.
-            try wait.proceed(within: pause)
-            pause = min(2 * pause, Limits.sqlLockSeconds * 1000)
-        }
-        // PostgreSQL applies `lock_timeout` to this wait.
-        return try mirror(within: nil)
-    }
-}
-
-extension SQLTransaction {
-    /// Locks a stored row. A row that the cluster returns belongs to the description in use.
-    func lock(
-        row key: Key, of table: Table, _ mode: RowLocks.Mode, waits: Bool
-    ) throws(SQLError) -> RowLocks.Outcome {
-        guard let locks = locks(of: table) else { return .unlocked }
-        let outcome = try locks.lock(
-            row: key, of: table, mode, waits: waits, then: descriptionReads(of: table))
-        if case .read(_, let replies) = outcome { try check(replies, describe: table) }
-        return outcome
-    }
-
-    func lockAhead(_ rows: [Key], of table: Table) throws(SQLError) {
-        guard let locks = locks(of: table) else { return }
-        // A join may offer a row twice.
-        var seen = Set<Key>()
-        let keys = rows.filter {
-            !locks.remote.holds($0) && buffer.change(of: $0) == nil && seen.insert($0).inserted
-        }
-        try check(
-            locks.lockAhead(keys, of: table, then: descriptionReads(of: table)), describe: table)
-    }
-
-    /// Strengthens the lock of an updated row. Returns false if that needs a wait and may not.
-    @discardableResult
-    func excludeKeySharers(of key: Key, in table: Table, waits: Bool) throws(SQLError) -> Bool {
-        guard locks?.keyShared.contains(key) == true,
-            case .busy = try lock(row: key, of: table, .removal, waits: waits)
-        else { return true }
-        return false
-    }
-
-    /// Returns the newest stored values of the keys, if locking them has read them.
-    func lock(keys: [Key], of table: Table) throws(SQLError) -> [StoredRow?]? {
-        guard !keys.isEmpty, let locks = locks(of: table) else { return nil }
-        if isolation != .readCommitted { try fix(view()) }
-        guard let found = try locks.lock(keys: keys, then: descriptionReads(of: table)) else {
-            return nil
-        }
-        try check(found.replies, describe: table)
-        return found.rows
-    }
-
-    /// Reads a row that the statement will write, and locks it with the same request if it is free.
-    /// It does not wait, because the holder may be inserting the row.
-    func latestForWrite(_ key: Key, of table: Table) throws(SQLError) -> StoredRow? {
-        guard let locks, locks.remote.isAvailable, !locks.remote.holds(key) else {
-            return try latest(key, of: table, isWritten: true)
-        }
-        let start = locks.mark()
-        guard case .read(let row, _) = try lock(row: key, of: table, .removal, waits: false) else {
-            try locks.release(since: start)
-            return try latest(key, of: table, isWritten: true)
-        }
-        if row == nil { try locks.release(since: start) }
-        return row
-    }
-
-    /// Locks a referenced value. Its children share the lock, and its removal does not.
-    package func lockReference(
-        _ values: [SQLCell], in link: TableLink, isShared: Bool
-    ) throws(SQLError) {
-        let key = link.parentKey(values)
-        guard let locks = locks(of: link.parent) else { return }
-        // A removal needs the key itself too.
-        let isSafe =
-            buffer.parents.contains(key) || buffer.change(of: key) != nil || locks.remote.holds(key)
-        if !isShared || !isSafe { try locks.lock(reference: key, isShared: isShared) }
-    }
-
-    /// nil for rows that no other transaction can see.
-    func locks(of table: Table) -> RowLocks? { original(of: table) == nil ? nil : locks }
-
-    private func descriptionReads(of table: Table) -> [HTTPCall] {
-        hasDefined(table) ? [] : [.entry(table.descriptionKey)]
-    }
-
-    private func check(_ replies: [Reply], describe table: Table) throws(SQLError) {
-        for reply in replies { _ = try version(of: table, in: reply) }
-    }
 }

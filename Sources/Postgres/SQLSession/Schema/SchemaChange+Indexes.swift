@@ -93,7 +93,8 @@ extension SchemaChange {
         try table.checkIsUsable()
         guard let index = table.indexes.first(where: { $0.name == name }) else { return }
         try removeObsoleteEntries(index, of: table)
-        try forEachBatch(under: table.rowPrefix, of: table) { rows, batch throws(SQLError) in
+        try forEachBatch(under: table.rowPrefix, of: table, triesRanges: !index.isUnique) {
+            rows, batch throws(SQLError) in
             try fill(index, of: table, with: rows, in: batch)
         }
     }
@@ -268,17 +269,23 @@ extension SchemaChange {
     }
 
     /// Works on each page of a prefix in a transaction of its own, and repeats it after a conflict.
+    /// - Parameter triesRanges: until the first conflict, the transactions are serializable. A page
+    ///   is then checked as one range, which is cheaper, but also conflicts with new keys.
     private func forEachBatch(
-        under prefix: Key, of table: Table,
+        under prefix: Key, of table: Table, triesRanges: Bool = false,
         _ work: ([StoredRow], SQLTransaction) throws(SQLError) -> Void
     ) throws(SQLError) {
         var rest = KeyRange(prefix: prefix)
         var (size, failures) = (Limits.sqlRowsPerIndexBatch, 0)
+        var checksRanges = triesRanges
         while !rest.isEmpty {
-            let batch = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
+            let batch = SQLTransaction(
+                cluster: transaction.cluster,
+                isolation: checksRanges ? .serializable : .readCommitted)
             batch.carrier = transaction.carrier.map { ClusterTransaction(on: $0.cluster) }
             var scan = RangeScan(
-                rest, under: prefix, of: table, in: batch, view: batch.view(), firstPage: size)
+                rest, under: prefix, of: table, in: batch, view: batch.view(),
+                firstPage: checksRanges ? Limits.sqlKeysPerBatch : size)
             guard let page = try scan.nextPage(), let last = page.last else { return }
             do throws(SQLError) {
                 try batch.rely(on: table, at: stamp)
@@ -289,6 +296,7 @@ extension SchemaChange {
             } catch  where error.state == .serializationFailure && error.staleTable == nil {
                 guard failures < Limits.sqlIndexBatchAttempts else { throw error }
                 (size, failures) = (max(size / 2, 1), failures + 1)
+                checksRanges = false
             }
         }
     }
@@ -320,7 +328,7 @@ extension SchemaChange {
                 }
                 try batch.buffer.append(.expect(key, .absent), at: stamp)
             }
-            if let version = row.version {
+            if batch.isolation != .serializable, let version = row.version {
                 try batch.buffer.append(.expect(row.key, .version(version)), at: stamp)
             }
             try batch.buffer.append(.write(key, row.key.bytes), at: stamp)

@@ -1,4 +1,4 @@
-/// The definition of a table as it is stored under `SCHEMA/.tables/NAME`; see docs/sql.md.
+/// The definition of a table as it is stored under `SCHEMA/.tables/NAME`; see docs/tables/sql.md.
 ///
 /// PostgreSQL's catalog supplies the columns and checks, which are kept as it wrote them. The key
 /// and the indexes exist only here, because a foreign table cannot have any.

@@ -1,7 +1,19 @@
-/// What the `Admission` tells a write that wants to begin.
+/// What the `Admission` tells a write that wants to begin, and what it gives it.
 package import Commands
 
 extension Admission {
+    /// What one write holds, and where it is queued.
+    struct Pass: Sendable {
+        var latches: LatchHold?
+        /// Set from the moment in which a member of a group begins.
+        var group: WriteGroups.Handle?
+        var ticket: TransactionGate.Ticket?
+        /// The `RangeGate` epoch in which a raw write has begun.
+        var epoch: UInt64?
+        /// `LockTable.generation` when a versioned write has passed the gate.
+        var lockGeneration: UInt64?
+    }
+
     package enum Turn: Hashable, Sendable {
         case begins
         case waits(Cause)

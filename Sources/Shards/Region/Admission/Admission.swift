@@ -24,18 +24,9 @@ internal import Replication
 package import Transactions
 
 package struct Admission: Sendable {
-    /// What one write holds, and where it is queued.
-    struct Pass: Sendable {
-        var latches: LatchHold?
-        fileprivate var ticket: TransactionGate.Ticket?
-        /// The `RangeGate` epoch in which a raw write has begun.
-        fileprivate var epoch: UInt64?
-        /// `LockTable.generation` when a versioned write has passed the gate.
-        fileprivate var lockGeneration: UInt64?
-    }
 
-    private let rules: RegionRules
-    private var ranges = RangeGate()
+    let rules: RegionRules
+    var ranges = RangeGate()
     private var deletions = DeletionQueue()
     private var gate: TransactionGate
     package private(set) var locks: LockTable
@@ -161,7 +152,8 @@ package struct Admission: Sendable {
         let isWide =
             !keys.ranges.isEmpty || keys.count > Limits.keysDecidedInline && !transaction.isBlind
         guard !isWide || !gate.isFullOfWide else { return nil }
-        return gate.enter(write, keys, names: transaction.names, as: isWide ? .wide : .narrow)
+        return gate.enter(
+            write, keys, names: rules.names(of: transaction), as: isWide ? .wide : .narrow)
     }
 
     private mutating func enter(
@@ -174,7 +166,7 @@ package struct Admission: Sendable {
             return .answered(.commitStep(.undecided))
         case .status(let id) where locks.isAlive(id, at: now):
             return .answered(.commitStep(.undecided))
-        case .finish(let id, _, _), .finishLater(let id, _): noteEnding(id)
+        case .finish(let id, _, _), .finishLater(let id, _, _): noteEnding(id)
         case .timestamp, .commitTimestamp, .grant, .status, .check, .prewrite: break
         }
         return takeLatch(of: step.lock, for: write, on: &work)
@@ -274,6 +266,10 @@ package struct Admission: Sendable {
         return end
     }
 
+    mutating func enqueue(
+        _ write: WriteTask.Handle, at lock: LockTable.Handle, on work: borrowing CoreWork
+    ) { locks.enqueue(write, at: lock, work.writes) }
+
     mutating func expectTimeout(at end: Instant) { timeoutAt = min(timeoutAt, end) }
 
     package var timeoutDeadline: Instant { locks.isEmpty ? .distantFuture : timeoutAt }
@@ -291,6 +287,9 @@ package struct Admission: Sendable {
     package mutating func leave(_ write: WriteTask.Handle, on work: inout CoreWork) {
         guard let task = work.writes.remove(write) else { return }
         if let hold = task.pass.latches { work.release(hold, of: write) }
+        if let group = task.pass.group, work.groups.noteLeft(group) {
+            work.runnable.append(.group(group, region: task.region))
+        }
         if let epoch = task.pass.epoch { return ranges.leave(epoch: epoch) }
         if let ticket = task.pass.ticket { work.admitAgain(gate.leave(ticket)) }
         switch task.command {
@@ -348,10 +347,8 @@ package struct Admission: Sendable {
         work.admitAgain(locks.remove(id, claimant: nil))
     }
 
-    mutating func noteDecided(
-        _ id: LockID, commitBytes: Int, minCommit: Timestamp?, intents: KeptIntents?
-    ) {
-        locks.noteDecided(id, commitBytes: commitBytes, minCommit: minCommit, intents: intents)
+    mutating func noteDecided(_ id: LockID, by decision: StepDecision, intents: KeptIntents?) {
+        locks.noteDecided(id, by: decision, intents: intents)
     }
 
     mutating func noteEnding(_ id: LockID) { locks.noteEnding(id) }

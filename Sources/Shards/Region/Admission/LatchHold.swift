@@ -11,7 +11,7 @@ struct LatchHold: Sendable {
     }
 
     private let slots: Slots
-    private let mode: Latches.Mode
+    private(set) var mode: Latches.Mode
     private var heldCount = 0
     /// Whether the write is queued for the next slot.
     private(set) var isQueued = false
@@ -45,6 +45,29 @@ struct LatchHold: Sendable {
             }
             heldCount += 1
         }
+        return true
+    }
+
+    var allSlots: [Int] {
+        switch slots {
+        case .one(let slot): [slot]
+        case .many(let slots): slots
+        }
+    }
+
+    /// Takes all its latches at once, if each is free or belongs to the group. So it waits for
+    /// none, and cannot deadlock. A blind write holds them exclusively too, or a later one could
+    /// overtake it.
+    mutating func join(
+        _ group: inout Set<Int>, as write: WriteTask.Handle, _ latches: inout Latches
+    ) -> Bool {
+        let all = allSlots
+        guard mode == .exclusive || heldCount == 0, all.count <= Limits.keysDecidedInline,
+            all[heldCount...].allSatisfy({ group.contains($0) || !latches.isHeld($0) })
+        else { return false }
+        for slot in all[heldCount...] { latches.join(slot, as: write) }
+        group.formUnion(all)
+        (mode, heldCount, isQueued) = (.exclusive, all.count, false)
         return true
     }
 

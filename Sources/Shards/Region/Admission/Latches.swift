@@ -27,22 +27,23 @@ struct Latches: Sendable {
 
     private struct Slot: Sendable {
         var shared = 0
-        var exclusive = false
+        /// More than one only for the members of a group (`WriteGroups`).
+        var exclusive = 0
         var waiting: Deque<(waiter: Waiter, mode: Mode)> = []
         /// How many entries of `waiting` were withdrawn.
         var withdrawnCount = 0
 
         func admits(_ mode: Mode) -> Bool {
             switch mode {
-            case .shared: !exclusive
-            case .exclusive: !exclusive && shared == 0
+            case .shared: exclusive == 0
+            case .exclusive: exclusive == 0 && shared == 0
             }
         }
 
         mutating func take(_ mode: Mode) {
             switch mode {
             case .shared: shared += 1
-            case .exclusive: exclusive = true
+            case .exclusive: exclusive += 1
             }
         }
     }
@@ -56,7 +57,7 @@ struct Latches: Sendable {
 
     /// Whether no latch is held or waited for.
     var areFree: Bool {
-        slots.allSatisfy { $0.shared == 0 && !$0.exclusive && $0.waiting.isEmpty }
+        slots.allSatisfy { $0.shared == 0 && $0.exclusive == 0 && $0.waiting.isEmpty }
     }
 
     /// Keys that share one wait for each other without need: with a thousand writes in progress,
@@ -91,6 +92,18 @@ struct Latches: Sendable {
         return true
     }
 
+    func firstWaiter(at slot: Int) -> Waiter? { slots[slot].waiting.first?.waiter }
+
+    /// Adds an exclusive holder to a latch that is free, or belongs to its group.
+    mutating func join(_ slot: Int, as waiter: Waiter) {
+        slots[slot].take(.exclusive)
+        guard firstWaiter(at: slot) == waiter else { return }
+        slots[slot].waiting.removeFirst()
+        // This only drops the withdrawn waiters that follow.
+        var admitted: [Waiter] = []
+        admit(slot, &admitted)
+    }
+
     /// Gives a held latch back; the waiters that hold it from now on are appended to `admitted`.
     mutating func release(_ slot: Int, _ mode: Mode, admitted: inout [Waiter]) {
         switch mode {
@@ -98,8 +111,8 @@ struct Latches: Sendable {
             invariant(slots[slot].shared > 0, "a shared latch that is released was held")
             slots[slot].shared -= 1
         case .exclusive:
-            invariant(slots[slot].exclusive, "an exclusive latch that is released was held")
-            slots[slot].exclusive = false
+            invariant(slots[slot].exclusive > 0, "an exclusive latch that is released was held")
+            slots[slot].exclusive -= 1
         }
         admit(slot, &admitted)
     }

@@ -126,6 +126,9 @@ package struct LockTable: Sendable {
     }
 
     func isStored(_ handle: Handle) -> Bool { entries[handle]?.claimant == nil }
+    /// See `PartLock.results`.
+    func results(of id: LockID) -> Bytes { byID[id].flatMap { entries[$0]?.lock.results } ?? [] }
+
     func isEnding(_ handle: Handle) -> Bool { entries[handle]?.isEnding == true }
 
     /// The intents that the data has for this lock, if they are in memory.
@@ -175,7 +178,7 @@ package struct LockTable: Sendable {
 
     /// The prewrite is in the next log entry.
     mutating func noteDecided(
-        _ id: LockID, commitBytes: Int, minCommit: Timestamp?, intents: KeptIntents?
+        _ id: LockID, by decision: StepDecision, intents: KeptIntents?
     ) {
         guard let handle = byID[id] else { return }
         keptBytes -= entries[handle]?.intents.take()?.byteCount ?? 0
@@ -186,8 +189,11 @@ package struct LockTable: Sendable {
             entries[handle]?.intents = intents
             keptBytes += intents.byteCount
         }
-        entries[handle]?.lock.commitBytes = commitBytes
-        entries[handle]?.lock.minCommit = minCommit
+        entries[handle]?.lock.commitBytes = decision.reservedBytes
+        if case .prepared(let part) = decision.outcome {
+            entries[handle]?.lock.minCommit = part.minCommit
+        }
+        entries[handle]?.lock.results = decision.results
     }
 
     mutating func noteEnding(_ id: LockID) {

@@ -25,11 +25,12 @@ struct RangeGate: Sendable {
     private var epoch: UInt64 = 0
     /// An upper bound on the withdrawn writes that are still queued.
     private var withdrawnCount = 0
-    /// Writes in progress in each epoch that has any.
-    private var underWay: [UInt64: Int] = [:]
+    /// Writes in progress in the current epoch, and in each ended epoch that has any.
+    private var currentCount = 0
+    private var olderCounts: [UInt64: Int] = [:]
 
     /// Whether no range is closed and no write is in progress.
-    var isIdle: Bool { closed.isEmpty && underWay.isEmpty }
+    var isIdle: Bool { closed.isEmpty && currentCount == 0 && olderCounts.isEmpty }
 
     /// True if the write has to wait for a range delete; it is queued there.
     mutating func holdsBack(_ key: Key, _ write: WriteTask.Handle) -> Bool {
@@ -39,18 +40,24 @@ struct RangeGate: Sendable {
         return true
     }
 
+    func isClosed(_ key: Key) -> Bool { closed.contains { $0.range.contains(key) } }
+
     /// Registers a write, and returns the epoch to pass to `leave`.
     mutating func enter() -> UInt64 {
-        underWay[epoch, default: 0] += 1
+        currentCount += 1
         return epoch
     }
 
     mutating func leave(epoch: UInt64) {
-        guard let count = underWay[epoch] else {
+        if epoch == self.epoch, currentCount > 0 {
+            currentCount -= 1
+            return
+        }
+        guard let count = olderCounts[epoch] else {
             invariant(false, "a write that leaves has entered")
             return
         }
-        underWay[epoch] = count == 1 ? nil : count - 1
+        olderCounts[epoch] = count == 1 ? nil : count - 1
     }
 
     /// Closes a range. False if an earlier delete of an overlapping range has to end first.
@@ -60,6 +67,8 @@ struct RangeGate: Sendable {
             return false
         }
         closed.append(Closed(range: range, delete: delete, epoch: epoch))
+        if currentCount > 0 { olderCounts[epoch] = currentCount }
+        currentCount = 0
         epoch += 1
         return true
     }
@@ -77,7 +86,7 @@ struct RangeGate: Sendable {
     /// Returns, once each, the closed ranges whose older writes have all finished.
     mutating func takeReady(despiteOlder: Bool) -> [(write: WriteTask.Handle, range: KeyRange)] {
         guard !closed.isEmpty else { return [] }
-        let oldest = despiteOlder ? .max : underWay.keys.min() ?? .max
+        let oldest = despiteOlder ? .max : olderCounts.keys.min() ?? .max
         var ready: [(write: WriteTask.Handle, range: KeyRange)] = []
         for index in closed.indices where !closed[index].hasBegun && closed[index].epoch < oldest {
             closed[index].hasBegun = true

@@ -60,6 +60,9 @@ extension Region {
         guard let command = shard.work.writes[write]?.command else { return }
         guard isLatched else { return admit(write, command, at: now, on: &shard) }
         let turn = admission.resume(write, command, on: &shard.work)
+        if case .begins = turn, let group = admission.formGroup(after: write, on: &shard.work) {
+            return beginRound(of: group, at: now, on: &shard)
+        }
         proceed(write, command, turn, at: now, on: &shard)
     }
 
@@ -96,10 +99,11 @@ extension Region {
         }
     }
 
-    private mutating func proceed(
+    mutating func proceed(
         _ write: WriteTask.Handle, _ command: Command, _ turn: Admission.Turn, at now: Now,
         on shard: inout ShardState
     ) {
+        if case .waits = turn { shard.enter(.lock, write) }
         switch turn {
         case .waits(.latch): shard.counters.latchWaits += 1
         case .waits(.lock): noteLockWait(at: now, on: &shard)

@@ -87,6 +87,7 @@ package struct FeedPolls: Sendable {
             var news = recent.news(of: next.poll.range, after: next.poll.after ?? last, last: last)
             // The first poll of a watch does not wait.
             if !next.poll.waits, let after = next.poll.after { news.pauses = pauses.after(after) }
+            if next.poll.isForArchive { news.pauses = pauses }
             unrecorded.append((next.handle, news))
         }
         waiting = rest

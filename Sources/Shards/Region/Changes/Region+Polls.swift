@@ -47,7 +47,7 @@ extension Region {
         // History: (1) nothing is written for an hour, and a watch stays at its version, (2) the
         // node restarts, and the safe point moves on, (3) the client cannot resume.
         if let history = leadership?.cleanup.historyKept,
-            now.wall.elapsed(since: time.last.wall) > history / 4
+            poll.isForArchive || now.wall.elapsed(since: time.last.wall) > history / 4
         {
             recordBound(for: time.issuePresent(at: now.wall))
         }

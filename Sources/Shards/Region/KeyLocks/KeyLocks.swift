@@ -1,6 +1,6 @@
 /// The locks of open transactions in one region, and the writes that wait for them.
 ///
-/// Each key has one holder, and a queue in the order of arrival (`LockLines`). After a release, the
+/// Each key has its holders, and a queue in the order of arrival (`LockLine`). After a release, the
 /// ordinary writes at the head of the queue are called together, and the next transaction gets the
 /// lock when they have left. History otherwise: (1) a write is woken, and waits for the two-phase
 /// commit of the last holder, (2) it finds the next holder, and goes to the end of the queue.
@@ -76,22 +76,24 @@ package struct KeyLocks: Sendable {
         guard !hold.keys.contains(where: { isSealed($0.key) }) else { return .dismissed }
         let id = hold.holder
         if leases[id] == nil || waits[write] == nil { extendLease(of: id, at: now) }
-        for key in hold.keys.lazy.map(\.key) {
-            let line = lines.all[key]
-            if line?.holder == id { continue }
-            let isFree = line == nil
-            let isReserved = reservations.holdsBack(id, at: key)
-            if isFree, !isReserved {
-                guard lines.byteCount < Self.bytesMax else { return .noRoomToLock }
-                lines.grant(key, to: id)
-                continue
-            }
+        for lock in hold.keys {
+            let (key, held) = (lock.key, lines.all[lock.key]?.mode(of: id))
+            if let held, held >= lock.mode { continue }
             let end = waits[write]?.end ?? (hold.wait > .zero ? min(limit, now + hold.wait) : limit)
+            let claim: LockLines.Claim =
+                hold.wait == .zero ? .attempt : held ?? lock.upgradedFrom == nil ? .lock : .upgrade
+            let place = LockLines.Place(
+                key: key, id: id, claim: claim, mode: lock.mode, write: write, end: end)
+            let isStopped = isStopped(place)
             if let number = vacantPlace(of: id, where: { $0 == key }) {
-                attach(write, to: number, isTaker: true, until: end)
-            } else if hold.wait == .zero, isReserved || stops(id, at: key) {
+                attach(place, to: number)
+            } else if !isStopped, lines.all[key]?.hasCalledWrite(against: lock.mode) != true {
+                guard lines.byteCount < Self.bytesMax else { return .noRoomToLock }
+                grant(key, to: id, as: lock.mode, on: &work)
+                continue
+            } else if claim == .attempt, isStopped {
                 return .held(key)
-            } else if !enqueue(write, of: id, at: key, isTaker: true, until: end) {
+            } else if !enqueue(place) {
                 return .noRoomToWait
             }
             advance(key, on: &work)
@@ -103,15 +105,19 @@ package struct KeyLocks: Sendable {
     /// Decides on a write that takes no lock. It waits once at most, and for one key.
     /// - Parameter end: nil if it may not wait.
     package mutating func pass(
-        _ write: WriteTask.Handle, _ keys: Transaction.Footprint, of id: OpenID?,
+        _ write: WriteTask.Handle, _ demand: LockDemand, of id: OpenID?,
         until end: Instant?, on work: inout CoreWork
     ) -> Turn {
         if let result = waits[write]?.result { return result }
+        func place(at key: Key, until end: Instant) -> LockLines.Place {
+            let mode = demand.mode(of: key) ?? .exclusive
+            return .init(key: key, id: id, claim: .passage, mode: mode, write: write, end: end)
+        }
         if let id, let end, waits[write] == nil,
-            let number = vacantPlace(of: id, where: keys.keys.contains),
+            let number = vacantPlace(of: id, where: { demand.mode(of: $0) != nil }),
             let key = lines.places[number]?.key
         {
-            attach(write, to: number, isTaker: false, until: end)
+            attach(place(at: key, until: end), to: number)
             if !lines.isCalled(number) {
                 advance(key, on: &work)
                 return .waits
@@ -119,25 +125,10 @@ package struct KeyLocks: Sendable {
         }
         guard !isQueued(write) else { return .waits }
         let own = lines.place(of: write).flatMap { lines.places[$0]?.key }
-        guard let busy = obstacle(to: id, among: keys, besides: own) else { return .passes }
+        guard let busy = obstacle(to: id, among: demand, besides: own) else { return .passes }
         guard let end, waits[write] == nil else { return .held(busy) }
         guard !isSealed(busy) else { return .dismissed }
-        return enqueue(write, of: id, at: busy, isTaker: false, until: end) ? .waits : .noRoomToWait
-    }
-
-    private func obstacle(to id: OpenID?, among keys: Transaction.Footprint, besides own: Key?)
-        -> Key?
-    {
-        if let key = keys.keys.first(where: { $0 != own && stops(id, at: $0) }) { return key }
-        guard !keys.ranges.isEmpty else { return nil }
-        let ranges = KeySet(Transaction.Footprint(ranges: keys.ranges))
-        return lines.all.keys.filter { ranges.contains($0) && $0 != own && stops(id, at: $0) }.min()
-    }
-
-    /// Whether the key has another holder, or a waiter that a newcomer must not overtake.
-    private func stops(_ id: OpenID?, at key: Key) -> Bool {
-        if let holder = lines.all[key]?.holder { return holder != id }
-        return reservations.holdsBack(id, at: key, isTaker: false) || next(at: key) != nil
+        return enqueue(place(at: busy, until: end)) ? .waits : .noRoomToWait
     }
 
     // MARK: Queues
@@ -148,49 +139,51 @@ package struct KeyLocks: Sendable {
         }
     }
 
-    private mutating func enqueue(
-        _ write: WriteTask.Handle, of id: OpenID?, at key: Key, isTaker: Bool, until end: Instant
-    ) -> Bool {
+    private mutating func enqueue(_ place: LockLines.Place) -> Bool {
         guard lines.places.count < Self.waitsMax else { return false }
-        lines.append(LockLines.Place(key: key, id: id, isTaker: isTaker, write: write, end: end))
-        (waits[write], deadline) = (Wait(end: end), min(deadline, end))
+        lines.append(place)
+        beginWait(at: place)
         return true
     }
 
     /// The `wait_seconds` of a transaction do not begin anew when it returns to its place.
-    private mutating func attach(
-        _ write: WriteTask.Handle, to number: LockLines.Number, isTaker: Bool, until end: Instant
-    ) {
-        let end = lines.places[number].map { $0.isTaker ? min($0.end, end) : end } ?? end
-        lines.attach(write, to: number, isTaker: isTaker, until: end)
-        (waits[write], deadline) = (Wait(end: end), min(deadline, end))
+    private mutating func attach(_ new: LockLines.Place, to number: LockLines.Number) {
+        var place = new
+        if let old = lines.places[number], old.isTaker { place.end = min(old.end, new.end) }
+        lines.attach(place, to: number)
+        beginWait(at: place)
     }
 
-    /// The first waiter that no reservation holds back.
-    private func next(at key: Key) -> LockLines.Number? {
-        lines.all[key]?.queue.first { number in
-            lines.places[number].map {
-                !reservations.holdsBack($0.id, at: key, isTaker: $0.isTaker)
-            } ?? true
+    private mutating func beginWait(at place: LockLines.Place) {
+        guard let write = place.write else { return }
+        (waits[write], deadline) = (Wait(end: place.end), min(deadline, place.end))
+    }
+
+    private mutating func grant(
+        _ key: Key, to id: OpenID, as mode: LockMode, on work: inout CoreWork
+    ) {
+        lines.add(.init(id, mode), at: key)
+        // A command that was sent again must not wait for its own first copy.
+        for own in lines.places(of: id) {
+            guard let place = lines.places[own], place.key == key, place.mode <= mode else {
+                continue
+            }
+            if let write = lines.remove(own)?.write { work.admitAgain([write]) }
         }
     }
 
-    /// Gives a key without a holder to its next waiters.
+    /// Gives a key to all waiters whose turn has come.
     private mutating func advance(_ key: Key, on work: inout CoreWork) {
-        guard !isSealed(key), lines.all[key]?.holder == nil else { return }
-        while let number = next(at: key), let place = lines.places[number] {
-            if place.isTaker, let id = place.id {
-                guard lines.all[key]?.called.isEmpty == true else { return }
-                lines.grant(key, to: id)
-                // A command that was sent again must not wait for its own first copy.
-                for own in lines.places(of: id) where lines.places[own]?.key == key {
-                    if let write = lines.remove(own)?.write { work.admitAgain([write]) }
-                }
-                return
+        guard !isSealed(key) else { return }
+        while let (number, hasFailed) = next(at: key), let place = lines.places[number] {
+            if hasFailed {
+                endWait(number, .held(key), on: &work)
+            } else if place.isTaker, let id = place.id {
+                grant(key, to: id, as: place.mode, on: &work)
+            } else {
+                lines.call(number)
+                if let write = place.write { work.admitAgain([write]) }
             }
-            guard let write = place.write else { return }
-            lines.call(number)
-            work.admitAgain([write])
         }
     }
 
@@ -242,8 +235,8 @@ package struct KeyLocks: Sendable {
     package func interrupted(of hold: KeyHold) -> [LockedKey] {
         hold.keys.filter { lock in
             guard let told = lock.since else { return false }
-            let line = lines.all[lock.key]
-            return line?.holder != hold.holder || line?.since ?? .newest > told
+            let mode = lock.upgradedFrom ?? lock.mode
+            return lines.all[lock.key]?.isHeld(by: hold.holder, as: mode, since: told) != true
         }
     }
 
@@ -259,7 +252,11 @@ package struct KeyLocks: Sendable {
     }
 
     /// Releases some locks of a transaction and its places in their queues, or with nil all.
-    package mutating func release(_ id: OpenID, _ keys: Set<Key>? = nil, on work: inout CoreWork) {
+    /// - Parameter mode: the mode that the named locks keep at most; nil if they end.
+    package mutating func release(
+        _ id: OpenID, _ keys: Set<Key>? = nil, keeping mode: LockMode? = nil,
+        on work: inout CoreWork
+    ) {
         var awaited: [Key] = []
         for number in lines.places(of: id) {
             guard let key = lines.places[number]?.key, keys?.contains(key) != false else {
@@ -268,7 +265,12 @@ package struct KeyLocks: Sendable {
             endWait(number, .dismissed, on: &work)
             awaited.append(key)
         }
-        awaited += lines.free(keys, of: id)
+        if let keys, let mode {
+            for key in keys { lines.weaken(key, of: id, to: mode) }
+            awaited += keys
+        } else {
+            awaited += lines.free(keys, of: id)
+        }
         if keys == nil { leases[id] = nil }
         for key in awaited.sorted() { advance(key, on: &work) }
         if isEmpty, leases.isEmpty { deadline = .distantFuture }
@@ -277,7 +279,10 @@ package struct KeyLocks: Sendable {
     package mutating func reserve(_ new: RangeReservation, at now: Instant, on work: inout CoreWork)
     {
         deadline = min(deadline, now + lease)
-        if reservations.set(new, until: now + lease) { advanceAll(on: &work) }
+        let hasChanged = reservations.set(new, until: now + lease) { [places = lines.places] in
+            places.values.compactMap { new.range.contains($0.key) ? $0.id?.startedAt : nil }.max()
+        }
+        if hasChanged { advanceAll(on: &work) }
     }
 
     package mutating func unreserve(_ range: KeyRange, of id: OpenID, on work: inout CoreWork) {
@@ -330,15 +335,17 @@ package struct KeyLocks: Sendable {
     package mutating func inherit(_ handover: LockHandover, in range: KeyRange, at now: Instant) {
         sealed = .all
         for line in handover.lines where range.contains(line.key) {
-            if let holder = line.holder {
-                lines.grant(line.key, to: holder)
-                if let since = line.since { lines.confirm(line.key, of: holder, at: since) }
-                extendLease(of: holder, at: now)
+            for grant in line.grants {
+                lines.add(grant, at: line.key)
+                extendLease(of: grant.id, at: now)
             }
             for waiter in line.waiters {
+                let isHolder = lines.heldKeys[waiter.id]?.contains(line.key) == true
                 lines.append(
                     LockLines.Place(
-                        key: line.key, id: waiter.id, isTaker: waiter.isTaker,
+                        key: line.key, id: waiter.id,
+                        claim: !waiter.isTaker ? .passage : isHolder ? .upgrade : .lock,
+                        mode: waiter.mode,
                         end: now + waiter.wait))
                 if waiter.isTaker { extendLease(of: waiter.id, at: now) }
             }

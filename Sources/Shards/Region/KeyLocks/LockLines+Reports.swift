@@ -7,22 +7,36 @@ internal import Replication
 package import Transactions
 
 extension LockLines {
-    /// The key for which a transaction waits, and its holder.
-    func blocker(of id: OpenID) -> KeyUse? {
-        let waiting = places(of: id).compactMap { places[$0] }.last { $0.write != nil }
-        guard let waiting, waiting.isTaker else { return nil }
-        return all[waiting.key]?.holder.map { KeyUse($0, waiting.key) }
+    /// The holders for which a transaction waits, itself or behind other waiters. These need no
+    /// mention, because they wait for nothing but the same key.
+    func blockers(of id: OpenID, limit: Int) -> [KeyUse] {
+        guard let number = places(of: id).last(where: { places[$0]?.write != nil }),
+            let place = places[number], place.isTaker, let line = all[place.key]
+        else { return [] }
+        func holders(against mode: LockMode?) -> [KeyUse] {
+            line.grants.lazy.filter { $0.mode.conflicts(with: mode) && $0.id != id }
+                .prefix(limit).map { KeyUse($0.id, place.key) }
+        }
+        let direct = holders(against: place.mode)
+        return direct.count == min(limit, line.grants.count)
+            ? direct : holders(against: line.strongestMode(upTo: number))
     }
 
     var listing: [InspectionReport.Holder] {
         var waiterCounts: [OpenID: Int] = [:]
-        for place in places.values where place.write != nil {
-            if let holder = all[place.key]?.holder { waiterCounts[holder, default: 0] += 1 }
+        let queued = places.filter { $0.value.write != nil && !isCalled($0.key) }.values
+        for (key, waiters) in Dictionary(grouping: queued, by: \.key) {
+            let upgraders = Set(waiters.compactMap(\.id))
+            for id in Set(all[key]?.grants.map(\.id) ?? []) {
+                waiterCounts[id, default: 0] += waiters.count - (upgraders.contains(id) ? 1 : 0)
+            }
         }
         return Set(heldKeys.keys).union(places.values.compactMap(\.id)).compactMap { id in
             var listed = InspectionReport.Holder(id)
             (listed.keyCount, listed.firstKey) = (heldKeys[id]?.count ?? 0, heldKeys[id]?.min())
-            (listed.waiterCount, listed.blocker) = (waiterCounts[id] ?? 0, blocker(of: id))
+            listed.mode = listed.firstKey.flatMap { all[$0]?.mode(of: id) } ?? .exclusive
+            listed.waiterCount = waiterCounts[id] ?? 0
+            listed.blocker = blockers(of: id, limit: 1).first
             return listed.keyCount > 0 || listed.blocker != nil ? listed : nil
         }
     }
@@ -36,17 +50,21 @@ extension LockLines {
                 place.write.flatMap({ writes[$0]?.state }) != .atDisk
             else { return nil }
             let left = min(max(place.end, now), now + Limits.requestTimeoutMax).since(now)
-            return LockHandover.Waiter(id, isTaker: place.isTaker, wait: left)
+            return LockHandover.Waiter(id, place.mode, isTaker: place.isTaker, wait: left)
         }
         return all.lazy.filter { range.contains($0.key) }.sorted { $0.key < $1.key }.map {
-            LockHandover.Line(
-                $0.key, holder: $0.value.holder, since: $0.value.since,
-                waiters: ($0.value.called.sorted() + Array($0.value.queue)).compactMap(waiter))
+            let numbers = $0.value.called.keys.sorted() + $0.value.queue.map(\.number)
+            return LockHandover.Line(
+                $0.key, grants: $0.value.grants, waiters: numbers.compactMap(waiter))
         }
     }
 }
 
 extension KeyLocks {
+    package func blockers(of id: OpenID, limit: Int) -> [KeyUse] {
+        lines.blockers(of: id, limit: limit)
+    }
+
     /// Also lists the transactions that have only reserved a range, with its start.
     var listing: [InspectionReport.Holder] {
         var listed = lines.listing

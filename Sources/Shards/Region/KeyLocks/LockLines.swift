@@ -1,39 +1,46 @@
-/// The holder and the waiters of each key, with indexes by transaction and by write. `KeyLocks`
+/// The `LockLine` of each key, with indexes by transaction and by write. `KeyLocks`
 /// decides, and this type keeps the indexes consistent.
-///
-///     holder ◀── called: ordinary writes whose turn has come ◀── queue, in the order of arrival
 ///
 /// A place in a line can outlast its write. The gateway sends the write again after a change of the
 /// leader or of the range, and it finds its place by its id.
 internal import Base
 internal import DequeModule
+internal import Replication
 internal import Transactions
 
 struct LockLines: Sendable {
     /// Identifies a place. Numbers rise with the time of arrival.
     typealias Number = UInt64
 
-    struct Line: Sendable {
-        var holder: OpenID?
-        /// The version from which the holder has had the lock; nil until it is told of the lock.
-        var since: Timestamp?
-        /// It is empty while the key has a holder.
-        var called: Set<Number> = []
-        var queue: Deque<Number> = []
+    enum Claim: Sendable {
+        /// An ordinary write only waits to pass.
+        case passage
+        case lock
+        /// It waits only for holders. History otherwise: (1) A shares a key, (2) B waits to delete
+        /// it, (3) A wants to write it, and waits behind B.
+        case upgrade
+        /// It has `wait_seconds=0`, and waits only for called writes.
+        case attempt
     }
 
     struct Place: Sendable {
         let key: Key
         /// The transaction, or the ticket of an ordinary write. Earlier programs send no tickets.
         let id: OpenID?
-        /// Whether it waits to hold the lock. An ordinary write only waits to pass.
-        var isTaker: Bool
+        let claim: Claim
+        let mode: LockMode
         /// nil while the write is on its way back.
         var write: WriteTask.Handle?
         var end: Instant
+
+        var isTaker: Bool { claim != .passage }
+
+        fileprivate func waiter(_ number: Number) -> LockLine.Waiter {
+            .init(number: number, mode: mode, overtakes: claim == .upgrade || claim == .attempt)
+        }
     }
 
-    private(set) var all: [Key: Line] = [:]
+    private(set) var all: [Key: LockLine] = [:]
     private(set) var places: [Number: Place] = [:]
     private(set) var heldKeys: [OpenID: Set<Key>] = [:]
     private var placesByID: [OpenID: [Number]] = [:]
@@ -46,7 +53,7 @@ struct LockLines: Sendable {
     func places(of id: OpenID) -> [Number] { placesByID[id] ?? [] }
 
     func isCalled(_ number: Number) -> Bool {
-        places[number].flatMap { all[$0.key]?.called.contains(number) } ?? false
+        places[number].flatMap { all[$0.key]?.called[number] } != nil
     }
 
     /// The keys that have waiters, ascending.
@@ -54,17 +61,19 @@ struct LockLines: Sendable {
 
     // MARK: Holders
 
-    mutating func grant(_ key: Key, to id: OpenID) {
-        all[key, default: Line()].holder = id
-        heldKeys[id, default: []].insert(key)
+    /// The mode is stronger than any in which the transaction has the key.
+    mutating func add(_ grant: LockHandover.Grant, at key: Key) {
+        all[key, default: LockLine()].grants.append(grant)
+        guard heldKeys[grant.id, default: []].insert(key).inserted else { return }
         byteCount += key.bytes.count + Limits.bytesPerOpenKey
     }
 
     mutating func confirm(_ key: Key, of id: OpenID, at version: Timestamp) {
-        guard let index = all.index(forKey: key), all.values[index].since == nil,
-            all.values[index].holder == id
-        else { return }
-        all.values[index].since = version
+        all[key]?.confirm(id, at: version)
+    }
+
+    mutating func weaken(_ key: Key, of id: OpenID, to mode: LockMode) {
+        all[key]?.weaken(id, to: mode)
     }
 
     /// Frees these keys if the transaction holds them, or with nil all. Returns those with waiters.
@@ -75,11 +84,10 @@ struct LockLines: Sendable {
         var awaited: [Key] = []
         for key in freed {
             byteCount -= key.bytes.count + Limits.bytesPerOpenKey
-            guard let line = all.removeValue(forKey: key),
-                !line.queue.isEmpty || !line.called.isEmpty
-            else { continue }
-            all[key] = Line(called: line.called, queue: line.queue)
-            awaited.append(key)
+            guard var line = all.removeValue(forKey: key) else { continue }
+            line.grants.removeAll { $0.id == id }
+            if line.hasWaiters { awaited.append(key) }
+            if line.hasWaiters || !line.grants.isEmpty { all[key] = line }
         }
         shrinkIfEmpty()
         return awaited
@@ -90,26 +98,29 @@ struct LockLines: Sendable {
     mutating func append(_ place: Place) {
         lastNumber += 1
         places[lastNumber] = place
-        all[place.key, default: Line()].queue.append(lastNumber)
+        all[place.key, default: LockLine()].queue.append(place.waiter(lastNumber))
         if let id = place.id { placesByID[id, default: []].append(lastNumber) }
         if let write = place.write { placesByWrite[write] = lastNumber }
     }
 
     mutating func call(_ number: Number) {
-        guard let key = places[number]?.key else { return }
-        dequeue(number, at: key)
-        all[key]?.called.insert(number)
+        guard let place = places[number] else { return }
+        dequeue(number, at: place.key)
+        all[place.key]?.called[number] = place.mode
     }
 
-    /// An ordinary write returns as a taker if it has got a coordinator meanwhile.
-    mutating func attach(
-        _ write: WriteTask.Handle, to number: Number, isTaker: Bool, until end: Instant
-    ) {
-        guard let old = places[number] else { return }
-        places[number] = Place(key: old.key, id: old.id, isTaker: isTaker, write: write, end: end)
+    /// Gives a vacant place to the write that has returned. An ordinary write returns as a taker if
+    /// it has got a coordinator meanwhile.
+    mutating func attach(_ new: Place, to number: Number) {
+        guard let old = places.updateValue(new, forKey: number), let write = new.write else {
+            return invariant(false, "a write returns to a place that exists")
+        }
         placesByWrite[write] = number
-        if isTaker, all[old.key]?.called.remove(number) != nil {
-            all[old.key]?.queue.prepend(number)
+        if let index = index(of: number, at: new.key) {
+            all[new.key]?.queue[index] = new.waiter(number)
+        } else if new.isTaker || new.mode > old.mode {
+            all[new.key]?.called[number] = nil
+            all[new.key]?.queue.prepend(new.waiter(number))
         }
     }
 
@@ -121,7 +132,9 @@ struct LockLines: Sendable {
     @discardableResult
     mutating func remove(_ number: Number) -> Place? {
         guard let place = places.removeValue(forKey: number) else { return nil }
-        if all[place.key]?.called.remove(number) == nil { dequeue(number, at: place.key) }
+        if all[place.key]?.called.removeValue(forKey: number) == nil {
+            dequeue(number, at: place.key)
+        }
         if let write = place.write { placesByWrite[write] = nil }
         if let id = place.id {
             placesByID[id]?.removeAll { $0 == number }
@@ -131,13 +144,16 @@ struct LockLines: Sendable {
         return place
     }
 
+    private func index(of number: Number, at key: Key) -> Int? {
+        all[key]?.queue.firstIndex { $0.number == number }
+    }
+
     private mutating func dequeue(_ number: Number, at key: Key) {
-        if let index = all[key]?.queue.firstIndex(of: number) { all[key]?.queue.remove(at: index) }
+        if let index = index(of: number, at: key) { all[key]?.queue.remove(at: index) }
     }
 
     private mutating func removeIfUnused(_ key: Key) {
-        guard let line = all[key], line.holder == nil, line.called.isEmpty, line.queue.isEmpty
-        else { return }
+        guard let line = all[key], line.grants.isEmpty, !line.hasWaiters else { return }
         all[key] = nil
         shrinkIfEmpty()
     }

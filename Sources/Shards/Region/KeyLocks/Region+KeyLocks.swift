@@ -27,7 +27,7 @@ extension Region {
         let turn: KeyLocks.Turn
         if isTaker, let hold = work.hold, let end {
             turn = admission.keyLocks.take(
-                hold, for: write, until: end, at: now.instant, on: &shard.work)
+                rules.requested(by: hold), for: write, until: end, at: now.instant, on: &shard.work)
         } else {
             let keys = rules.keysThatLocksStop(work)
             turn = admission.keyLocks.pass(
@@ -40,6 +40,7 @@ extension Region {
             shard.counters.lockWaits += 1
             return .waits(.turn)
         case .held(let key):
+            if isTaker, awaitsVerdict(write, on: key, shard: &shard) { return .waits(.lock) }
             guard work.identity != nil, work.hold == nil, command.kind == .transaction else {
                 return .answered(.commitStep(.held(key)))
             }
@@ -88,7 +89,11 @@ extension Region {
         guard !lost.isEmpty, rules.checksLostLocks else { return task.command }
         let oldest = max(safePoint, leadership?.time.next.heldUntil ?? .zero)
         if let doubtful = lost.first(where: { $0.since ?? .newest < oldest }) {
-            answer(write, .commitStep(.held(doubtful.key)), at: now, on: &shard)
+            // For an upgrade, `held` means that the key is only busy.
+            let loss = OpenReport(.conflict, uses: [KeyUse(hold.holder, doubtful.key)])
+            let outcome: Outcome =
+                doubtful.upgradedFrom == nil ? .commitStep(.held(doubtful.key)) : .open(loss)
+            answer(write, outcome, at: now, on: &shard)
             return nil
         }
         // The trace of this commit has to be later than the lock of any other holder.
@@ -102,7 +107,7 @@ extension Region {
     /// Lets the next entry record a commit that holds a key without writing it.
     /// - Parameter version: nil for a prewrite, whose commit is later than all known versions.
     mutating func traceLocks(of work: Transaction, at version: Timestamp?) {
-        guard let hold = work.hold, work.commitsUnwrittenLock, rules.tracesLocks else { return }
+        guard let hold = work.hold, work.commitsUnwrittenLock, rules.traces(hold) else { return }
         let known = hold.keys.compactMap(\.since).reduce(time.last, max)
         leadership?.time.noteHolder(until: version ?? Timestamp(rawValue: known.rawValue &+ 1))
     }
@@ -118,8 +123,10 @@ extension Region {
             let uses = lost.map { KeyUse($0.id, $0.range.start) }
             return .open(OpenReport(lost.isEmpty ? .open : .absent, uses: uses))
         case .findBlocker(let waiter):
-            let blocker = admission.keyLocks.lines.blocker(of: waiter.id)
-            return .open(OpenReport(.open, uses: blocker.map { [$0] } ?? []))
+            let blockers = admission.keyLocks.blockers(of: waiter.id, limit: rules.blockersSearched)
+            return .open(OpenReport(.open, uses: blockers))
+        case .weaken(let id, _, let keys, let mode):
+            admission.keyLocks.release(id, Set(keys), keeping: mode, on: &shard.work)
         case .release(let id, _, let keys):
             admission.keyLocks.release(id, keys.isEmpty ? nil : Set(keys), on: &shard.work)
         case .reserve(let reservation):

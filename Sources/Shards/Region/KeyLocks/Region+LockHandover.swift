@@ -31,6 +31,7 @@ extension Region {
         on shard: inout ShardState
     ) -> GroupChangeResult? {
         guard let state = leadership?.handover else { return nil }
+        releaseKeyLocksOfProposedCommits(on: &shard)
         let keys = child?.versionedRange ?? .all
         let handover = rules.handedOver(
             admission.keyLocks.handover(of: keys, at: now.instant, on: shard.work))

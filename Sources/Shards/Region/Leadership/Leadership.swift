@@ -11,6 +11,8 @@ struct Leadership: Sendable {
     var time: RecordedTime
     var timeWaiters = TimeWaiters()
     var oracle: OracleClient
+    /// When the last grant has arrived.
+    var grantedAt: Instant?
     var versionReads: VersionReads
     var closing: VersionClosing
     /// Used only in region 1.

@@ -27,6 +27,7 @@ extension Region {
         do throws(StorageError) {
             let found = try TimeRecord(shard.readRecord(.raw, TimeRecord.key(of: group)))
             let record = found ?? TimeRecord()
+            guard !waitsForReserve(in: record, at: now) else { return }
             let hasVersions = range.mayHaveVersions(by: record)
             guard let locks = try storedLocks(hasVersions: hasVersions, at: now, on: &shard) else {
                 return
@@ -79,7 +80,7 @@ extension Region {
         succession.beginReadingLocks(in: term)
         // Each region has one such read at most, so it needs no room in the queue.
         let read = shard.reads.insert(.locks(slot))
-        shard.effects.append(.read(read.number, .locks(keys), nil, firstTime(at: now)))
+        shard.effects.append(.read(read.number, .locks(keys), nil, firstTime(at: now), .cluster))
         return nil
     }
 
@@ -161,7 +162,7 @@ extension Region {
         let mayRead =
             standing.allowsDirectReads && changes.isIdle && !isSplit && !restores.hasClosedKeys
         guard let number = standing.tellReaders(mayRead) else { return }
-        let wall = max(now.wall, recordedStart)
+        let wall = max(now.wall, reachedTime)
         shard.tellOtherShards(.serving(mayRead, number: number, time: wall))
     }
 

@@ -5,7 +5,7 @@
 ///
 /// The read of the locks steps over the deletions of all earlier locks, so it may need a reader
 /// thread. A leader proposes no step before it serves, so the result is valid for its whole term.
-internal import Base
+package import Base
 package import Raft
 package import Transactions
 
@@ -24,7 +24,24 @@ package struct Succession: Sendable {
     private(set) var timeWrittenAt = Instant.origin
     private var closing: (term: Term, state: VersionClosing)?
 
+    /// When the leader of that term looks again whether its predecessor's reserve has ended.
+    private(set) var reserveWait: (term: Term, nextLook: Instant, end: Instant)?
+
     package init() {}
+
+    /// Returns whether a new leader still waits. A clock that is far behind would make it wait for
+    /// years, so it waits for the length of a reserve at most.
+    package mutating func waits(
+        for bound: WallTime, atMost length: Duration, in term: Term, at now: Now
+    ) -> Bool {
+        let end = reserveWait.flatMap { $0.term == term ? $0.end : nil } ?? now.instant + length
+        let waits = now.wall < bound && now.instant < end
+        let next =
+            waits
+            ? min(end, now.instant + min(length, bound.elapsed(since: now.wall))) : .distantFuture
+        reserveWait = (term, next, end)
+        return waits
+    }
 
     /// What a reader thread has found for the leader of that term. It is returned once.
     package mutating func takeLocks(of term: Term) -> Locks {
@@ -38,6 +55,11 @@ package struct Succession: Sendable {
     }
 
     package mutating func locksWereRead(_ stored: [PartLock]) { locks = .read(stored) }
+
+    /// A store that has failed does not call `waits` again.
+    mutating func noteLook(at now: Instant) {
+        if let wait = reserveWait, wait.nextLook <= now { reserveWait?.nextLook = .distantFuture }
+    }
 
     mutating func searchEnded() { awaitsSearch = false }
 

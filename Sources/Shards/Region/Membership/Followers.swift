@@ -19,11 +19,12 @@ extension RaftGroup {
         }
     }
 
-    /// Prefers targets with every committed entry, because writes wait until the target has them.
+    /// Prefers targets with every committed entry, because writes wait until the target has them,
+    /// and then those with a high priority.
     /// - Parameter counts: how many regions each store leads.
     func leastLoaded(of targets: [Progress], _ counts: [StoreID: Int]) -> ReplicaID? {
-        func rank(_ target: Progress) -> (Int, Int) {
-            (target.match >= commit ? 0 : 1, counts[target.id.store] ?? 0)
+        func rank(_ target: Progress) -> (Int, Int, Int) {
+            (target.match >= commit ? 0 : 1, -target.priority, counts[target.id.store] ?? 0)
         }
         return targets.min { rank($0) < rank($1) }?.id
     }
@@ -41,6 +42,12 @@ extension RaftGroup {
         return responsiveVoters(at: now).filter {
             $0.priority >= 0 && $0.match + Limits.entriesLackingOfVoter >= commit
         }
+    }
+
+    /// Unlike `responsiveVoters`, it includes those that have missed a few heartbeats.
+    func answeringVoters(at now: Instant) -> [ReplicaID] {
+        let active = activeFollowers(at: now)
+        return membership.voters.ids.filter { active.contains($0.store) }
     }
 
     /// The followers that can serve reads. In a sleeping group all count, because all were active

@@ -57,6 +57,7 @@ extension Region {
         case .describe(let next):
             stepReplica(.propose(GroupChanges.proposal, next.command), at: now, on: &shard)
         case .transfer(let target, _):
+            returnReserve(at: now, on: &shard)
             if let obstacle = handOverAllLocks(at: now, on: &shard) {
                 return finishChange(obstacle, at: now, on: &shard)
             }

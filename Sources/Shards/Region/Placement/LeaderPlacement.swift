@@ -22,8 +22,15 @@ package struct LeaderPlacement: Sendable {
     private static let loopShare: UInt64 = 8
 
     private(set) var load = RegionLoad()
-    /// When this replica began to lead, or last tried to move the leadership.
-    private var placedAt = Instant.origin
+    /// When this replica began to lead, or last tried to move the leadership; nil once a change of
+    /// `leader_zone` has ended that tenure.
+    private var placedAt: Instant? = .origin
+    private var leaderZone = ""
+    var distances = VoterDistances()
+    /// The target of a transfer for load, until that is told so.
+    var relievedBy: ReplicaID?
+    /// Until then the leader does not follow that of region 1, because load has brought it here.
+    private var staysUntil = Instant.origin
     /// Until then the region does not sleep early, because a sweep has woken it for a change.
     private var awakeUntil = Instant.origin
     /// `ShardState.lossCount` when this region last reacted to broken connections.
@@ -45,6 +52,7 @@ package struct LeaderPlacement: Sendable {
             at: now, after: settings.loadWindow,
             busyRate: isBusy
                 ? max(settings.busyStoreLoad, loads.cores[core] / Self.loopShare) : .max)
+        if now < staysUntil, self.isBusy(settings) { noteMoveForLoad(at: now) }
     }
 
     /// The region has other keys now.
@@ -60,7 +68,27 @@ package struct LeaderPlacement: Sendable {
     package mutating func noteMove(at now: Instant) { placedAt = now }
 
     package func mayMove(at now: Instant, settings: ShardSettings) -> Bool {
-        settings.leaderTenure.map { placedAt + $0 <= now } ?? false
+        guard let tenure = settings.leaderTenure else { return false }
+        return placedAt.map { $0 + tenure <= now } ?? true
+    }
+
+    package mutating func follow(leaderZone new: String) {
+        if new != leaderZone { (leaderZone, placedAt) = (new, nil) }
+    }
+
+    package mutating func noteMoveForLoad(at now: Instant) {
+        staysUntil = now + Limits.loadPlacementHold
+    }
+
+    /// Whether a move towards the leader of region 1 would neither undo a move for load nor cause
+    /// one.
+    package func mayGather(
+        on store: StoreID, _ loads: StoreLoads, at now: Instant, settings: ShardSettings
+    ) -> Bool {
+        guard staysUntil <= now else { return false }
+        guard load.rate > 0 else { return true }
+        guard loads.ownWork == nil else { return fits(on: store, loads, settings: settings) }
+        return loads.rate(of: store) + load.rate < settings.busyStoreLoad
     }
 
     /// Whether a move for the sake of the leader counts would not overload that store.

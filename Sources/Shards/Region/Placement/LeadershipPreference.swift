@@ -1,6 +1,7 @@
-/// The reasons for which a replica prefers not to lead: a drain, and a full or slow disk.
+/// The reasons for which a replica prefers not to lead: a drain, a full or slow disk, and slow
+/// links. Without one, a replica in `leader_zone` prefers to lead.
 ///
-/// Such a replica has a low election priority, which it reports to the leader. A leader with an
+/// That decides its election priority, which it reports to the leader. A leader with an
 /// unhealthy disk offers its leadership to a healthy store. Priorities arrive one heartbeat late,
 /// so a target may be unhealthy too. Offers are rate-limited, so that a cluster with only unhealthy
 /// disks still makes progress.
@@ -11,13 +12,24 @@ package struct LeadershipPreference: Sendable {
     private(set) var isDrained = false
     private(set) var hasNoRoom = false
     private(set) var isSlow = false
+    private(set) var hasSlowLinks = false
+    private(set) var isInLeaderZone = false
     /// When a transfer was last tried; nil if none was since the disk's state changed.
     private var offeredAt: Instant?
 
     package init() {}
 
-    /// The election priority; healthy replicas have 0.
-    package var priority: Int { isDrained || hasNoRoom || isSlow ? -1 : 0 }
+    /// The election priority; healthy replicas have 0 or more.
+    package var priority: Int {
+        isDrained || hasNoRoom || isSlow || hasSlowLinks ? -1 : isInLeaderZone ? 1 : 0
+    }
+
+    /// Returns whether that changes the priority.
+    package mutating func setPlace(hasSlowLinks: Bool, isInLeaderZone: Bool) -> Bool {
+        let before = priority
+        (self.hasSlowLinks, self.isInLeaderZone) = (hasSlowLinks, isInLeaderZone)
+        return priority != before
+    }
 
     /// Returns whether that is a change.
     package mutating func setDrained(_ new: Bool) -> Bool {
@@ -41,10 +53,14 @@ package struct LeadershipPreference: Sendable {
     package func wantsToHandOver(
         slowSince: Instant?, at now: Instant, areOthersHealthy: () -> Bool
     ) -> Bool {
-        if let offeredAt, now < offeredAt + Limits.leadOfferPause { return false }
+        guard mayOffer(at: now) else { return false }
         if hasNoRoom { return true }
         guard isSlow, let slowSince, slowSince + Limits.slowDiskNotice <= now else { return false }
         return areOthersHealthy()
+    }
+
+    func mayOffer(at now: Instant) -> Bool {
+        offeredAt.map { $0 + Limits.leadOfferPause <= now } ?? true
     }
 
     package mutating func noteOffer(at now: Instant) { offeredAt = now }

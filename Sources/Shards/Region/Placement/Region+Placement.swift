@@ -56,8 +56,14 @@ extension Region {
             placement.mayMove(at: now.instant, settings: settings), let raft = replica?.raft
         else { return false }
         let own = raft.id.store
-        let targets = raft.healthyVoters(at: now.instant).filter {
+        let isFar = placement.distances.own.nearness == .far
+        // Nearness may be about to move this leader.
+        if isFar, !placement.distances.isNearnessSettled(at: now.instant, settings: settings) {
+            return false
+        }
+        let targets = eligibleLeaders(at: now.instant, shard.store.demands).filter {
             shard.store.leadsClearlyMore(than: $0.id.store, as: own)
+                && (isFar || placement.distances[$0.id].nearness != .far)
                 && counts[$0.id.store] ?? 0 < counts[own] ?? 0
                 && placement.fits(on: $0.id.store, shard.store.loads, settings: settings)
         }
@@ -76,9 +82,10 @@ extension Region {
     /// Carries out the planner's order to give the leadership to a cooler store.
     mutating func handOver(forHeatTo target: ReplicaID, at now: Now, on shard: inout ShardState) {
         guard canChange, placement.mayMove(at: now.instant, settings: settings),
-            replica?.raft.healthyVoters(at: now.instant).contains(where: { $0.id == target })
-                == true,
-            transferWhenAwake(to: target, at: now, on: &shard)
+            eligibleLeaders(at: now.instant, shard.store.demands).contains(where: {
+                $0.id == target
+            }),
+            transferWhenAwake(to: target, isForLoad: true, at: now, on: &shard)
         else { return }
         shard.counters.leadersBalanced += 1
     }
@@ -94,7 +101,8 @@ extension Region {
     func splitForLoad(at now: Instant, on shard: borrowing ShardState) -> Result<
         LeaderPlacement.Split, SplitObstacle
     >? {
-        guard isServing, let voters = replica?.raft.healthyVoters(at: now) else { return nil }
+        guard isServing else { return nil }
+        let voters = eligibleLeaders(at: now, shard.store.demands)
         return placement.split(
             onCore: shard.address.core, among: voters.map(\.id), shard.store.loads,
             settings: settings)
@@ -106,14 +114,14 @@ extension Region {
         placement.endWindowWhenDue(
             at: now.instant, onCore: shard.address.core, loads, settings: shard.settings)
         guard placement.load.rate > 0, loads.settledAt <= now.instant, canChange,
-            let tenure = settings.leaderTenure,
-            let voters = replica?.raft.healthyVoters(at: now.instant).map(\.id)
+            let tenure = settings.leaderTenure
         else { return }
-        // The leader of region 1 is the leader of the cluster, which only an operator moves.
+        let voters = eligibleLeaders(at: now.instant, shard.store.demands).map(\.id)
+        // The leader of region 1 is the leader of the cluster, which no load moves.
         if group != .first, loads.ownWork == nil,
             let target = placement.target(among: voters, loads, settings: settings),
             placement.mayMove(at: now.instant, settings: settings),
-            transferWhenAwake(to: target, at: now, on: &shard)
+            transferWhenAwake(to: target, isForLoad: true, at: now, on: &shard)
         {
             shard.counters.leadersBalanced += 1
         } else if case .success(let split)? = splitForLoad(at: now.instant, on: shard),
@@ -128,11 +136,12 @@ extension Region {
 
     /// Returns false if the region had to wake first.
     @discardableResult
-    private mutating func transferWhenAwake(
-        to target: ReplicaID, at now: Now, on shard: inout ShardState
+    mutating func transferWhenAwake(
+        to target: ReplicaID, isForLoad: Bool = false, at now: Now, on shard: inout ShardState
     ) -> Bool {
         guard !wakeIfAsleep(at: now, on: &shard) else { return false }
         placement.noteMove(at: now.instant)
+        placement.relievedBy = isForLoad ? target : nil
         // The next regions of this portion decide with this move in their counts.
         shard.store.leaderCounts[target.store, default: 0] += 1
         if let own = replica?.raft.id { shard.store.leaderCounts[own.store, default: 0] -= 1 }

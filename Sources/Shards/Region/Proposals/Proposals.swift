@@ -13,6 +13,7 @@ internal import Messages
 package import Raft
 package import Replication
 package import Storage
+internal import Transactions
 
 package struct Proposals: Sendable {
     package struct Entry: Sendable {
@@ -40,11 +41,16 @@ package struct Proposals: Sendable {
     private var beganAt = Instant.origin
     private var inFlight = Slab<Entry>()
     private var writesInFlight = 0
+    /// When the next batch stops waiting for more writes; nil unless it waits.
+    package private(set) var waitEnd: Instant?
+    private var hasWaitedEnough = false
+    private var lastProposedWrites: UInt64 = 0
     package private(set) var bytesInFlight = 0
     /// How many entries this replica has proposed since it started, whatever became of them.
     package private(set) var lastEntry: UInt64 = 0
     /// When the entries were committed that are being applied; kept only while a proposal waits.
     private var commits: Deque<(through: LogIndex, at: Instant)> = []
+    var times = LogTimes()
 
     package init() {}
 
@@ -60,10 +66,21 @@ package struct Proposals: Sendable {
     ///
     /// Every entry costs each store a sync and some messages. Waiting makes entries about 50%
     /// larger under load. A lone write never waits, and no write waits longer than the entries
-    /// before it take. A batch stops growing at the size that can be applied on the event loop.
+    /// before it take, or than `Limits.batchingWait`. A batch stops growing at the size that can be
+    /// applied on the event loop.
     package var waitsForMore: Bool {
-        writes.count < writesInFlight && batch.byteCount < Limits.appliedAtOnceBytes
+        writes.count < writesInFlight && batch.applyWeight < Limits.appliedAtOnceBytes
+            && !hasWaitedEnough
     }
+
+    /// Called at the end of each turn.
+    package mutating func limitWait(isDue: Bool, at now: Instant) {
+        hasWaitedEnough = isDue && waitEnd ?? .distantFuture <= now
+        waitEnd = isDue && waitsForMore ? waitEnd ?? now + Limits.batchingWait : nil
+    }
+
+    /// The last entry, or the next one, that has more than records of the region itself.
+    package var lastEntryWithWrites: UInt64 { writes.isEmpty ? lastProposedWrites : nextEntry }
 
     @inline(__always)
     package mutating func add<Value>(_ change: (inout WriteBatch) -> Value) -> Value {
@@ -86,6 +103,8 @@ package struct Proposals: Sendable {
         time: TimeRecord?, at now: Instant
     ) -> (id: ProposalID, entry: Entry, batch: WriteBatch) {
         lastEntry += 1
+        (waitEnd, hasWaitedEnough) = (nil, false)
+        if !writes.isEmpty { lastProposedWrites = lastEntry }
         let entry = Entry(
             writes: writes, number: lastEntry, proposedAt: now, beganAt: beganAt, time: time,
             byteCount: batch.byteCount)
@@ -125,6 +144,7 @@ package struct Proposals: Sendable {
 
     package mutating func noteCommitted(through index: LogIndex, at now: Instant) {
         if !inFlight.isEmpty { commits.append((index, now)) }
+        times.noteCommitted(through: index, at: now)
     }
 
     /// - Parameter index: where the entry was applied; 0 if it was not.

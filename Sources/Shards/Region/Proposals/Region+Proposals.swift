@@ -38,6 +38,7 @@ extension Region {
         shard.work.writes[write]?.outcome = outcome
         shard.work.writes[write]?.state = .atDisk
         proposals.join(write, at: now.instant)
+        shard.enter(.queue, write)
     }
 
     /// Returns the proposal if it is in flight afterwards.
@@ -107,9 +108,10 @@ extension Region {
             if let refusal {
                 refuseTimeWaiters(refusal, on: &shard)
             } else {
-                timeRecorded(time, at: now, on: &shard)
+                timeRecorded(time, in: entry.number, at: now, on: &shard)
             }
         }
+        noteTimes(of: entry, at: version, on: &shard)
         finish(entry.writes, refusal, version: version, at: now, on: &shard)
         if refusal == nil, let (allocation, receiver) = entry.grant {
             send(allocation, to: receiver, at: now, on: &shard)
@@ -162,5 +164,16 @@ extension Region {
             guard let (entry, _) = proposals.settle(id, at: 0) else { continue }
             finish(entry.writes, .outcomeUnknown("\(error)"), at: now, on: &shard)
         }
+    }
+}
+
+extension Proposals: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? { region.proposals.waitEnd }
+
+    /// Without followers the entries in flight wait only for the disk, as the next one would.
+    static func endTurn(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        guard region.standing.hasFollowers || region.proposals.waitEnd != nil else { return }
+        let isDue = region.isNextDue() && region.rules.dropsBatchWithLeadership
+        region.proposals.limitWait(isDue: isDue, at: now.instant)
     }
 }

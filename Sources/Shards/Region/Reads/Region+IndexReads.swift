@@ -104,8 +104,13 @@ extension Region {
         _ waiting: IndexedRead, _ given: Refusal, at now: Now, on shard: inout ShardState
     ) {
         guard !readWithoutRecord(waiting, at: now, on: &shard) else { return }
-        let refusal =
-            given == .noLeader ? reason(waiting, orElse: given, at: now, on: &shard) : given
+        let refusal: Refusal =
+            switch given {
+            case .noLeader: reason(waiting, orElse: given, at: now, on: &shard)
+            // The read asked for the leader, which this replica was. Its successor can serve it.
+            case .replicaTooStale where waiting.request.rule == nil: .noLeader
+            default: given
+            }
         refuse(waiting.request.commands, of: waiting.handle, refusal, on: &shard)
     }
 }
@@ -115,5 +120,11 @@ extension WaitingReads: RegionPart {
 
     static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
         region.expireReads(at: now, on: &shard)
+        // A region that fell asleep would lose its lease, and the next read a round trip.
+        if exchange(&region.reads.hasUsedLease, with: false), region.standing.hasFollowers,
+            shard.store.regionCount <= region.settings.regionsUncrowded
+        {
+            region.stepReplica(.wake, at: now, on: &shard)
+        }
     }
 }

@@ -41,18 +41,21 @@ extension Region {
     mutating func readAtOnce(
         _ command: Command, at now: Now, on shard: inout ShardState
     ) -> ShardRead? {
-        guard hasLease(at: now.instant), !isBeingWritten(command, on: shard) else { return nil }
+        guard hasLease(at: now.instant), !isBeingWritten(command, on: &shard) else { return nil }
         // As an argument, this mutating call would make the next one copy the region.
         let shown = groupTime(now)
         let time = firstTime(at: shown)
         guard let outcome = readInline(command, looksAgain: true, by: time, on: &shard),
             !outcome.isUnrecorded, !outcome.isBlocked, !outcome.isClosed
         else { return nil }
+        reads.hasUsedLease = true
         shard.counters.leaseReads += 1
         placement.record(command)
         if isSplit { use.note(command, at: now.instant) }
         shard.traffic.record(command, in: group, slot: slot, at: now.instant)
-        return ShardRead(outcome: outcome, role: servingRole)
+        let work = exchange(&shard.unbilledWork, with: 0)
+        shard.traffic.add(work: work, in: group, slot: slot, at: now.instant)
+        return ShardRead(outcome: outcome, role: servingRole, work: work)
     }
 
     // Hot path: a request of one point read answers without touching the slabs.
@@ -67,10 +70,8 @@ extension Region {
         if case .feed = request.commands[0] {
             if awaitsGrant(request, from: requester, on: &shard) { return }
         } else if request.needsTimestamp {
-            guard isOracle else {
-                return awaitVersion(for: request, from: requester, at: now, on: &shard)
-            }
-        } else if isBeingWritten(request.commands[0], on: shard) {
+            if waitsForVersion(request, from: requester, at: now, on: &shard) { return }
+        } else if isBeingWritten(request.commands[0], on: &shard) {
             return reply(request.number, [.commitStep(.blocked)], to: requester, on: &shard)
         }
         guard certainlyLeads(for: request, at: now) else {
@@ -82,6 +83,7 @@ extension Region {
             return
         }
         shard.counters.leaseReads += 1
+        if request.commands[0].kind != .feed { reads.hasUsedLease = true }
         var isCold = request.commands.count == 1 && shard.missedRead.take() == request.commands[0]
         if isCold {
             shard.counters.readsCold += 1
@@ -117,14 +119,15 @@ extension Region {
     /// a timestamp already. History that this prevents: (1) a put of `a` gets 10 and is not
     /// applied, (2) another region acknowledges `b` at 12, (3) that client reads the old `a`,
     /// although the state at 11 has the new `a` with the old `b`.
-    // Hot path: every read of one key, as far as the first condition.
-    private mutating func isBeingWritten(_ command: Command, on shard: borrowing ShardState) -> Bool
-    {
+    // Hot path: every read of one key, as far as the first condition. `inout` avoids a copy.
+    private mutating func isBeingWritten(_ command: Command, on shard: inout ShardState) -> Bool {
         guard case .transaction(let read) = command, range.sharesVersionedKeys,
             let key = read.pointRead, rules.latestReadsWaitForWrites
         else { return false }
         // A failed store has released the keys of writes that may still commit.
         if shard.failure != nil { return true }
+        // Until its leadership begins, the clock may be behind versions from the last reserve.
+        if isOracle, status.isLeader, !hasLeadership { return true }
         return admission.isBeingWritten(key, on: shard.work)
     }
 
@@ -190,8 +193,7 @@ extension Region {
         guard shard.readBytes < Limits.answerBytesPerTurn else { return nil }
         do {
             let time = rules.timeOfCachedRead(time)
-            let outcome = try command.read.run(
-                on: shard.engine, view, at: time, tier: .cached, limits: settings.rules)
+            let outcome = try shard.readCached(command.read, view, at: time)
             guard let outcome else {
                 if looksAgain { shard.missedRead = command } else { shard.counters.readsCold += 1 }
                 return nil
@@ -201,7 +203,7 @@ extension Region {
             if outcome.isBlocked {
                 return try rules.outcome(ofBlocked: command, last: self.time.last, in: shard.engine)
             }
-            shard.readBytes += outcome.byteCount
+            shard.noteRead(byteCount: outcome.byteCount)
             shard.counters.count(command, outcome)
             return rules.page(withInnerMarks(outcome, of: command))
         } catch {
@@ -222,13 +224,12 @@ extension Region {
         let pending = PendingRead.answer(place, .transaction(read))
         do {
             let time = readTime(of: place.request, at: now, on: shard)
-            let found = try EngineRead.atVersion(read, version).run(
-                on: shard.engine, view, at: time, tier: .cached, limits: settings.rules)
+            let found = try shard.readCached(.atVersion(read, version), view, at: time)
             guard let found else {
                 shard.counters.readsCold += 1
                 return false
             }
-            shard.readBytes += found.byteCount
+            shard.noteRead(byteCount: found.byteCount)
             conclude(pending, .success(found), at: now, on: &shard)
         } catch {
             shard.counters.readErrors += 1
@@ -241,11 +242,12 @@ extension Region {
         _ read: EngineRead, of view: (any EngineView)? = nil, _ pending: PendingRead, at now: Now,
         on shard: inout ShardState
     ) {
-        guard shard.reads.count < settings.readsWaitingLimit || !rules.boundsWaitingReads else {
+        guard shard.makesRoom(for: pending) || !rules.boundsWaitingReads else {
             conclude(pending, .failure(.overloaded(resource: .readerQueue)), at: now, on: &shard)
             return
         }
         let handle = shard.reads.insert(pending)
+        let payer = shard.noteQueued(pending, as: handle.number, in: group)
         var time = firstTime(at: now)
         switch pending {
         case .collect, .expire, .locks: break
@@ -258,19 +260,23 @@ extension Region {
             shard.work.writes[write]?.read = handle
             shard.work.writes[write]?.term = term
         }
-        shard.effects.append(.read(handle.number, read, view, rules.timeOfDiskRead(time)))
+        shard.effects.append(.read(handle.number, read, view, rules.timeOfDiskRead(time), payer))
     }
 
     mutating func finishRead(
-        _ token: ReadToken, _ result: Result<Outcome, StorageError>, at now: Now,
+        _ token: ReadToken, _ result: Result<Outcome, StorageError>, _ cost: ReadCost, at now: Now,
         on shard: inout ShardState
     ) {
+        let isDropped = shard.bill(token, cost)
         guard let pending = shard.reads.remove(Slab.Handle(number: token)) else {
             invariant(false, "a read that finishes was begun")
             return
         }
         if case .failure = result { shard.counters.readErrors += 1 }
-        conclude(pending, result.mapError { Refusal($0) }, at: now, on: &shard)
+        let found =
+            isDropped
+            ? .failure(.overloaded(resource: .readerQueue)) : result.mapError { Refusal($0) }
+        conclude(pending, found, at: now, on: &shard)
     }
 
     private mutating func conclude(
@@ -354,7 +360,7 @@ extension Command {
 
 extension Outcome {
     /// The value that a point read found.
-    fileprivate var value: RawValue? {
+    var value: RawValue? {
         if case .raw(.found(let value)) = self { value } else { nil }
     }
 }

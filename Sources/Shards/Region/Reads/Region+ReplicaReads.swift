@@ -38,7 +38,7 @@ extension Region {
         // timestamp.
         let applied = leadership?.time.record
         guard let record = recorded ?? applied, record.bound.milliseconds > 0 else { return nil }
-        return min(time.last, .last(of: record.start))
+        return min(rules.closesOnlyIssuedVersions ? time.last : .newest, .last(of: record.start))
     }
 
     /// Gives the child of a split its copy of the record.
@@ -123,14 +123,13 @@ extension Region {
         guard shard.readBytes < Limits.answerBytesPerTurn else { return nil }
         do throws(StorageError) {
             guard
-                let outcome = try read.run(
-                    on: shard.engine, view ?? shard.engine.latest, at: firstTime(at: now),
-                    tier: .cached, limits: settings.rules)
+                let outcome = try shard.readCached(
+                    read, view ?? shard.engine.latest, at: firstTime(at: now))
             else {
                 shard.counters.readsCold += 1
                 return nil
             }
-            shard.readBytes += outcome.byteCount
+            shard.noteRead(byteCount: outcome.byteCount)
             shard.counters.count(command, outcome)
             return outcome
         } catch {

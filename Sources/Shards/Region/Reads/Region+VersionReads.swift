@@ -6,6 +6,21 @@ internal import Storage
 internal import Transactions
 
 extension Region {
+    /// Whether a read outside region 1 waits for a grant. One whose version is issued needs none of
+    /// its own, like a read of changes, and its hold follows without a wait.
+    mutating func waitsForVersion(
+        _ request: RegionRequest, from requester: UnitAddress, at now: Now,
+        on shard: inout ShardState
+    ) -> Bool {
+        guard !isOracle else { return false }
+        guard request.isIssued else {
+            awaitVersion(for: request, from: requester, at: now, on: &shard)
+            return true
+        }
+        holdVersions(of: request, at: now)
+        return rules.issuedReadsWaitForGrant && awaitsGrant(request, from: requester, on: &shard)
+    }
+
     /// The caller has confirmed the leadership.
     mutating func beginVersionRead(
         _ request: RegionRequest, _ handle: PendingRequest.Handle, at now: Now,
@@ -34,8 +49,8 @@ extension Region {
         }
         let version =
             shard.requests[handle]?.granted ?? time.issueRead(recorded: recordedStart, at: now)
-        recordBound(for: version)
-        let entry = hasNext ? proposals.nextEntry : proposals.lastEntry
+        if isOracle { keepReserve(at: now, on: shard) }
+        let entry = recordBound(for: version) ? proposals.nextEntry : proposals.lastEntryWithWrites
         let read = leadership?.versionReads.plan(
             commands, of: handle, at: version, after: entry, among: admission.locks)
         runWhenReady(read, at: now, on: &shard)
@@ -47,6 +62,7 @@ extension Region {
         guard var read = planned else { return }
         if !read.locks.isEmpty {
             noteLockWait(at: now, on: &shard)
+            shard.enter(.lock, read.handle)
             let deadline = shard.requests[read.handle]?.deadline ?? .distantFuture
             read.givesUpAt = admission.endOfLockWait(before: deadline, at: now.instant)
         }

@@ -96,6 +96,12 @@ package struct VersionReads: Sendable {
 }
 
 extension RegionRequest {
+    /// See `Transaction.isIssued`.
+    var isIssued: Bool {
+        guard commands.count == 1, case .transaction(let read) = commands[0] else { return false }
+        return read.isIssued && read.namedVersion != nil
+    }
+
     /// Whether its reads are at a timestamp: all but a read of the newest version of one key.
     var needsTimestamp: Bool {
         if case .feed? = commands.first { return true }

@@ -47,6 +47,9 @@ package struct WaitingReads: Sendable {
     /// Until when the first leader of a new region is expected.
     private var firstElectionEnd = Instant.origin
 
+    /// Whether a client has read under the lease since the last deadline of the region.
+    var hasUsedLease = false
+
     package init() {}
 
     package var hasRoomForIndex: Bool { countForIndex < Limits.readsForIndex }

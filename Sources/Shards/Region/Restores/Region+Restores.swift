@@ -86,6 +86,15 @@ extension Region {
     /// by then the keys are closed, or have their gap.
     func refusalOfRestore(ofChanges query: ChangeQuery) -> Refusal? {
         guard restores.isActive, rules.refusesLostVersions else { return nil }
+        // History: (1) a restore within the cluster appears as several commits, (2) an archive
+        // restores a moment between them.
+        if query.detail.isForArchive, rules.restoresEndArchives {
+            if restores.record.closes(query.range, in: .versioned) { return .restoring }
+            let gaps = restores.record.gaps.lazy.filter { $0.keys.overlaps(query.range) }
+            guard let end = gaps.map(\.versions.upperBound).max(), query.from.version <= end
+            else { return nil }
+            return .versionExpired(oldest: end.rawValue)
+        }
         if restores.record.stopsWatches(of: query.range) { return .restoring }
         guard let lost = restores.record.gap(of: query.range, at: .zero)?.versions,
             lost.contains(query.from.version.predecessor)
@@ -143,6 +152,9 @@ extension Region {
         case .table(let change): return decide(change, write, at: now, on: &shard)
         case .load: return invariant(false, "a block begins when its range is ready")
         case .close(let closure) where closure.attempt == .zero:
+            if let refusal = shard.exceeded?.refusal(toFill: closure.keys, in: closure.space) {
+                return abandon(write, refusal, at: now, on: &shard)
+            }
             if let refusal = takeSpace(for: task.command, 0, on: &shard) {
                 return abandon(write, refusal, at: now, on: &shard)
             }
@@ -253,12 +265,16 @@ extension Region {
         guard !hasTooMuchUnsynced(on: shard) else {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
+        if let refusal = shard.exceeded?.refusal(ofRawBlock: batch) {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
         if let refusal = takeSpace(
             for: task.command, batch.byteCount, freesSpace: result.restored == 0, on: &shard)
         {
             return abandon(write, refusal, at: now, on: &shard)
         }
         proposals.add { $0.append(batch) }
+        shard.noteWritten(keys: batch.count, byteCount: batch.byteCount)
         if let lastExpiry { leadership?.time.noteExpiry(lastExpiry) }
         joinNext(write, .restore(.done(result)), at: now, on: &shard)
     }

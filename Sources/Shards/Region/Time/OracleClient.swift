@@ -8,7 +8,7 @@
 /// leader serves a read of the key at 100, (3) this or the next leader commits the put at 51. A
 /// read asks before its leader confirms that it still leads. History: (1) a leader checks its lease
 /// and is paused, (2) the next leader commits at 50, (3) the first one reads at 100 without it.
-internal import Base
+package import Base
 package import Messages
 package import Replication
 internal import Storage
@@ -21,17 +21,32 @@ package struct OracleClient: Sendable {
         case prewrite(WriteTask.Handle, StepDecision)
         /// The decision needs the current time, or the newest version.
         case decide(WriteTask.Handle)
+        /// The writes of a hot key are decided at consecutive timestamps, and may write these keys.
+        case group(WriteGroups.Handle, count: Int, [KeyRange])
         case read(PendingRequest.Handle)
         case expiries
         case cleanup
         /// The request is sent only for its holds.
         case hold
 
-        /// What the waiter adds to a log entry; nil if it is no decided write.
+        var timestampCount: Int {
+            if case .group(_, let count, _) = self { count } else { 1 }
+        }
+
+        fileprivate var isBackground: Bool {
+            switch self {
+            case .expiries, .cleanup, .hold: true
+            case .commit, .prewrite, .decide, .group, .read: false
+            }
+        }
+
+        /// What the waiter is known to add to a log entry; nil if it writes nothing at its
+        /// timestamp.
         var byteCount: Int? {
             switch self {
             case .commit(_, let decision): decision.writes.storedBytes
             case .prewrite(_, let decision): decision.batch.byteCount
+            case .group: 0
             case .decide, .read, .expiries, .cleanup, .hold: nil
             }
         }
@@ -41,6 +56,7 @@ package struct OracleClient: Sendable {
             switch self {
             case .commit(_, let decision): decision.writes.hull.map { [$0] } ?? []
             case .prewrite(_, let decision): decision.namedRanges
+            case .group(_, _, let ranges): ranges
             case .decide, .read, .expiries, .cleanup, .hold: []
             }
         }
@@ -91,13 +107,16 @@ package struct OracleClient: Sendable {
     package mutating func ask(for region: GroupID) -> OracleCall? {
         guard isDue else { return nil }
         swap(&asked, &next)
-        if asked.count > Limits.timestampsPerGrant {
-            next = Array(asked[Limits.timestampsPerGrant...])
-            asked.removeLast(next.count)
+        var count = asked.reduce(0) { $0 + $1.timestampCount }
+        while count > Limits.timestampsPerGrant, let last = asked.popLast() {
+            count -= last.timestampCount
+            next.append(last)
         }
+        next.reverse()
         number += 1
         let writes = NamedRanges.covering(asked.flatMap(\.writes), limit: Limits.rangesPerCommit)
-        let request = TimestampRequest(count: asked.count, holds: holds.sorted(), writes: writes)
+        var request = TimestampRequest(count: count, holds: holds.sorted(), writes: writes)
+        request.isBackground = asked.allSatisfy(\.isBackground)
         holds = []
         return OracleCall(region: region, number: number, request: request)
     }

@@ -6,12 +6,15 @@
 ///     if time.covers(timestamp) { issue it } else { time.raiseBound(to: later) }
 ///
 /// `take` moves a pending change into the next entry. It takes effect with `applied`.
+///
+/// While other regions need timestamps, region 1 keeps a *reserve*: each record has a bound one
+/// lease ahead of the clock, so that no grant waits for an entry.
 package import Base
 package import Raft
 package import Replication
 package import Transactions
 
-package struct RecordedTime: Hashable, Sendable {
+package struct RecordedTime: Sendable {
     /// The applied record, which every later leader has too.
     package private(set) var record: TimeRecord
     /// The last proposed record plus pending changes.
@@ -20,6 +23,9 @@ package struct RecordedTime: Hashable, Sendable {
     package private(set) var isDue = false
     /// When the record was last put into an entry.
     private(set) var writtenAt: Instant
+    private var reserve: (length: Duration, until: Instant, renewAt: Instant)?
+    /// The bound after a reserve was given back, until the entry that records this is applied.
+    private var returned: (bound: WallTime, entry: UInt64)?
 
     /// - Parameter record: what a new leader has found in its data.
     package init(_ record: TimeRecord = TimeRecord(), writtenAt: Instant = .origin) {
@@ -59,10 +65,14 @@ package struct RecordedTime: Hashable, Sendable {
     /// flight will cause another turn.
     package func deadline(every pause: Duration, hasEntriesInFlight: Bool) -> Instant {
         if isDue { return hasEntriesInFlight ? .distantFuture : .origin }
-        return isBehind ? writtenAt + pause : .distantFuture
+        return min(
+            isBehind ? writtenAt + pause : .distantFuture, reserve?.renewAt ?? .distantFuture)
     }
 
     package mutating func recordWhenDue(every pause: Duration, at now: Instant) {
+        if let (_, until, renewAt) = reserve, renewAt <= now {
+            if now < until { isDue = true } else { reserve = nil }
+        }
         guard !isDue, isBehind, writtenAt + pause <= now else { return }
         writtenAt = now
         isDue = true
@@ -72,6 +82,25 @@ package struct RecordedTime: Hashable, Sendable {
     /// then if values of other regions have expired since.
     mutating func record(ifBefore needed: WallTime, every pause: Duration, at now: Instant) {
         if record.expired < needed, writtenAt + pause <= now { isDue = true }
+    }
+
+    // MARK: The reserve
+
+    /// A client has needed a timestamp.
+    package mutating func keepReserve(of length: Duration, at now: Instant) {
+        if reserve == nil { isDue = true }
+        reserve = (length, now + Limits.timestampDemandLasts, reserve?.renewAt ?? now)
+    }
+
+    /// Gives back the reserve above that time, so that the next leader need not wait for its end.
+    /// If the entry is lost, the log has a higher bound than necessary.
+    /// - Returns: whether there was a reserve.
+    package mutating func returnReserve(above used: WallTime, in entry: UInt64) -> Bool {
+        reserve = nil
+        guard next.bound > used else { return false }
+        (next.bound, record.bound) = (used, min(record.bound, used))
+        (returned, isDue) = ((min(used, returned?.bound ?? used), entry), true)
+        return true
     }
 
     // MARK: The index of changes
@@ -109,11 +138,22 @@ package struct RecordedTime: Hashable, Sendable {
         // Reads take their version at the recorded time. With a lower bound, each would need an
         // entry.
         if next.bound.milliseconds > 0 { next.bound = next.start }
+        if let length = reserve?.length {
+            let end = now.wall.milliseconds + length.wholeNanoseconds / 1_000_000
+            next.bound = max(next.bound, WallTime(milliseconds: end))
+            // More than half of the reserve is left for the round trip of its renewal.
+            reserve?.renewAt = now.instant + length * 5 / 12
+        }
         return next
     }
 
     /// An entry with that record is applied. One of an earlier term may be reported late.
-    package mutating func applied(_ record: TimeRecord) {
-        if record.term >= self.record.term { self.record = record }
+    package mutating func applied(_ record: TimeRecord, in entry: UInt64 = .max) {
+        guard record.term >= self.record.term else { return }
+        self.record = record
+        // History: (1) a renewal is in flight when the reserve is given back, (2) it is applied and
+        // covers a grant, (3) the next leader finds the lower bound of the later entry.
+        if entry >= returned?.entry ?? 0 { returned = nil }
+        self.record.bound = min(record.bound, returned?.bound ?? next.bound)
     }
 }

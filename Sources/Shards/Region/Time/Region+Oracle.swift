@@ -14,7 +14,9 @@ extension Region {
         _ request: TimestampRequest, _ write: WriteTask.Handle, at now: Now,
         on shard: inout ShardState
     ) {
-        let (first, isRecordOld) = time.grant(request.count, recorded: recordedStart, at: now)
+        if !request.isBackground { keepReserve(at: now, on: shard) }
+        let (first, isRecordOld) = time.grant(
+            request.count, recorded: recordedStart, at: rules.timeOfGrant(now, recordedStart))
         for use in request.holds where use.version < first { hold(use, at: now) }
         leadership?.cleanup.noteGrant(first.wall)
         noteIssued(first...time.last, for: request.writes)
@@ -29,6 +31,7 @@ extension Region {
     mutating func awaitTimestamp(
         for waiter: OracleClient.Waiter, at now: Now, on shard: inout ShardState
     ) {
+        shard.enterWaitForTimestamp(waiter)
         switch leadership?.oracle.add(waiter) {
         case true?: break
         case false?: refuse([waiter], .overloaded(resource: .readerQueue), at: now, on: &shard)
@@ -41,6 +44,10 @@ extension Region {
         on shard: inout ShardState
     ) {
         awaitTimestamp(for: .read(shard.insert(request, from: requester)), at: now, on: &shard)
+        holdVersions(of: request, at: now)
+    }
+
+    mutating func holdVersions(of request: RegionRequest, at now: Now) {
         for case .transaction(let read) in request.commands {
             if let version = read.namedVersion { hold(VersionUse(read.use, of: version), at: now) }
         }
@@ -61,17 +68,20 @@ extension Region {
         unapplied.isIndexGranted = grant.isIndexed
         leadership?.closing.beginGrant()
         var last: Timestamp?
-        for (offset, waiter) in waiters.enumerated() {
+        var next = grant.first.rawValue
+        for waiter in waiters {
+            defer { next += UInt64(waiter.timestampCount) }
             if waiter.byteCount != nil, isNextFull {
                 leadership?.oracle.postpone(waiter)
                 continue
             }
-            time.adopt(Timestamp(rawValue: grant.first.rawValue + UInt64(offset)))
-            last = time.last
+            time.adopt(Timestamp(rawValue: next))
             resume(waiter, grant, at: now, on: &shard)
+            last = time.last
         }
         leadership?.oracle.endGrant()
         leadership?.closing.endGrant(at: last)
+        if last != nil { leadership?.grantedAt = now.instant }
         for handle in followers { readWhenConfirmed(handle, at: now, on: &shard) }
     }
 
@@ -87,6 +97,7 @@ extension Region {
         case .decide(let write):
             shard.work.writes[write]?.attempt.noteTime()
             decideTransaction(write, at: now, on: &shard)
+        case .group(let group, _, _): decideTogether(group, at: now, on: &shard)
         case .read(let handle): read(handle, with: grant, at: now, on: &shard)
         case .expiries: searchExpiries(at: now, on: &shard)
         case .cleanup: beginRound(with: grant, at: now, on: &shard)
@@ -99,6 +110,13 @@ extension Region {
         on shard: inout ShardState
     ) {
         guard mayDecide else { return abandon(write, .noLeader, at: now, on: &shard) }
+        // A read version in the future would hide every conflict.
+        if let read = shard.work.writes[write]?.command.readSet?.version, read >= time.last,
+            rules.checksReadVersionAtGrant
+        {
+            return refuseWhenConfirmed(
+                write, .versionUnknown(at: time.last.rawValue), at: now, on: &shard)
+        }
         shard.work.writes[write]?.attempt.noteTimestamp()
         settle(write, ruling, at: now, on: &shard)
     }
@@ -123,6 +141,7 @@ extension Region {
         _ handle: PendingRequest.Handle, at now: Now, on shard: inout ShardState
     ) {
         guard let request = shard.requests[handle]?.reads else { return }
+        shard.enter(.replicate, handle)
         if certainlyLeads(for: request, at: now) {
             read(request, handle, isCold: false, at: now, on: &shard)
         } else if reads.hasRoomForIndex {
@@ -140,6 +159,7 @@ extension Region {
             switch waiter {
             case .commit(let write, _), .prewrite(let write, _), .decide(let write):
                 abandon(write, refusal, at: now, on: &shard)
+            case .group(let group, _, _): refuseMembers(of: group, refusal, at: now, on: &shard)
             case .read(let handle): refuseReads(handle, refusal, on: &shard)
             case .expiries: leadership?.expiries.failed()
             // The next round asks again, and a new leader of region 1 assumes that there are holds.

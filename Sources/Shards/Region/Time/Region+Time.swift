@@ -49,6 +49,14 @@ extension Region {
         mutating get { leadership?.time.record.start ?? WallTime(milliseconds: 0) }
     }
 
+    /// The same without the reserve: a time that has certainly been reached.
+    var reachedTime: WallTime {
+        mutating get {
+            let expired = leadership?.time.record.expired ?? WallTime(milliseconds: 0)
+            return min(recordedStart, max(expired, time.last.wall))
+        }
+    }
+
     mutating func decisionTime(at now: Now) -> WallTime {
         time.ofDecision(recorded: recordedStart, at: now)
     }
@@ -93,8 +101,10 @@ extension Region {
     }
 
     /// Continues the work that waited for this applied record.
-    mutating func timeRecorded(_ record: TimeRecord, at now: Now, on shard: inout ShardState) {
-        leadership?.time.applied(record)
+    mutating func timeRecorded(
+        _ record: TimeRecord, in entry: UInt64, at now: Now, on shard: inout ShardState
+    ) {
+        leadership?.time.applied(record, in: entry)
         leadership?.isPauseUnrecorded = false
         for work in leadership?.timeWaiters.take(through: record.expired) ?? [] {
             switch work {

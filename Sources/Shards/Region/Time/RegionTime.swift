@@ -149,7 +149,7 @@ package struct RegionTime: Sendable {
         namedBy transaction: Transaction, recorded: WallTime, at now: Now
     ) -> Result<Timestamp, Refusal> {
         if case .version(let version) = transaction.asOf {
-            guard version <= last || !rules.refusesFutureVersions else {
+            guard version <= last || transaction.isIssued || !rules.refusesFutureVersions else {
                 return .failure(.versionUnknown(at: last.rawValue))
             }
             return .success(version)

@@ -17,7 +17,7 @@ package struct VersionClosing: Sendable {
     private var granted: Timestamp?
     private var isInGrant = false
     /// The highest version that this leader has put into an entry.
-    private var newest = Timestamp.zero
+    private(set) var newest = Timestamp.zero
     /// The record in the last entry that had one; nil if that entry may be missing in the log.
     package private(set) var written: ClosedVersion?
     private var isRepeated = false

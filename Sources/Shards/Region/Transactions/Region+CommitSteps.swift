@@ -9,6 +9,7 @@
 internal import Base
 internal import Commands
 internal import Messages
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -24,6 +25,7 @@ extension Region {
             if decideInMemory(step, write, by: wall, at: now, on: &shard) { return }
             return readElsewhere(.commitStep(step, wall), .decide(write), at: now, on: &shard)
         }
+        keepReserve(at: now, on: shard)
         let version = time.issueCommit(at: now.wall)
         if case .commitTimestamp(let writes) = step { noteIssued(version...version, for: writes) }
         answer(write, withTimestamps: .timestamp(version), at: now, on: &shard)
@@ -37,27 +39,21 @@ extension Region {
         guard case .commitStep(let step) = task.command, let id = step.lock else { return }
         let isPrewrite = if case .prewrite = step { true } else { false }
         var decision = decision
-        var minCommit: Timestamp?
         if isPrewrite, isTooMuch(task, on: shard) {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
-        if decision.needsMinCommit, case .prewrite(let prewrite) = step {
-            decision.namedRanges = rules.rangesNamed(by: prewrite)
-            guard
-                isOracle || task.attempt.hasTimestamp
-                    || injectBug(insteadOfAskingOracle: .minCommitIsNotFromOracle)
-            else {
-                return awaitTimestamp(for: .prewrite(write, decision), at: now, on: &shard)
+        if case .prewrite(let prewrite) = step {
+            guard complete(prewrite, &decision, of: write, task.attempt, at: now, on: &shard) else {
+                return
             }
-            let version = time.issueCommit(at: now.wall)
-            if isOracle { noteIssued(version...version, for: decision.namedRanges) }
-            decision.setMinCommit(version)
-            minCommit = version
         }
         let outcome = Outcome.commitStep(rules.reportedOutcome(of: step, decision))
         // A rollback is in the log before a resolver hears of it.
         guard !decision.batch.isEmpty, rules.logsDecision(of: step) else {
             return answerUnchanged(write, outcome, at: now, on: &shard)
+        }
+        if let refusal = shard.exceeded?.refusal(of: step, decision, by: rules) {
+            return abandon(write, refusal, at: now, on: &shard)
         }
         // A prewrite takes the space for both phases. History that this prevents: (1) a prewrite
         // uses the last free bytes, (2) commit and rollback are refused, (3) readers wait forever.
@@ -70,23 +66,63 @@ extension Region {
         }
         if case .prewrite(let prewrite) = step {
             admission.noteDecided(
-                id, commitBytes: decision.reservedBytes, minCommit: minCommit,
+                id, by: decision,
                 intents: rules.intentsKept(after: prewrite, decision, among: admission.locks))
             // What has expired for the prewrite must have expired at the commit timestamp, even if
             // another leader issues that.
             recordBound(for: time.issuePresent(at: now.wall))
             traceLocks(of: prewrite.work, at: nil)
+            shard.noteWritten(keys: prewrite.work.then.count, byteCount: decision.batch.byteCount)
         }
         proposals.add { $0.append(decision.batch) }
         noteFinish(decision)
         injectBug(afterStepOf: id)
+        injectBug(afterFinish: step)
+        if !admission.keyLocks.isEmpty, case .finished(.committed) = decision.outcome {
+            releaseKeyLocks(of: id, on: &shard)
+        }
         shard.work.writes[write]?.attempt.noteStored(decision)
         joinNext(write, outcome, at: now, on: &shard)
     }
 
+    /// Gives the lock of an async commit its results and its `minCommit`.
+    /// - Returns: false if the prewrite waits for region 1.
+    private mutating func complete(
+        _ prewrite: Prewrite, _ decision: inout StepDecision, of write: WriteTask.Handle,
+        _ attempt: TransactionAttempt, at now: Now, on shard: inout ShardState
+    ) -> Bool {
+        if prewrite.positions != nil, decision.needsMinCommit, !attempt.hasTimestamp,
+            case .prepared(let part) = decision.outcome
+        {
+            let results = PartResults(of: prewrite, part.outcome.results)
+            decision.setResults(results.encoded(within: rules.resultBytesPerLock))
+            // The part of the name has no keys that a reader could have seen.
+            if prewrite.id.part == 0, decision.needsMinCommit {
+                decision.setMinCommit(prewrite.id.start)
+            }
+        }
+        guard decision.needsMinCommit else {
+            guard prewrite.work.readSet?.version ?? .zero > time.last else { return true }
+            awaitTimestamp(for: .decide(write), at: now, on: &shard)
+            return false
+        }
+        decision.namedRanges = rules.rangesNamed(by: prewrite)
+        guard
+            isOracle || attempt.hasTimestamp
+                || injectBug(insteadOfAskingOracle: .minCommitIsNotFromOracle)
+        else {
+            awaitTimestamp(for: .prewrite(write, decision), at: now, on: &shard)
+            return false
+        }
+        let version = time.issueCommit(at: now.wall)
+        if isOracle { noteIssued(version...version, for: decision.namedRanges) }
+        decision.setMinCommit(version)
+        return true
+    }
+
     /// Whether the write is a finish that waits for the next entry (`WaitingFinishes`).
     mutating func letsWait(_ write: WriteTask.Handle, _ command: Command, at now: Now) -> Bool {
-        guard case .commitStep(.finishLater(let id, _)) = command,
+        guard case .commitStep(.finishLater(let id, _, _)) = command,
             admission.locks.intents(of: id) != nil,
             leadership?.finishes.add(write, at: now.instant) == true
         else { return false }

@@ -26,7 +26,8 @@ extension Region {
             return abandon(write, .noLeader, at: now, on: &shard)
         }
         shard.work.writes[write]?.state = .reading
-        let isUnissued = command.readSet.map { $0.version > time.last } ?? false
+        let isCheckedLater = attempt.hasOldTime(isOracle: isOracle) && command.takesGrant
+        let isUnissued = !isCheckedLater && command.readSet?.version ?? .zero > time.last
         if attempt.hasOldTime(isOracle: isOracle), isUnissued || command.isUndo {
             return awaitTimestamp(for: .decide(write), at: now, on: &shard)
         }
@@ -92,15 +93,16 @@ extension Region {
 
     /// Returns `notCached` also if the decision needs more work than an event loop may do. History:
     /// 200 scans with 5,000 folders each, all of them in memory, caused an election.
-    private mutating func decideInline(
-        _ transaction: Transaction, by wall: WallTime, on shard: inout ShardState
+    mutating func decideInline(
+        _ transaction: Transaction, over view: (any EngineView)? = nil, by wall: WallTime,
+        on shard: inout ShardState
     ) throws(StorageError) -> TransactionRuling {
         // It needs no view, which costs the engine's lock, and its work follows from its size.
         if transaction.isBlind {
             return try transaction.decide(
                 with: VersionReader(NothingToRead.view, at: .newest, wall: wall, tier: .cached))
         }
-        let state = rules.view(of: transaction, shard.engine)
+        let state = view ?? rules.view(of: transaction, shard.engine)
         let looks = rules.boundsInlineWork ? settings.looksInline : .max
         var looksLeft = looks
         let ruling = try EngineRead.ruling(
@@ -110,6 +112,7 @@ extension Region {
             looksLeft -= 1
             return looksLeft >= 0
         }
+        shard.unbilledWork += looks - looksLeft
         // A patch may scan much and write nothing, and one run has thousands of them.
         let excess = looks - looksLeft - Limits.looksOfSmallPatch
         if excess > 0, transaction.scansJSON {
@@ -177,6 +180,11 @@ extension Region {
         if !decision.writes.isEmpty, isTooMuch(task, on: shard) {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
+        if !isOracle, let hold = task.command.hold, !task.attempt.hasTimestamp,
+            let version = versionWithoutGrant(for: decision, hold, at: now)
+        {
+            return answer(write, unchangedBy: decision, hold, as: version, at: now, on: &shard)
+        }
         guard
             isOracle || task.attempt.hasTimestamp
                 || injectBug(insteadOfAskingOracle: .regionsIssueTimestamps)
@@ -191,11 +199,8 @@ extension Region {
         case .version(let version)? where writes:
             store(decision, as: version, of: write, task.command, at: now, on: &shard)
         case .version(let version)?:
-            if let hold = task.command.hold, !admission.keyLocks.confirm(hold, at: version) {
-                return abandon(write, .noLeader, at: now, on: &shard)
-            }
-            let outcome = Outcome.transaction(decision.outcome(at: version))
-            answerWhenRecorded(version, write, outcome, at: now, on: &shard)
+            answer(
+                write, unchangedBy: decision, task.command.hold, as: version, at: now, on: &shard)
         case .outdated(let wall, let isStarved)?:
             // `blocked` makes the gateway commit in two phases, where a part can be decided at the
             // commit timestamp. A write that shares its request with others reads one key, which
@@ -208,7 +213,33 @@ extension Region {
         }
     }
 
-    private mutating func store(
+    /// The version at which a locking read outside region 1 confirms its locks; nil if it needs a
+    /// grant. Every commit of the region so far has it or an earlier one, so it proves as much as a
+    /// new one. An old one could fall below the safe point, which ends an interrupted lock.
+    private mutating func versionWithoutGrant(
+        for decision: TransactionDecision, _ hold: KeyHold, at now: Now
+    ) -> Timestamp? {
+        guard hold.purpose == .take, decision.validUntil == nil,
+            let grantedAt = leadership?.grantedAt,
+            now.instant < grantedAt + Limits.timestampDemandLasts,
+            let newest = leadership?.closing.newest, let trace = leadership?.time.next.heldUntil
+        else { return nil }
+        let version = max(time.last, newest)
+        return version >= max(trace, safePoint) ? version : nil
+    }
+
+    private mutating func answer(
+        _ write: WriteTask.Handle, unchangedBy decision: TransactionDecision, _ hold: KeyHold?,
+        as version: Timestamp, at now: Now, on shard: inout ShardState
+    ) {
+        if let hold, !admission.keyLocks.confirm(hold, at: version) {
+            return abandon(write, .noLeader, at: now, on: &shard)
+        }
+        let outcome = Outcome.transaction(decision.outcome(at: version))
+        answerWhenRecorded(version, write, outcome, at: now, on: &shard)
+    }
+
+    mutating func store(
         _ decision: TransactionDecision, as version: Timestamp, of write: WriteTask.Handle,
         _ command: Command, at now: Now, on shard: inout ShardState
     ) {
@@ -216,6 +247,9 @@ extension Region {
         let record = identity.map { RecordedOutcome.encode(outcome, of: $0) } ?? []
         guard record.count <= Limits.outcomeBytes else {
             return abandon(write, .answerTooLarge, at: now, on: &shard)
+        }
+        if let refusal = shard.exceeded?.refusal(of: decision.writes) {
+            return abandon(write, refusal, at: now, on: &shard)
         }
         let indexBytes = writesIndex ? decision.writes.keys.byteCount : 0
         if let refusal = takeSpace(
@@ -244,6 +278,7 @@ extension Region {
             traceLocks(of: work, at: version)
         }
         recordBound(for: version)
+        shard.noteWritten(keys: decision.writes.count, byteCount: decision.writes.storedBytes)
         joinNext(write, .transaction(outcome), at: now, on: &shard)
     }
 
@@ -274,7 +309,12 @@ extension Command {
         if case .transaction(let transaction) = self { transaction.isUndo } else { false }
     }
 
-    fileprivate var readSet: Transaction.ReadSet? {
+    /// Whether it is expected to get a timestamp, which then shows if its read version was issued.
+    fileprivate var takesGrant: Bool {
+        if case .commitStep(.prewrite(let prewrite)) = self { prewrite.isAsync } else { true }
+    }
+
+    var readSet: Transaction.ReadSet? {
         if case .commitStep(.prewrite(let prewrite)) = self { return prewrite.work.readSet }
         if case .transaction(let transaction) = self { return transaction.readSet }
         return nil
@@ -291,7 +331,7 @@ extension Transaction {
 
     /// Whether its decision is short enough for an event loop. The check of a range reads all of
     /// it.
-    fileprivate var isDecidedInline: Bool {
+    var isDecidedInline: Bool {
         guard !isBlind else { return true }
         let operationCount = max(then.count, otherwise.count) + (hold?.keys.count ?? 0)
         return (readSet?.ranges.isEmpty ?? true)

@@ -23,9 +23,7 @@ extension Region {
         }
         shard.work.writes[write]?.state = .reading
         let read = EngineRead.get(key)
-        var time = rules.timeOfCondition(firstTime(at: now))
-        // The write has passed the closed ranges.
-        time.mayBeClosed = false
+        let time = timeOfCondition(at: now)
         // History: a batch of hundreds of conditions that fail, all on one large value, blocked the
         // loop for seconds: none of them waits for the disk, so each let the next one in.
         guard shard.conditionBytes < Limits.conditionBytesPerTurn else {
@@ -49,12 +47,23 @@ extension Region {
         }
     }
 
+    @inline(__always)
+    func timeOfCondition(at now: Now) -> ReadTime {
+        var time = rules.timeOfCondition(firstTime(at: now))
+        // The write has passed the closed ranges.
+        time.mayBeClosed = false
+        return time
+    }
+
     /// Evaluates a write and adds its changes to the next batch. The write keeps its latch until
     /// that batch is applied.
-    /// - Parameter recordsTime: the current value has expired by the clock alone. The next batch
-    ///   has the record of that, and the write is answered with it, whatever its condition says.
+    /// - Parameters:
+    ///   - recordsTime: the current value has expired by the clock alone. The next batch has the
+    ///     record of that, and the write is answered with it, whatever its condition says.
+    ///   - sharesEntry: the current value may come from the next batch, with the same consequence.
     mutating func decide(
-        _ write: WriteTask.Handle, current: RawValue?, recordsTime: Bool = false, at now: Now,
+        _ write: WriteTask.Handle, current: RawValue?, recordsTime: Bool = false,
+        sharesEntry: Bool = false, at now: Now,
         on shard: inout ShardState
     ) {
         guard let task = shard.work.writes[write] else { return }
@@ -67,13 +76,17 @@ extension Region {
         if case .touch = command, isTooMuch(task, on: shard) {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
+        if let refusal = shard.exceeded?.refusal(of: command) {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
         if let refusal = takeSpace(
             for: task.command, command.storedBytes(over: current), on: &shard)
         {
             return abandon(write, refusal, at: now, on: &shard)
         }
         // An event during which this replica has begun to lead may show an earlier time.
-        let wall = max(now.wall, recordedStart)
+        let wall = max(now.wall, reachedTime)
+        let sizeBefore = proposals.nextByteCount
         let (decided, hasChanges) = proposals.add { batch in
             let before = batch.count
             let outcome = RawRules.decide(command, current: current, at: wall, into: &batch)
@@ -82,12 +95,13 @@ extension Region {
         var outcome = Outcome.raw(decided)
         if current != nil { shard.requests[task.place.request]?.count(&outcome) }
         if recordsTime { leadership?.time.recordExpired() }
-        guard hasChanges || recordsTime else {
+        guard hasChanges || recordsTime || sharesEntry else {
             return answerUnchanged(write, outcome, at: now, on: &shard)
         }
         if hasChanges, let seconds = command.timeToLive {
             leadership?.time.noteExpiry(wall.adding(seconds: seconds))
         }
+        shard.noteWritten(keys: 1, byteCount: proposals.nextByteCount - sizeBefore)
         joinNext(write, outcome, at: now, on: &shard)
         injectBug(afterDeciding: write, outcome, on: &shard)
     }

@@ -90,7 +90,7 @@ extension Region {
         _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now, on shard: inout ShardState
     ) {
         shard.work.writes[write]?.outcome = outcome
-        if now.instant < standing.leaseEnd || !rules.confirmsFailedConditions {
+        if now.instant < standing.leaseEnd || !rules.needsLease(toAnswer: outcome) {
             return finishUnchanged(write, at: now, on: &shard)
         }
         if let failure = shard.failure {
@@ -102,6 +102,7 @@ extension Region {
         shard.work.writes[write]?.state = .reading
         shard.work.writes[write]?.read = nil
         shard.work.writes[write]?.term = term
+        shard.enter(.replicate, write)
         reads.awaitIndex(.unchangedWrite(write))
     }
 

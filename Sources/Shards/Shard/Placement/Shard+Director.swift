@@ -10,17 +10,20 @@ internal import Storage
 extension Shard {
     var directorDeadline: Instant {
         if case .refused? = placement.seat?.write { return .origin }
-        return placement.seat?.director.nextDeadline ?? .distantFuture
+        guard let deadline = placement.seat?.director.nextDeadline else { return .distantFuture }
+        return min(deadline, placement.quotas.deadline)
     }
 
     /// Begins and ends the director with the leadership, and gives it what is due.
     mutating func followFirstRegion(at now: Now) {
         var conditions = table.regions[RegionTable.firstSlot].conditionsOfDirector()
         conditions?.needsMerges = directory.automaticCount >= Limits.regionsBeforeMerging
+        conditions?.isSplit = state.isSplit
         guard let conditions, state.failure == nil else { return placement.seat = nil }
         if placement.seat?.term != conditions.term {
             let director = Director(term: conditions.term, options: settings.placement)
             placement.seat = DirectorSeat(director: director, term: conditions.term)
+            seatQuotaKeeper(in: conditions.term)
         }
         if placement.seat?.conditions != conditions {
             placement.seat?.conditions = conditions
@@ -36,6 +39,7 @@ extension Shard {
             stepDirector(.written(isApplied: false), at: now)
         case .inFlight?, nil: break
         }
+        followQuotaKeeper(at: now)
         if placement.deadline <= now.instant, directorDeadline <= now.instant {
             stepDirector(.deadlineReached, at: now)
         }
@@ -45,6 +49,9 @@ extension Shard {
     mutating func direct(_ message: PlacementMessage, from sender: StoreID, at now: Now) {
         followFirstRegion(at: now)
         guard placement.seat == nil else {
+            if case .ask(let number, .quotas(let request)) = message {
+                return decide(request, number: number, of: sender, at: now)
+            }
             return stepDirector(.received(message, from: sender), at: now)
         }
         if case .report(let report) = message, let own = placement.contact.state,
@@ -63,6 +70,10 @@ extension Shard {
             isChanging: !first.changes.isIdle || rounds.removal != nil || isRemoving,
             levels: state.levels, data: state.engine.latest)
         surroundings.needsMerges = placement.seat?.conditions?.needsMerges == true
+        (surroundings.isSplit, surroundings.zones) = (
+            state.isSplit, state.store.demands.distances.zones
+        )
+        surroundings.zones[own] = settings.placement.labels["zone"]
         let time = table.regions[RegionTable.firstSlot].groupTime(now)
         var effects: [Director.Effect] = []
         do throws(StorageError) {

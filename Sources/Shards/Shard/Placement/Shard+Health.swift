@@ -11,9 +11,11 @@ extension Shard {
     package func countCopies(_ question: CopyQuestion, at now: Instant) -> CopyCount? {
         guard !placement.isDiskHung, state.failure == nil else { return nil }
         var copies = CopyCount()
+        copies.leaderZone = state.store.demands.leaderZone
         let broken = rules.countsBrokenLinks ? question.brokenLinks : []
         for slot in table.regions.indices where table.regions[slot].status.isServing {
             guard let raft = table.regions[slot].replica?.raft else { continue }
+            if state.store.demands.isOutsideLeaderZone { copies.leadersOutsideZone += 1 }
             var good = raft.followers.filter { raft.keepsUp($0, at: now) }.map(\.id)
             if !rules.countsOnlyCurrentCopies { good = raft.followers.map(\.id) }
             if !table.regions[slot].preference.hasNoRoom { good.append(raft.id) }
@@ -32,6 +34,14 @@ extension Shard {
     {
         let system = clusterState?.system ?? groupStatus?.membership ?? Membership()
         return ClusterHealth(copies, system: system.voters, planned: planned)
+    }
+
+    /// Only the shard of core 0 knows it.
+    package func linkReport(with roundTrips: [StoreID: Duration]) -> LinkReport {
+        var report = LinkReport()
+        (report.majorityRoundTrip, report.isSlow) = (links.mean, links.isMostlySlow)
+        report.roundTrips = roundTrips
+        return report
     }
 
     /// The other members of the local regions. Only the shard of core 0 knows them.
@@ -54,6 +64,7 @@ extension Shard {
     /// The leader of region 1 reports the metrics of the whole cluster.
     func measureCluster(into scrape: inout Scrape) {
         guard let copies = placement.seat?.copies else { return }
+        measureQuotas(into: &scrape)
         let gauges = isPlaced ? placement.seat?.director.gauges : nil
         gauges?.measure(into: &scrape)
         let planned = gauges.map { ($0.toleratedFailures, $0.regionsLackingReplicas) }

@@ -30,10 +30,23 @@ extension Shard {
             if let leader = groupStatus?.leader?.store, level(of: leader) ?? .current < .services {
                 return state.tellHost(.answer(number: ticket, .outdated(leader: leader)))
             }
+            if case .configure(let change) = request, let leader = leaderOfFirst,
+                level(of: leader) ?? .current < change.level
+            {
+                return state.tellHost(.answer(number: ticket, .outdated(leader: leader)))
+            }
+            if case .quotas = request, let leader = leaderOfFirst,
+                level(of: leader) ?? .current < .zones
+            {
+                return state.tellHost(.answer(number: ticket, .outdated(leader: leader)))
+            }
             execute(call: placement.calls.begin(request, ticket: ticket, wait: wait, at: now))
         case .surveyed(let copies):
             placement.seat?.copies = copies
             if isPlaced { stepDirector(.surveyed(copies), at: now) }
+        case .formatRaised(let isDone): placement.followed.ofStore = isDone ? .raised : .absent
+        case .distances(let distances): state.store.demands.distances = distances
+        case .sizesSurveyed(let survey): stepQuotaKeeper(.measured(survey), at: now)
         case .advertised(let address): placement.address = address
         case .undrained: withFirst(at: now) { $0.setDrained(false, at: $1, on: &$2) }
         }
@@ -42,7 +55,7 @@ extension Shard {
 
     mutating func receive(_ message: PlacementMessage, from sender: StoreID, at now: Now) {
         switch message {
-        case .report, .ask: direct(message, from: sender, at: now)
+        case .report, .ask, .formatRaised: direct(message, from: sender, at: now)
         case .allocate(let request):
             guard request.granted == nil else { break }
             handle(request, from: ReplicaID(on: sender), at: now)
@@ -58,6 +71,7 @@ extension Shard {
             for (group, membership) in memberships.sorted(by: { $0.key < $1.key }) {
                 removeReplica(of: group, ifProvenBy: membership, at: now)
             }
+        case .exceeded(let notice): adopt(notice)
         case .state(let new): if placement.contact.adopt(new) { keep(new, at: now) }
         case .notLeader(let leader):
             guard sender == placement.contact.target else { break }
@@ -167,7 +181,8 @@ extension Shard {
         if let ownStore {
             report.heat = placement.heat.takeDue(of: ownStore, pause: pause, at: now.instant)
         }
-        report.heat?.avoidsLeading = state.store.demands.avoidsLeading
+        report.heat?.avoidsLeading =
+            state.store.demands.avoidsLeading || placement.followed.hasSlowLinks
         report.latestExpiry = state.store.demands.latestExpiry
         report.regions = placement.reporter.begin(report.number, to: target, at: now.instant)
         if rules.namesReplicasInReports { report.replicas = replicasToName() }
@@ -231,7 +246,7 @@ extension Shard {
         send(.lookUp(key), to: store)
     }
 
-    private var hasMap: Bool { first.hasData && first.replica?.status.isReadable == true }
+    var hasMap: Bool { first.hasData && first.replica?.status.isReadable == true }
 
     /// The records are nearly always cached, like those that a new leader reads.
     private mutating func locate(from key: Key, for store: StoreID) {

@@ -22,6 +22,8 @@ struct StorePlacement: Sendable {
     var calls: FirstRegionCalls
     var lookups = RecentLookups()
     var merges = StoreMerges()
+    var quotas = StoreQuotas()
+    var followed = FollowedSettings()
     /// Present while this store leads region 1.
     var seat: DirectorSeat?
     /// How many regions other stores lead, from the replies to reports.
@@ -61,6 +63,7 @@ struct DirectorSeat: Sendable {
         var membershipNumber: UInt32
         var isIdle: Bool
         var needsMerges = false
+        var isSplit = false
     }
 
     enum Write: Sendable {

@@ -159,6 +159,7 @@ extension Shard {
             state.store.demands.latestExpiry, findings.latestExpiry)
         state.store.demands.slowSince = findings.slowSince
         (state.store.loads.own, state.store.loads.cores) = (findings.load, rounds.coreLoads)
+        rounds.links = findings.links
         placement.heat.note(findings.heat)
         let left = state.store.demands.leaving.filter { !findings.remaining.contains($0) }
         if !isPlaced { continueRemovals(of: isComplete ? left : [], at: now) }

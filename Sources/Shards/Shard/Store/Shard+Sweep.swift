@@ -4,6 +4,7 @@
 /// An idle region is visited again only when it has taken a step or the store has changed.
 internal import Base
 internal import Messages
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
@@ -39,11 +40,17 @@ extension Shard {
 
     private mutating func forgetOutdatedVisits() {
         let (demands, hasNoRoom) = (state.store.demands, state.disk?.isFull == true)
-        let mayBalance =
+        var mayBalance =
             sweep.nextSlot == RegionTable.firstSlot && state.settings.leaderTenure != nil
             && demands.members.contains {
                 state.store.leadsClearlyMore(than: $0.store, as: ownStore)
             }
+        // Unequal counts may last for ever then, and idle regions should cost nothing.
+        if mayBalance, demands.distances.hasFarStore || !demands.leaderZone.isEmpty {
+            mayBalance = sweep.roundsUntilBalance == 0
+            sweep.roundsUntilBalance =
+                mayBalance ? Limits.sweepsPerGatheredBalance : sweep.roundsUntilBalance - 1
+        }
         guard
             mayBalance || demands != sweep.demands || state.lossCount != sweep.lossCount
                 || hasNoRoom != sweep.hasNoRoom
@@ -56,7 +63,8 @@ extension Shard {
         let (demands, counts) = (state.store.demands, table.leaderCounts)
         state.counters.regionVisits += 1
         var record: TimeRecord?
-        var isBusy = false
+        var (isBusy, isBalanced) = (false, false)
+        var step = Region.DistanceStep.rests
         withRegion(slot, at: now) { region, now, state in
             record = region.storedTime(on: &state)
             region.recordTime(ifBefore: demands.latestExpiry, at: now)
@@ -68,15 +76,20 @@ extension Shard {
             guard slot != RegionTable.firstSlot else { return }
             region.updatePreference(at: now, on: &state)
             isBusy = region.follow(demands.members, at: now, on: &state) || isBusy
-            if !isBusy, movesLeft > 0, region.balance(among: counts, at: now, on: &state) {
-                movesLeft -= 1
-            }
+            step = region.followDistances(mayMove: !isBusy && movesLeft > 0, at: now, on: &state)
+            isBusy = isBusy || step == .moves
+            isBalanced =
+                !isBusy && movesLeft > 0 && region.balance(among: counts, at: now, on: &state)
         }
+        if isBalanced || step == .moves { movesLeft -= 1 }
+        if isBalanced { sweep.roundsUntilBalance = 0 }
         if isBusy { sweep.findings.isBusy = true }
         let isOther = slot != RegionTable.firstSlot
         let leads = isOther && table.regions[slot].leadsOtherVoters
         let term = table.regions[slot].replica?.raft.term ?? 0
-        let visit = RegionVisit(expired: record?.expired, term: term, leadsOtherVoters: leads)
+        let visit = RegionVisit(
+            expired: record?.expired, term: term, leadsOtherVoters: leads,
+            links: LinkTally(table.regions[slot].placement.distances))
         sweep.findings.add(visit)
         guard let record else { return }
         let remaining = demands.leaving.filter {
@@ -92,7 +105,7 @@ extension Shard {
         }
         // These wait for a time to pass, which is no step of the region.
         let waits =
-            !table.regions[slot].placement.load.isIdle
+            !table.regions[slot].placement.load.isIdle || step == .waits
             || isServing && record.expired < demands.latestExpiry
             || leads && table.regions[slot].preference.priority < 0
         if isOther, !isBusy, !waits, remaining.isEmpty { table.visits[slot] = visit }

@@ -25,6 +25,20 @@ struct StoreView: Sendable {
         var latestExpiry = WallTime(milliseconds: 0)
         /// Since when the log's syncs are slow for any core.
         var slowSince: Instant?
+        /// See `PlacementSettings`.
+        var leaderZone = ""
+        var isInLeaderZone = false
+        var distances = StoreDistances()
+        /// The distance of this store from the last known leader of region 1.
+        var nearness = VoterReach.Nearness.unknown
+
+        var isOutsideLeaderZone: Bool { !leaderZone.isEmpty && !isInLeaderZone }
+
+        func takesLeaders(_ other: StoreID) -> Bool {
+            isPlaced ? members.contains { $0.store == other } : !leaving.contains(other)
+        }
+
+        func hasInLeaderZone(_ other: StoreID) -> Bool { distances.zones[other] == leaderZone }
     }
 
     var demands = Demands()
@@ -51,6 +65,7 @@ struct RegionVisit: Sendable {
     var expired: WallTime?
     var term: Term
     var leadsOtherVoters: Bool
+    var links = LinkTally()
 }
 
 /// What a round has found in the regions of one core, or of all.
@@ -72,6 +87,7 @@ struct SweepFindings: Sendable {
     var loadsOfOthers: [StoreID: StoreLoad] = [:]
     /// The leaving stores that a region may still have as a member.
     var remaining: Set<StoreID> = []
+    var links = LinkTally()
     var slowSince: Instant?
     var isDiskHung = false
     /// Whether a region has begun a change, and wants the next round soon.
@@ -79,6 +95,7 @@ struct SweepFindings: Sendable {
 
     mutating func add(_ visit: RegionVisit) {
         term = max(term, visit.term)
+        links.add(visit.links)
         if visit.leadsOtherVoters { leadingCount += 1 }
         guard let time = visit.expired else { return }
         regionCount += 1
@@ -92,6 +109,7 @@ struct SweepFindings: Sendable {
         term = max(term, other.term)
         leadingCount += other.leadingCount
         load += other.load
+        links.add(other.links)
         heat += other.heat
         remaining.formUnion(other.remaining)
         slowSince = [slowSince, other.slowSince].compactMap { $0 }.min()
@@ -118,6 +136,8 @@ struct CoreSweep: Sendable {
     var demands = StoreView.Demands()
     var lossCount: UInt64 = 0
     var hasNoRoom = false
+    /// The rounds until idle regions are visited for balance again.
+    var roundsUntilBalance = 0
 }
 
 /// The progress of a round over all cores, and the changes that wait for one.
@@ -140,6 +160,8 @@ struct StoreSweep: Sendable {
     /// The highest term of any region in the last round.
     var term: Term = 0
 
+    /// The voters of all cores in the last round.
+    var links = LinkTally()
     /// Whether a sync of any core hung in the last round.
     var isDiskHung = false
 

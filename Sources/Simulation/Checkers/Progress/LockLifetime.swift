@@ -21,7 +21,7 @@ package struct LockLifetime {
         switch record {
         case .locked(let part): locks.append((part, instant))
         case .unlocked(let part): locks.removeAll { $0.part == part }
-        case .verdict, .hasMinCommit: break
+        case .verdict, .hasMinCommit, .hasNoKeys: break
         }
     }
 

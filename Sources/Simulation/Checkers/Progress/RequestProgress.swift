@@ -84,7 +84,7 @@ package struct RequestProgress {
         switch record {
         case .locked(let part): locks.append((part, now))
         case .unlocked(let part): locks.removeAll { $0.part == part }
-        case .verdict, .hasMinCommit: break
+        case .verdict, .hasMinCommit, .hasNoKeys: break
         }
     }
 

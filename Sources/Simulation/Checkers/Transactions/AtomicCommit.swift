@@ -25,6 +25,8 @@ package enum CommitRecord: Hashable, Sendable {
     case locked(CommitPart)
     /// Follows `locked` for a lock of an async commit.
     case hasMinCommit(CommitPart)
+    /// Follows that for the lock of a name, which no reader needs to see.
+    case hasNoKeys(CommitPart)
     case unlocked(CommitPart)
     /// The version is nil unless the part has committed.
     case verdict(CommitPart, version: UInt64?)
@@ -46,7 +48,7 @@ struct AtomicCommit {
                 messages.append("\(part) was locked after its verdict")
             case .locked(let part): locks[part.start, default: [:]][part.number] = false
             case .hasMinCommit(let part): locks[part.start]?[part.number] = true
-            case .unlocked: break
+            case .unlocked, .hasNoKeys: break
             case .verdict(let part, let version):
                 finished.insert(part)
                 guard let first = verdicts[part.start] else {

@@ -1,7 +1,7 @@
 /// Only a failure takes a lock away. It looks at the leaders of a world without failures.
 ///
-/// The next leader of a key begins with its holder and its waiters, in the same order. And no
-/// transaction overtakes another one in a queue, unless a reservation holds that one back.
+/// The next leader of a key begins with its holders and its waiters, in the same order. And no
+/// transaction overtakes another one in a queue, except at a reservation or at a shared key.
 package import Base
 package import Raft
 package import Replication
@@ -11,10 +11,11 @@ package struct KeptLocks: Sendable {
     private struct Sighting: Sendable {
         let region: GroupID
         let term: Term
-        /// The holder, and then the waiters.
+        /// The holders, and then the waiters.
         var order: [OpenID]
         let takers: Set<OpenID>
         let isReserved: Bool
+        let isShared: Bool
     }
 
     private var lines: [Key: Sighting] = [:]
@@ -40,11 +41,13 @@ package struct KeptLocks: Sendable {
         newest[group] = (region, term)
         var found: [Key: Sighting] = [:]
         for line in locks.lines {
-            let holder = line.holder.map { [$0] } ?? []
+            let holders = line.grants.map(\.id)
+            let modes = line.grants.map(\.mode) + line.waiters.map(\.mode)
             found[line.key] = Sighting(
-                region: group, term: term, order: holder + line.waiters.map(\.id),
-                takers: Set(holder + line.waiters.filter(\.isTaker).map(\.id)),
-                isReserved: locks.reservations.contains { $0.range.contains(line.key) })
+                region: group, term: term, order: holders + line.waiters.map(\.id),
+                takers: Set(holders + line.waiters.filter(\.isTaker).map(\.id)),
+                isReserved: locks.reservations.contains { $0.range.contains(line.key) },
+                isShared: modes.contains { $0 < .update })
         }
         for key in Set(lines.keys.filter(range.contains) + found.keys).sorted()
         where !hasMoved(key, from: region) {
@@ -62,6 +65,7 @@ package struct KeptLocks: Sendable {
             }
             let common = Set(old.order).intersection(order)
             if !old.isReserved, found[key]?.isReserved == false,
+                isHandover || !old.isShared && found[key]?.isShared == false,
                 Self.firsts(old.order, among: common) != Self.firsts(order, among: common)
             {
                 return Violation(

@@ -40,7 +40,7 @@ package struct OutcomeRetention {
         case .locked(let part): locked.append(part)
         case .unlocked(let part): locked.removeAll { $0 == part }
         case .verdict(let part, let version): if version != nil { committed.insert(part) }
-        case .hasMinCommit: break
+        case .hasMinCommit, .hasNoKeys: break
         }
     }
 

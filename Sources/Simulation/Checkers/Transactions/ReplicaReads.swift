@@ -33,6 +33,7 @@ struct ReplicaReads {
                 case .locked(let part): closedBeforeLock[part] = closedBeforeLock[part] ?? before
                 case .verdict(let part, let version?) where version <= closedBeforeLock[part] ?? 0:
                     faults.append("\(part) was locked after its version \(version) was closed")
+                case .hasNoKeys(let part): closedBeforeLock[part] = 0
                 case .verdict, .unlocked, .hasMinCommit: break
                 }
             }

@@ -1,8 +1,8 @@
 /// The clients that take backups and restore them, and the files that they have.
 ///
-/// In a random world one client takes a chain of backups of the bank, and another one backups of
-/// all versioned keys. The next world restores the chain, and repeats each request until it has
-/// succeeded. This part has its own random stream.
+/// In a random world one client takes a chain of backups of the bank, one backups of all versioned
+/// keys, and one keeps an archive. The next world restores the chain, and repeats each request
+/// until it has succeeded. This part has its own random stream.
 internal import API
 internal import Base
 
@@ -11,9 +11,11 @@ struct BackupClients {
     static let firstSlot: UInt32 = 40_000
     static let restoredRange = KeyRange(prefix: Key(utf8: "bank/"))
     private static let chainLengthMax = 3
+    private static let archiver = 2
 
     enum Job {
         case backup(SimDownload)
+        case archive(SimArchive)
         /// With the index of its call.
         case restore(SimUpload, call: Int)
     }
@@ -42,7 +44,7 @@ struct BackupClients {
         inherited = options.inheritedFiles
         let isRandom = options.script == nil
         restoredCount = isRandom ? 0 : inherited.count
-        let count = !isRandom ? 0 : options.takesBackups ? 2 : inherited.isEmpty ? 0 : 1
+        let count = !isRandom ? 0 : options.takesBackups ? 3 : inherited.isEmpty ? 0 : 1
         clients = Array(repeating: Client(), count: count)
     }
 
@@ -72,6 +74,9 @@ struct BackupClients {
             upload.call.isCut = isDisturbed && generator.chance(1, in: 4)
             upload.pieceBytes = generator.pick([nil, 40, 300, 5_000])
             assign(upload, to: client)
+        } else if client == Self.archiver, isDisturbed {
+            let base = taken.last { $0.archiveCursor != nil }
+            clients[client].job = .archive(SimArchive(name: "A", base: base, newest: newest))
         } else if inherited.isEmpty, isDisturbed {
             let range = client == 0 ? Self.restoredRange : .all
             let isFull = generator.chance(1, in: 3) || chain.count == Self.chainLengthMax
@@ -91,6 +96,7 @@ struct BackupClients {
         switch clients[client].job {
         case nil: return nil
         case .backup(let download): request = download.request
+        case .archive(let archive): request = archive.request
         case .restore(let upload, _): request = upload.request
         }
         let exchange = ExchangeID(
@@ -150,6 +156,26 @@ struct BackupClients {
             expected.insert("snapshot_expired")
             if code == "snapshot_expired" { download.restart() }
             clients[client].job = .backup(download)
+            if code == "snapshot_expired", download.isOfArchive {
+                clients[client].job = .archive(SimArchive(name: download.name, newest: newest))
+            }
+        case .archive(var archive):
+            if response.status == 200 {
+                guard let base = archive.base else {
+                    clients[client].job = .backup(try SimDownload(beginning: archive, at: object))
+                    return "needs a backup"
+                }
+                let state = try archive.state(of: base, after: object, restores: restores)
+                taken.append(state)
+                let lines = state.lines.map(\.shown).joined(separator: ", ")
+                return lines.isEmpty ? "no keys" : lines
+            }
+            expected.insert("answer_too_large")
+            // Elections and restarts must not look like another history.
+            let isForeign = object.word("detail") == Problem.archiveOfAnotherHistory.detail
+            if !isForeign || !inherited.isEmpty { expected.insert("history_lost") }
+            if code == "history_lost" || code == "answer_too_large" { archive.base = nil }
+            clients[client].job = .archive(archive)
         case .restore(let upload, let call):
             restores[call].answeredAt = now
             if response.status == 200 {
@@ -168,7 +194,7 @@ struct BackupClients {
             // The response to the last file was lost, so no restore waits for it any more.
             if code == "backup_chain", restoredCount < inherited.count { restoredCount = 0 }
         }
-        guard expected.contains(code) else {
+        guard expected.contains(code) || object.isFromFailpoint else {
             throw UnreadableResponse(reason: "problem \(code): \(object.word("detail"))")
         }
         return code

@@ -16,7 +16,14 @@ struct SimDownload {
         backup.name = name
     }
 
+    /// The first backup of a timeline, at the cursor of its first segment.
+    init(beginning archive: SimArchive, at segment: Members) throws(UnreadableResponse) {
+        self.init(name: archive.name, .all, since: nil, newest: archive.newest)
+        (backup.version, backup.archiveCursor) = (try segment.version(), segment.texts["cursor"])
+    }
+
     var name: String { backup.name }
+    var isOfArchive: Bool { backup.archiveCursor != nil }
 
     var request: Request {
         if let cursor {
@@ -26,7 +33,8 @@ struct SimDownload {
             ["space=kv"] + backup.range.boundParameters
             + (backup.since.map { ["since=\($0)"] } ?? [])
         let target = "/v1/backup?" + parameters.joined(separator: "&")
-        return Request(method: .get, target: Bytes(target.utf8))
+        let place = backup.archiveCursor.map { Bytes("&at=\(backup.version)&after=".utf8) + $0 }
+        return Request(method: .get, target: Bytes(target.utf8) + (place ?? []))
     }
 
     mutating func append(_ part: Bytes) { backup.bytes += part }

@@ -162,6 +162,7 @@ extension BackupClients.Job {
     var shown: String {
         switch self {
         case .backup(let download): "backup \(download.name)"
+        case .archive(let archive): "archive \(archive.name)"
         case .restore(let upload, _): "restore \(upload.file.name)"
         }
     }

@@ -1,6 +1,7 @@
 /// One request of an open transaction, as HTTP and in the words of scenarios.
 internal import API
 internal import Base
+internal import Transactions
 
 struct OpenRequest {
     enum Kind: String {
@@ -14,6 +15,10 @@ struct OpenRequest {
     var operations: [VersionedRequest.Operation] = []
     /// Whether its gets lock their keys.
     var isLocking = false
+    /// The mode of these locks unless it is exclusive, or the mode that an unlock keeps.
+    var mode: LockMode?
+    /// Whether the keys of its puts must be absent.
+    var createsKeys = false
     /// The two steps of a lock that is released early. Neither is a part of the history.
     var isProvisional = false
     var isUnlocking: Bool { isProvisional && !isLocking }
@@ -30,6 +35,7 @@ struct OpenRequest {
     }
 
     /// `commit`, `begin for 2`, or `lock get a, b=1 nowait` with operations of `VersionedWords`.
+    /// A mode may follow `lock`.
     init?(words: some Sequence<String>) {
         var rest = Array(words)[...]
         self.init(rest.first.flatMap(Kind.init) ?? .step)
@@ -38,6 +44,8 @@ struct OpenRequest {
             (idleSeconds, rest) = (seconds, [])
         }
         if rest.first == "lock" { (isLocking, rest) = (true, rest.dropFirst()) }
+        mode = LockMode.allCases.first { $0.name == rest.first }
+        if mode != nil { rest.removeFirst() }
         if rest.last == "nowait" { (waitSeconds, rest) = (0, rest.dropLast()) }
         guard !rest.isEmpty else { return }
         guard let request = VersionedWords.request(rest.joined(separator: " ")) else { return nil }
@@ -47,7 +55,7 @@ struct OpenRequest {
     var shown: String {
         let work = operations.isEmpty ? nil : VersionedRequest(then: operations).shown
         let lock = isLocking ? "lock" : isUnlocking ? "unlock" : nil
-        return [kind == .step ? nil : kind.rawValue, lock, work]
+        return [kind == .step ? nil : kind.rawValue, lock, mode?.name, work]
             .compactMap(\.self).joined(separator: " ")
     }
 
@@ -77,9 +85,11 @@ struct OpenRequest {
                 json.beginObject()
                 json.member("op", "unlock")
                 json.member("key", key.bytes)
+                if let mode { json.member("keep", mode.name) }
                 json.endObject()
             } else {
-                operation.write(to: &json, isLocking: isLocking)
+                let lock = isLocking ? mode ?? .exclusive : nil
+                operation.write(to: &json, lock: lock?.name, mustBeAbsent: createsKeys)
             }
         }
         json.endArray()

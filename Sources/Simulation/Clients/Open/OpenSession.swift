@@ -4,6 +4,7 @@
 /// its end is an attempt of that request, so all of them have to agree (`ExactlyOnce`).
 internal import API
 internal import Base
+internal import Transactions
 
 struct OpenSession {
     /// Stands for the version of the commit in what the transaction reads of its own writes.
@@ -30,7 +31,7 @@ struct OpenSession {
     private var numbers: [Key: Int64] = [:]
     private(set) var committingSince: Instant?
     /// When it has learned of each lock that a read has taken.
-    private(set) var locks: [Key: Instant] = [:]
+    private(set) var locks: [ExclusiveHolders.Lock] = []
     private var replies: [(reply: VersionedReply, at: Instant)] = []
 
     init(_ name: String, _ plan: [OpenRequest]) { (self.name, self.plan) = (name, plan) }
@@ -99,10 +100,22 @@ struct OpenSession {
                 shown.append(code)
                 continue
             }
-            if request.isLocking, case .get(let key) = operation { locks[key] = locks[key] ?? now }
+            if request.isLocking, case .get(let key) = operation {
+                locks.append((key, request.mode ?? .exclusive, now))
+            }
             let dated = object.dated(Self.ownVersion)
             let result = operation.isWrite ? .written : try VersionedResult(dated, of: operation)
-            if request.kind != .batch { note(operation, result) }
+            if request.createsKeys, case .put(let key, _, _) = operation {
+                operations.insert(.count(KeyRange(only: key)), at: 0)
+                results.insert(.counted(0), at: 0)
+            }
+            if request.mode == .exists,
+                case (.get(let key), .entry(let entry)) = (operation, result)
+            {
+                note(.count(KeyRange(only: key)), .counted(entry == nil ? 0 : 1))
+            } else if request.kind != .batch {
+                note(operation, result)
+            }
             shown.append(VersionedWords.shown(nil, [result]))
         }
         return (effect, shown.joined(separator: ", "))

@@ -14,6 +14,8 @@ struct OpenClients {
         var connection: (exchange: ExchangeID, place: CorePlace)?
         /// Whether it locks all its reads, so that only a failure can cause a conflict.
         var locksItsReads = false
+        /// A commit that runs out of time may end the transaction without a failure.
+        var hasTimedOutCommit = false
         /// Set if it is one of many in a scenario, which have no output.
         var planOfCrowd: [OpenRequest]?
     }
@@ -114,6 +116,9 @@ extension World {
             if shape.open.isFaultless, shown == "lock_timeout", request.waitSeconds == nil {
                 violate(.progress, "without a fault, \(line)")
             }
+            if request.kind == .commit, request.hasShortTimeout, effect != .complete {
+                client.hasTimedOutCommit = true
+            }
         } catch {
             client.session.plan = []
             violate(.answers, error.reason)
@@ -144,7 +149,8 @@ extension World {
             bank.endOpenTransfer(transfer, at: session.version)
         }
         if shape.open.isFaultless, client.locksItsReads,
-            let end = session.end, end == "txn_conflict" || end == "txn_expired"
+            let end = session.end,
+            end == "txn_conflict" || end == "txn_expired" && !client.hasTimedOutCommit
         {
             violate(.keptLocks, "\(session.name) has locked its reads, and got \(end)")
         }

@@ -144,8 +144,7 @@ struct WatchReader {
         if code == "history_lost" {
             return .historyLost(oldest: try object.version("oldest_version"))
         }
-        // A failpoint may answer with any of its codes, also with one that no watch gets otherwise.
-        guard refusals.contains(code) || object.word("detail").hasPrefix("The failpoint") else {
+        guard refusals.contains(code) || object.isFromFailpoint else {
             throw UnreadableResponse(reason: "problem \(code): \(object.word("detail"))")
         }
         return .refused(code)
@@ -180,6 +179,9 @@ struct WatchReader {
 extension Members {
     /// Empty if the member is missing.
     func word(_ name: String) -> String { text(name) ?? "" }
+
+    /// A failpoint may answer with any of its codes, also with one that the route has no use for.
+    var isFromFailpoint: Bool { word("detail").hasPrefix("The failpoint") }
 
     func version(_ name: String = "version") throws(UnreadableResponse) -> UInt64 {
         guard let version = texts[name].flatMap({ UInt64(decimal: $0) }) else {

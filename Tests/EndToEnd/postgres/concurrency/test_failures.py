@@ -271,7 +271,8 @@ def test_cancelled_index_leaves_nothing(sql, proxy):
     sql.run(create)
 
 
-def test_concurrent_index_blocks_no_session(sql, peer, schema, proxy):
+@pytest.mark.parametrize("kind", ["INDEX", "UNIQUE INDEX"])
+def test_concurrent_index_blocks_no_session(sql, peer, schema, proxy, kind):
     def write_during_the_fill(relay):
         if f'"start":"{schema}/counter/"'.encode() in relay.call[2] and b'"scan"' in relay.call[2]:
             after(lambda: peer.run("UPDATE counter SET n = n + 1"))(relay)
@@ -281,13 +282,24 @@ def test_concurrent_index_blocks_no_session(sql, peer, schema, proxy):
 
     with Session() as old:
         old.run(f"BEGIN; TABLE {schema}.counter")
-        assert old.blocks(sql, "CREATE UNIQUE INDEX CONCURRENTLY ON counter (n)")
+        assert old.blocks(sql, f"CREATE {kind} CONCURRENTLY ON counter (n)")
         assert not old.blocks(peer, "UPDATE counter SET n = 1")
         peer.receive()
         proxy.faults.append(write_during_the_fill)
     sql.receive()
     assert peer.value("SELECT id FROM counter WHERE n = 2") == "1"
     assert peer.run("SELECT martlet.check('counter')") == []
+
+
+def test_index_passes_a_locked_row_in_large_batches(sql, other, proxy):
+    sql.run("INSERT INTO counter SELECT n, n FROM generate_series(2, 1900) n")
+    other.run("CALL martlet.refresh(current_schema)")
+    other.run("BEGIN; SELECT FROM counter WHERE id = 7 FOR UPDATE")
+    proxy.faults += [Relay.forward] * 1000
+    sql.run("CREATE INDEX CONCURRENTLY i ON counter (n)")
+    assert sum(b"/counter.i/0" in call[2] and b'"put"' in call[2] for call in proxy.disturbed) == 2
+    other.run("ROLLBACK")
+    assert sql.run("SELECT martlet.check('counter')") == []
 
 
 def test_interrupted_reindex_keeps_a_column_unique(sql, schema, large, proxy):

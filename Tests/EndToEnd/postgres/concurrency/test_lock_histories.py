@@ -13,7 +13,8 @@ from sessions import Session, holders
 TABLES = """
 CREATE TABLE t (id int PRIMARY KEY, code int UNIQUE, n int); CREATE INDEX ON t (n);
 CREATE TABLE u (id int PRIMARY KEY, code int UNIQUE, n int); CREATE TABLE keyless (n int);
-CREATE TABLE child (id int PRIMARY KEY, t int REFERENCES t ON DELETE CASCADE)
+CREATE TABLE child (id int PRIMARY KEY, t int REFERENCES t ON DELETE CASCADE,
+    code int REFERENCES t (code) ON DELETE CASCADE)
 """
 ROWS = """
 DELETE FROM t; DELETE FROM u; DELETE FROM keyless; INSERT INTO keyless VALUES (1);
@@ -73,6 +74,23 @@ HISTORIES = {
     "key sharer in a batch": f"A {lock(3, 'KEY SHARE')} | B UPDATE t SET n = 1 | B DELETE FROM t",
     "two children": "A INSERT INTO child VALUES (1, 1) | B INSERT INTO child VALUES (2, 1) "
     f"| A {add(1)}; COMMIT | A DELETE FROM t WHERE id = 1 | B COMMIT",
+    **{
+        f"{how} and a child by {column}": f"A {lock(1, how)} "
+        f"| B INSERT INTO child (id, {column}) VALUES (1, 1) | A COMMIT | A {lock(1, how)} "
+        "| B COMMIT"
+        for how in ("UPDATE", "NO KEY UPDATE")
+        for column in ("t", "code")
+    },
+    "child of a value that moves": "A UPDATE t SET code = 9 WHERE id = 1; UPDATE t SET code = 1 "
+    "WHERE id = 2 | B INSERT INTO child VALUES (1, 1, 1) | A COMMIT "
+    f"| A {FREE}",
+    "child that updates a doomed parent": "A INSERT INTO child VALUES (1, 1) "
+    f"| B DELETE FROM t WHERE id = 1 | A {add(1)} | A COMMIT",
+    "child of a new parent": "A INSERT INTO t VALUES (9) | B INSERT INTO child VALUES (1, 9)",
+    "weakened lock": f"A {lock(1, 'KEY SHARE')}; SAVEPOINT r; {lock(1)} | B {add(1)} "
+    f"| A ROLLBACK TO r | B {FREE}",
+    "snapshot after a sharer": "A END; BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM u "
+    f"| B {lock(1, 'SHARE')}; {add(2)}; COMMIT | A {add(1)}",
     "yugabyte-db#14289": f"A {add(1)} | B {lock(1)} | A ROLLBACK TO s",
     "yugabyte-db#14350": f"A {lock(1)} | B {lock(1)} | A ROLLBACK TO s | A {lock(1)} | B COMMIT",
     "yugabyte-db#31998": f"A WITH w AS ({FREE}) SELECT * FROM w LIMIT 1 | B {FREE}",
@@ -148,7 +166,7 @@ def random_steps(seed, waiting):
         choices = ["SAVEPOINT s", "ROLLBACK TO s", "TABLE t ORDER BY id"]
         choices += [f"{end}; BEGIN; SAVEPOINT s" for end in ("COMMIT", "COMMIT", "ROLLBACK")]
         if not waiting:
-            how = chance.choice(["UPDATE", "SHARE"])
+            how = chance.choice(["UPDATE", "NO KEY UPDATE", "SHARE", "KEY SHARE"])
             choices += [
                 add(row),
                 lock(row, how),
@@ -165,7 +183,8 @@ def random_steps(seed, waiting):
             deleted[name].clear()
         elif "DELETE" in statement:
             deleted[name].add(row)
-        # A waiter takes a row that is deleted and inserted again for updated; see docs/sql.md.
+        # A waiter takes a row that is deleted and inserted again for updated.
+        # See docs/tables/sql.md.
         if "INSERT" not in statement or row not in deleted[name]:
             yield name, statement
 

@@ -45,15 +45,17 @@ def await_waiters(count):
     until(lambda: sum(each["waiter_count"] for each in holders()) == count)
 
 
-def test_waiters_get_a_row_in_their_order(sql, connect):
-    sql.run(f"BEGIN; {add(1)}")
+@pytest.mark.parametrize("held", [add(1), "SELECT FROM t WHERE id = 1 FOR SHARE"])
+def test_waiters_get_a_row_in_their_order(sql, connect, held):
+    sql.run(f"BEGIN; {held}")
+    first = int(sql.value("SELECT n + 1 FROM t WHERE id = 1"))
     waiters = connect("100110")
     for count, session in enumerate(waiters, 1):
         session.send(add(1))
         await_waiters(count)
     until(lambda: sql.value(f"SELECT {sql.pid} = ANY (pg_blocking_pids({waiters[1].pid}))") == "t")
     sql.run("COMMIT")
-    assert [session.receive() for session in waiters] == [[(str(n),)] for n in range(2, 8)]
+    assert [session.receive() for session in waiters] == [[(str(first + n),)] for n in range(6)]
 
 
 def test_deadlock_of_key_sharers_has_one_victim(sql, rival):

@@ -144,7 +144,7 @@ def test_the_orm_uses_reflected_tables(attached, sql):
 
 
 def test_example_of_the_manual(installed_package, schema, capsys):
-    example = blocks("sql-tools.md", "python")[0]
+    example = blocks("tables/sql-tools.md", "python")[0]
     names = {}
     exec(example.replace("/app", "/postgres").replace("shop", schema), names)
     names["engine"].dispose()

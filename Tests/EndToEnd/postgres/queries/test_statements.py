@@ -32,7 +32,7 @@ def test_same_output_as_local_tables(sql, other, schema, path):
 
 
 def test_example_of_the_manual():
-    output = psql(blocks("sql.md", "sql")[0], "shop", "-v", "ON_ERROR_STOP=1")
+    output = psql(blocks("tables/sql.md", "sql")[0], "shop", "-v", "ON_ERROR_STOP=1")
     assert "Martlet: index lookup using users_email_key" in output
     assert '"email":"ada@example.org","balance":' in output
 
@@ -40,7 +40,7 @@ def test_example_of_the_manual():
 def test_examples_of_locks_and_migrations(sql, schema):
     sql.run("CREATE TABLE jobs (id int PRIMARY KEY); CREATE TABLE users (email text PRIMARY KEY)")
     sql.run("INSERT INTO jobs VALUES (1), (2); INSERT INTO users VALUES ('ada')")
-    for page in ("sql-locks.md", "sql-migrations.md"):
+    for page in ("tables/sql-locks.md", "tables/sql-migrations.md"):
         psql(blocks(page, "sql")[0], schema, "-v", "ON_ERROR_STOP=1")
     assert sql.run("SELECT id, address FROM jobs, users WHERE active") == [("2", "ada")]
 

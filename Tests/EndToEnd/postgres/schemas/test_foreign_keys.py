@@ -70,7 +70,7 @@ def test_update_of_other_columns_does_not_disturb_a_child(sql, peer, other, crea
     create()
     sql.run(f"BEGIN ISOLATION LEVEL {level}; {INSERT}; {more}")
     for session in (peer, other):
-        session.run("UPDATE p SET n = n + 1, code = code + 10 WHERE id = 1")
+        session.run("UPDATE p SET n = n + 1 WHERE id = 1")
     sql.run("COMMIT")
 
 

@@ -34,7 +34,8 @@ private final class Host {
 
     @discardableResult
     func send(
-        _ command: Command, _ patience: Parcel.Patience = .step, of owner: Parcel.Owner = .leaders,
+        _ command: Command, _ patience: Parcel.Patience = .step,
+        of owner: Parcel.Owner = .leaders(1),
         rule: ReadRule? = nil
     ) -> Parcel.Handle {
         var parcel = Parcel([command], of: owner, patience, until: now + .seconds(30), at: now)

@@ -17,23 +17,29 @@ private final class Leader {
         OpenID(anchor: key, startedAt: WallTime(milliseconds: client))
     }
 
-    static func hold(_ client: UInt64, since: UInt64? = nil, wait: Duration = .seconds(20))
+    static func hold(
+        _ client: UInt64, _ mode: LockMode = .exclusive, since: UInt64? = nil,
+        wait: Duration = .seconds(20)
+    )
         -> KeyHold
     {
-        var lock = LockedKey(key)
+        var lock = LockedKey(key, mode)
         lock.since = since.map(Timestamp.init(rawValue:))
         return KeyHold(.take, [lock], by: id(client), wait: wait)
     }
 
-    func take(_ client: UInt64, wait: Duration = .seconds(20)) -> KeyLocks.Turn {
+    func take(_ client: UInt64, _ mode: LockMode = .exclusive, wait: Duration = .seconds(20))
+        -> KeyLocks.Turn
+    {
         locks.take(
-            Self.hold(client, wait: wait), for: .init(number: client), until: .distantFuture,
+            Self.hold(client, mode, wait: wait), for: .init(number: client), until: .distantFuture,
             at: now, on: &work)
     }
 
     func put(_ client: UInt64) -> KeyLocks.Turn {
-        locks.pass(
-            .init(number: client), .init(keys: [Self.key]), of: Self.id(client),
+        let put = Transaction(then: [.put(Self.key, [], timeToLive: nil, returnPrevious: false)])
+        return locks.pass(
+            .init(number: client), LockDemand(writesOf: put), of: Self.id(client),
             until: .distantFuture, on: &work)
     }
 
@@ -121,6 +127,59 @@ private final class Leader {
         #expect(leader.take(1) == .passes)
         _ = leader.locks.confirm(told, at: Timestamp(rawValue: 9))
         #expect(leader.locks.interrupted(of: told) == told.keys)
+    }
+
+    @Test func sharersGoTogetherAndOvertakeNoConflictingWaiter() {
+        #expect([leader.take(1, .shared), leader.take(2, .update)] == [.passes, .waits])
+        #expect([3, 4].map { leader.take($0, .shared) } == [.waits, .waits])
+        #expect(
+            [leader.take(5, .exists), leader.take(6, .shared, wait: .zero)] == [.passes, .passes])
+        #expect(
+            leader.locks.blockers(of: Leader.id(3), limit: 9).map(\.id) == [1, 6].map(Leader.id))
+        #expect([1, 6, 2].map(leader.end) == [[], [2], [3, 4]])
+    }
+
+    @Test func anUpgradeWaitsOnlyForHoldersAlsoAtTheNextLeader() {
+        _ = [
+            leader.take(1, .shared), leader.take(2, .shared), leader.take(3),
+            leader.take(1, .update),
+        ]
+        let next = leader.successor()
+        #expect([next.take(3), next.take(1, .update)] == [.waits, .waits])
+        #expect([2, 1].map(next.end) == [[1], [3]])
+    }
+
+    @Test func anAttemptBehindACalledWriteFailsWhenTheKeyGetsAHolder() {
+        _ = [
+            leader.take(1, .exists), leader.take(2, .update), leader.put(3),
+            leader.take(4, .update),
+        ]
+        #expect(leader.end(2) == [3])
+        #expect(leader.take(5, .shared, wait: .zero) == .waits)
+        #expect(leader.end(3) == [4, 5])
+        #expect(leader.take(5, .shared, wait: .zero) == .held(Leader.key))
+    }
+
+    @Test func aDelayedWeakeningInterruptsOnlyTheStrongerMode() {
+        let told = Leader.hold(1, since: 5)
+        _ = leader.take(1)
+        _ = leader.locks.confirm(told, at: Timestamp(rawValue: 5))
+        leader.locks.release(Leader.id(1), [Leader.key], keeping: .shared, on: &leader.work)
+        #expect(leader.take(1) == .passes)
+        _ = leader.locks.confirm(told, at: Timestamp(rawValue: 9))
+        #expect(leader.locks.interrupted(of: told) == told.keys)
+        #expect(leader.locks.interrupted(of: Leader.hold(1, .shared, since: 5)).isEmpty)
+    }
+
+    @Test func aMovedCutoffAdmitsTheWaitersAlthoughTheOwnersClockIsBehind() {
+        func reserve(cutoff: WallTime) -> [UInt64] {
+            let reservation = RangeReservation(.all, by: Leader.id(2), cutoff: cutoff)
+            return leader.woken { $0.reserve(reservation, at: leader.now, on: &$1) }
+        }
+        _ = reserve(cutoff: WallTime(milliseconds: 2))
+        #expect(leader.take(9) == .waits)
+        #expect(reserve(cutoff: WallTime(milliseconds: 2)).isEmpty)
+        #expect(reserve(cutoff: WallTime(milliseconds: 3)) == [9])
     }
 
     @Test func aReservationHoldsBackOnlyYoungerTransactions() {

@@ -56,6 +56,19 @@ import Transactions
         #expect(target == (rate == 0 ? Self.voters[1] : nil))
     }
 
+    @Test mutating func nearnessNeitherOverloadsAStoreNorUndoesAMoveForLoad() {
+        func mayGather(after seconds: Int) -> Bool {
+            placement.mayGather(
+                on: StoreID(2), loads, at: .origin + .seconds(seconds), settings: settings)
+        }
+        #expect(!mayGather(after: 30))
+        settings.busyStoreLoad = 500
+        #expect(mayGather(after: 30))
+        placement.noteMoveForLoad(at: .origin)
+        placement.endWindowWhenDue(at: .origin + .seconds(30), onCore: 0, loads, settings: settings)
+        #expect(!mayGather(after: 629) && mayGather(after: 630))
+    }
+
     @Test mutating func aSplitNeedsABusyLoopAndACalmOne() throws {
         #expect(try split?.get().place == RegionAllocation.Place(core: 1, of: 2))
         use(90, 50)

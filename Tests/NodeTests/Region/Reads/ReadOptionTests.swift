@@ -103,6 +103,20 @@ import Testing
         #expect(host[leader].outcomes.contains(Self.found("2")))
     }
 
+    /// The client has chosen no replica, so it cannot be told to choose another.
+    @Test func aLeaderThatStepsDownLeavesItsReadsToTheNext() throws {
+        var (host, leader, _) = try three()
+        host[leader].holdsApplies = true
+        host[leader].put("k", "2")
+        try host.pass(.seconds(1))
+        host[leader].send(key)
+        try host.settle()
+        host.cut = [leader]
+        try host.pass(Limits.leaderWait * 2)
+        #expect(host[leader].shard.counters.expiredReads == 1)
+        #expect(host[leader].outcomes.last == .refused(.noLeader))
+    }
+
     @Test func aStaleReadIsLocalUntilItsBound() throws {
         var (host, leader, follower) = try three()
         host.cut = [follower]

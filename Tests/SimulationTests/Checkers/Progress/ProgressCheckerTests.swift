@@ -132,18 +132,25 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         let others: Set<String> = [
             "verbose", "actions", "address", "store_id", "nonce", "space", "from_store_id",
             "to_store_id", "empty", "replicas", "spread_by", "replace_after_seconds",
-            "merge_after_seconds", "move_bytes_per_second", "balance", "safe_to_stop", "serving",
+            "merge_after_seconds", "move_bytes_per_second", "balance", "leader_zone",
+            "async_outcomes", "safe_to_stop", "serving",
+            "watches", "token", "event", "stored", "store", "after", "seconds", "slow_ms", "level",
+            "bytes",
         ]
         // Only a response can supply a cursor. A simulated client takes only whole responses, and
         // the pages of a stream are the scans that it already sends.
         // Watches and open transactions have clients of their own.
-        let ofOpen = ["/v1/txns", "txn", "lock", "ends_with_connection", "reserve"]
+        let ofOpen = [
+            "/v1/txns", "txn", "lock", "ends_with_connection", "reserve", "lock_mode", "keep",
+            "must_be_absent",
+        ]
         let ofWatches = [
             "since", "initial", "previous", "wait_seconds", "or_key", "or_key_base64", "or_prefix",
             "or_prefix_base64",
         ]
         let ofTokens = [
-            "role", "rights", "read", "write", "requests_per_second", "bytes_per_second", "streams",
+            "role", "rights", "read", "write", "requests_per_second", "bytes_per_second",
+            "work_per_second", "streams",
             "audit", "secret_sha256", "rotate",
         ]
         let ofRestores = [

@@ -13,9 +13,12 @@ import Transactions
     func twoHoldersMustNotOverlap(start: Int, fails: Bool) {
         var checker = ExclusiveHolders()
         #expect(
-            checker.add("A", locks: [key: .origin], committingSince: .origin + .seconds(2)) == nil)
+            checker.add(
+                "A", locks: [(key, .shared, .origin)], committingSince: .origin + .seconds(2))
+                == nil)
         let found = checker.add(
-            "B", locks: [key: .origin + .seconds(start)], committingSince: .origin + .seconds(4))
+            "B", locks: [(key, .update, .origin + .seconds(start))],
+            committingSince: .origin + .seconds(4))
         #expect((found != nil) == fails)
     }
 
@@ -28,7 +31,7 @@ import Transactions
             let waiters = ids.dropFirst().map {
                 LockHandover.Waiter($0, isTaker: true, wait: .zero)
             }
-            return LockHandover(lines: [.init(key, holder: ids[0], waiters: waiters)])
+            return LockHandover(lines: [.init(key, grants: [.init(ids[0])], waiters: waiters)])
         }
         var checker = KeptLocks()
         #expect(checker.observe(locks([1, 2, 3]), of: .whole, in: 1) == nil)

@@ -1,1 +1,1 @@
-"""A database backend for Django: `"ENGINE": "martlet.orm.django"`. See docs/sql-tools.md."""
+"""A database backend for Django: `"ENGINE": "martlet.orm.django"`. See docs/tables/sql-tools.md."""

@@ -1,0 +1,79 @@
+/// What a writer knows about its timeline, and what is due. All its times are versions, so the
+/// clock of the writer's machine decides nothing.
+internal import API
+internal import Base
+internal import Replication
+internal import Transactions
+
+package struct ArchiveSchedule: Sendable {
+    package var flushEvery = Duration.seconds(5)
+    package var fullEvery = Duration.seconds(86_400)
+    package var rawEvery = Duration.seconds(3_600)
+    package var keep = Duration.seconds(7 * 86_400)
+    package var savesTokens = false
+
+    package init() {}
+
+    func period(of space: KeySpace) -> Duration { space == .raw ? rawEvery : fullEvery }
+
+    /// Tokens and settings go with the raw keys, whose backups are more frequent.
+    func savesTokens(with space: KeySpace) -> Bool { savesTokens && space == .raw }
+}
+
+struct ArchiveProgress: Sendable {
+    /// The folder of the timeline.
+    let timeline: String
+    /// The end of the last stored segment.
+    private(set) var cursor: ArchiveCursor
+    /// The newest restorable version, which stands still while backups fail.
+    private(set) var stored: Timestamp?
+    /// Whether a backup has ended since the last deletion of old objects.
+    var isPruningDue = false
+
+    private var newest: [KeySpace: ArchivedBackup] = [:]
+    /// From which version on each space can be restored.
+    private var usableFrom: [KeySpace: Timestamp] = [:]
+    private var failing: Set<KeySpace> = []
+
+    /// Continues a timeline, with those of its backups that reach the cursor.
+    init(_ timeline: ArchiveTimeline, at cursor: ArchiveCursor) {
+        (self.timeline, self.cursor) = (timeline.folder, cursor)
+        guard timeline.ranges.last?.contains(cursor.version) == true else { return }
+        for space in KeySpace.allCases {
+            if let backup = timeline.backup(of: space, at: cursor.version) { noteEnd(of: backup) }
+        }
+    }
+
+    private var restorableFrom: Timestamp? {
+        usableFrom.count == KeySpace.allCases.count ? usableFrom.values.max() : nil
+    }
+
+    var isRestorable: Bool { restorableFrom ?? .newest <= cursor.version }
+
+    /// Whether one more segment makes the timeline restorable.
+    var awaitsSegment: Bool { restorableFrom ?? .zero > cursor.version }
+
+    func isBackupDue(_ space: KeySpace, by schedule: ArchiveSchedule) -> Bool {
+        guard let last = newest[space] else { return true }
+        return last.version.wall <= cursor.version.earlier(by: schedule.period(of: space)).wall
+            || last.record?.hasTokens != schedule.savesTokens(with: space)
+                && last.version < cursor.version
+    }
+
+    mutating func advance(to next: ArchiveCursor) {
+        cursor = next
+        if isRestorable, failing.isEmpty { stored = next.version }
+    }
+
+    mutating func noteEnd(of backup: ArchivedBackup) {
+        newest[backup.space] = backup
+        usableFrom[backup.space] = usableFrom[backup.space] ?? backup.completedAt
+        failing.remove(backup.space)
+        isPruningDue = true
+    }
+
+    mutating func noteFailure(of space: KeySpace) { failing.insert(space) }
+
+    /// Objects of the timeline have been lost, so it needs new backups.
+    mutating func noteLoss() { (newest, usableFrom) = ([:], [:]) }
+}

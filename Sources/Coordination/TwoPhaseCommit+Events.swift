@@ -1,0 +1,37 @@
+/// What the coordinator of a commit is told, what it asks for, and its phases.
+package import Commands
+package import Transactions
+
+extension TwoPhaseCommit {
+    package enum Event: Sendable {
+        case started
+        /// The same with an unused timestamp, which may be older than the request.
+        case startedAt(Timestamp, isOld: Bool)
+        /// Each step gets one outcome, unless it was withdrawn.
+        case answered(CommitStep, Outcome)
+        case deadlineReached
+        /// The request's time is over, or its client has left.
+        case abandoned
+    }
+
+    package enum Effect: Hashable, Sendable {
+        case send(CommitStep)
+        /// The outcomes of all steps so far are no longer needed.
+        case withdrawSteps
+        /// The one answer to the client.
+        case answer(Outcome)
+    }
+
+    enum Phase: Sendable {
+        case takingStartTimestamp
+        case prewriting
+        case takingCommitTimestamp
+        /// The primary part was asked for this verdict, which has this answer.
+        case deciding(Verdict, Outcome)
+        /// The primary part was asked to roll back what a resolver may commit. The request ends
+        /// with the refusal, if there is one.
+        case retracting(Refusal?)
+        case finishing(Verdict)
+        case done
+    }
+}

@@ -1,0 +1,233 @@
+/// The records of a gateway's running requests, and the work of their tokens and clients.
+///
+/// Every request opens and closes an entry, which has only a few integers. Names are in the tables
+/// of callers, and what few requests need is in their `Notes`. Most requests end with their first
+/// reply and are never looked at, so the last reply is added to its record only when needed.
+internal import API
+internal import Base
+internal import Messages
+internal import Placement
+internal import Telemetry
+
+/// Says where the cost of a call belongs. It stays valid after its request has ended.
+struct Bill: Sendable {
+    var entry = Ledger.Handle(number: .max)
+    var payer = Payer.cluster
+    fileprivate(set) var client = CallerTable.others
+    fileprivate(set) var token = CallerTable.others
+    /// False at the coordinator of an open transaction, which passes its costs on.
+    fileprivate(set) var hasClient = false
+    /// Whether the token has a limit of work.
+    var isLimited = false
+}
+
+struct Ledger: Sendable {
+    typealias Handle = Slab<Entry>.Handle
+
+    struct Entry: Sendable {
+        fileprivate let start: Instant
+        fileprivate var work: UInt64 = 0
+        fileprivate let client: CallerTable.Place
+        fileprivate let token: CallerTable.Place
+        fileprivate(set) var hasNotes = false
+        /// Whether its place in `records` is in use.
+        fileprivate var hasRecord = false
+        /// Only for limited tokens: whether a call has been sent, and how many wait for the limit.
+        var hasBegun = false
+        var heldCount: Int32 = 0
+    }
+
+    struct Notes: Sendable {
+        var wantsTiming = false
+        var key: Bytes?
+        /// The names for which the tables had no room.
+        var client: String?
+        var token: String?
+        /// Why the request was given up, if not for its deadline.
+        var interruption: Problem?
+        var trace: TraceContext?
+        var calls: [RequestTrace.Call] = []
+    }
+
+    var entries = Slab<Entry>()
+    /// By the index of the entry.
+    private var records: [CostRecord] = []
+    private var lastReply: (entry: Handle, call: TimedCall, cost: CallCost, at: Instant)?
+    private var notes: [Handle: Notes] = [:]
+    private(set) var clients = CallerTable()
+    private(set) var tokens = CallerTable()
+    /// The time of the current step.
+    var now = Now(instant: .origin, wall: WallTime(milliseconds: 0))
+    /// The host sets it. Until then no request is slow.
+    var slowNanoseconds = UInt64.max
+    var slowCount: UInt64 = 0
+    /// nil if traces are off.
+    var sampler: TraceSampler?
+
+    // Hot path: every request.
+    mutating func open(
+        _ exchange: ExchangeID, from address: String, of token: Token?, since start: Instant
+    ) -> Bill {
+        var bill = Bill(payer: Payer(token), hasClient: true)
+        let work = UInt64(Limits.workPerRequest)
+        bill.client = clients.place(of: address, hint: UInt64(exchange.slot))
+        clients.count(requests: 1, work: work, at: bill.client, now.instant)
+        if let token {
+            bill.token = tokens.place(of: token.name, hint: token.id)
+            tokens.count(requests: 1, work: work, at: bill.token, now.instant)
+            bill.isLimited = token.terms.workPerSecond != nil
+        }
+        let entry = Entry(start: start, work: work, client: bill.client, token: bill.token)
+        bill.entry = entries.insert(entry)
+        if bill.client == CallerTable.others || token != nil && bill.token == CallerTable.others {
+            keepNames(address, token, of: bill)
+        }
+        return bill
+    }
+
+    @inline(never)
+    private mutating func keepNames(_ address: String, _ token: Token?, of bill: Bill) {
+        note(bill) { ($0.client, $0.token) = (address, token?.name) }
+        let entries = entries
+        if bill.client == CallerTable.others {
+            clients.sweep(at: now.instant) {
+                Set(entries.handles.compactMap { entries[$0]?.client })
+            }
+        }
+        if token != nil, bill.token == CallerTable.others {
+            tokens.sweep(at: now.instant) { Set(entries.handles.compactMap { entries[$0]?.token }) }
+        }
+    }
+
+    /// Opens the entry of a transaction that this request begins.
+    mutating func open(transactionOf request: Bill) -> Bill {
+        var bill = Bill(payer: request.payer, client: request.client, token: request.token)
+        bill.entry = entries.insert(
+            Entry(start: now.instant, client: bill.client, token: bill.token))
+        if let client = notes(of: request)?.client { note(bill) { $0.client = client } }
+        return bill
+    }
+
+    @inline(__always)
+    mutating func close(_ bill: Bill) {
+        if hasNotes(bill) { notes[bill.entry] = nil }
+        entries.remove(bill.entry)
+    }
+
+    @inline(__always)
+    mutating func count(work: UInt64, on bill: Bill) {
+        entries[bill.entry]?.work &+= work
+        guard bill.hasClient else { return }
+        clients.count(requests: 0, work: work, at: bill.client, now.instant)
+        if bill.payer.isToken { tokens.count(requests: 0, work: work, at: bill.token, now.instant) }
+    }
+
+    /// Whether more is needed of a request than its counts. It may turn out to have been idle.
+    @inline(__always)
+    func isNotable(_ bill: Bill, since start: Instant) -> Bool {
+        now.instant.nanoseconds &- start.nanoseconds >= slowNanoseconds || hasNotes(bill)
+    }
+
+    // MARK: Records
+
+    // Hot path: every reply.
+    @inline(__always)
+    mutating func add(_ call: TimedCall, _ cost: CallCost, to entry: Handle) {
+        if let earlier = lastReply?.entry, entries.contains(earlier) { addLastReply() }
+        lastReply = (entry, call, cost, now.instant)
+    }
+
+    @inline(never)
+    private mutating func addLastReply() {
+        guard let reply = lastReply.take(), let place = placeOfRecord(reply.entry) else { return }
+        records[place].add(reply.call, reply.cost, until: reply.at)
+    }
+
+    private mutating func placeOfRecord(_ handle: Handle) -> Int? {
+        guard let entry = entries[handle] else { return nil }
+        let place = Int(handle.index)
+        guard !entry.hasRecord else { return place }
+        entries[handle]?.hasRecord = true
+        while records.count <= place { records.append(CostRecord(at: .origin)) }
+        records[place] = CostRecord(at: entry.start)
+        return place
+    }
+
+    mutating func changeRecord(
+        of entry: Handle, _ change: (inout CostRecord, _ now: Instant) -> Void
+    ) {
+        addLastReply()
+        let now = now.instant
+        if let place = placeOfRecord(entry) { change(&records[place], now) }
+    }
+
+    mutating func wait(in phase: RequestPhase, _ bill: Bill) {
+        changeRecord(of: bill.entry) { $0.wait(in: phase, from: $1) }
+    }
+
+    /// Returns what an open transaction has cost since its last reply, and begins anew.
+    mutating func takeCost(of bill: Bill) -> CallCost {
+        var cost = CallCost()
+        changeRecord(of: bill.entry) { cost = $0.takeTimes(at: $1) }
+        cost.work = UInt32(clamping: entries[bill.entry]?.work ?? 0)
+        entries[bill.entry]?.work = 0
+        return cost
+    }
+
+    /// nil if the request has ended.
+    func record(of bill: Bill) -> CostRecord? {
+        guard let entry = entries[bill.entry] else { return nil }
+        var record = entry.hasRecord ? records[Int(bill.entry.index)] : CostRecord(at: entry.start)
+        if let reply = lastReply, reply.entry == bill.entry {
+            record.add(reply.call, reply.cost, until: reply.at)
+        }
+        record.work = entry.work
+        return record
+    }
+
+    // MARK: Notes
+
+    @inline(__always)
+    func hasNotes(_ bill: Bill) -> Bool { !notes.isEmpty && entries[bill.entry]?.hasNotes == true }
+
+    func notes(of bill: Bill) -> Notes? { hasNotes(bill) ? notes[bill.entry] : nil }
+
+    mutating func note(_ bill: Bill, _ change: (inout Notes) -> Void) {
+        guard entries.contains(bill.entry) else { return }
+        entries[bill.entry]?.hasNotes = true
+        change(&notes[bill.entry, default: Notes()])
+    }
+
+    func client(of bill: Bill) -> String {
+        notes(of: bill)?.client ?? clients.name(at: bill.client) ?? ""
+    }
+
+    func token(of bill: Bill) -> String? {
+        bill.payer.isToken ? notes(of: bill)?.token ?? tokens.name(at: bill.token) : nil
+    }
+
+    func measure(into scrape: inout Scrape) {
+        scrape.add(.slowRequests, slowCount)
+        for (name, use) in tokens.totals {
+            scrape.add(.tokenRequests, use.requests, [name])
+            scrape.add(.tokenWork, use.work, [name])
+        }
+    }
+}
+
+/// The bills of the last calls that were given up, because their costs arrive later.
+struct LateBills: Sendable {
+    /// Calls in each of two generations. A cost follows within a round trip.
+    private static let countMax = 4_096
+
+    private var newer: [RegionRequest.Number: Bill] = [:]
+    private var older: [RegionRequest.Number: Bill] = [:]
+
+    subscript(_ number: RegionRequest.Number) -> Bill? { newer[number] ?? older[number] }
+
+    mutating func keep(_ bill: Bill?, of number: RegionRequest.Number) {
+        guard let bill, bill.payer.isClient else { return }
+        if newer.count == Self.countMax { (older, newer) = (newer, [:]) }
+        newer[number] = bill
+    }
+}

@@ -1,0 +1,47 @@
+/// The known bugs of the shortcuts that save round trips (docs/dev/round-trips.md). They are
+/// switched on like a `Mutation`.
+
+package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
+    /// A deposed leader of region 1 grants timestamps from its reserve.
+    case reserveNeedsNoLease
+    /// A new leader raises its clock to the end of the reserve at once.
+    case clockJumpsToReserve
+    /// Region 1 closes the versions up to the end of its reserve.
+    case reserveIsClosed
+    /// A grant serves the calls of a request that was sent after its own.
+    case grantServesLaterRequest
+    /// A commit accepts a read version above its own timestamp.
+    case futureReadVersionCommits
+    /// A read at an issued version does not wait for the timestamps that its leader has requested.
+    case issuedReadPassesGrant
+    /// A version counts as issued because a client has named it.
+    case namedVersionIsIssued
+    /// The pieces of a page are joined in the order of their arrival.
+    case piecesJoinAsTheyArrive
+    /// A committed part no longer has its results.
+    case verdictDropsResults
+    /// The primary part of an async commit records no outcome.
+    case primaryRecordsNoOutcome
+    /// A conflict is reported before the primary part has looked for a recorded outcome.
+    case conflictOvertakesPrimary
+    /// The failure of a request across regions is reported without a record.
+    case failureIsNotRecorded
+    /// A question about an outcome does not wait for the lock of the name.
+    case questionPassesName
+    /// A part takes part in an async commit however large its results are.
+    case storedResultsAreUnbounded
+    /// A key counts as held although its holder may have been told of its commit.
+    case takerPassesVerdict
+    /// The members of a group go into several entries, and build on those in flight.
+    case groupSpansEntries
+    /// A failed condition is reported before the change that has caused it is committed.
+    case failureLeavesGroup
+    /// A request and its repetition join one group.
+    case repetitionJoinsGroup
+    /// A member of a group sees the changes of one that was refused.
+    case refusedMemberIsSeen
+    /// The members of a group all see the stored state.
+    case membersSeeStoredState
+    /// The request for the timestamps of a group names only the keys of its first member.
+    case groupNamesFirstMember
+}

@@ -1,0 +1,65 @@
+/// The rules of a region that a `ShortcutBug` breaks, each named after the correct rule.
+internal import Base
+internal import Commands
+internal import Messages
+internal import Storage
+internal import Transactions
+
+extension RegionRules {
+    var waitsForEndOfReserve: Bool { !mutations.has(.clockJumpsToReserve) }
+    var closesOnlyIssuedVersions: Bool { !mutations.has(.reserveIsClosed) }
+    var checksReadVersionAtGrant: Bool { !mutations.has(.futureReadVersionCommits) }
+    var issuedReadsWaitForGrant: Bool { !mutations.has(.issuedReadPassesGrant) }
+    var takersWaitForVerdicts: Bool { !mutations.has(.takerPassesVerdict) }
+    var groupsShareOneEntry: Bool { !mutations.has(.groupSpansEntries) }
+    var failuresWaitForGroup: Bool { !mutations.has(.failureLeavesGroup) }
+    var repetitionsEndGroups: Bool { !mutations.has(.repetitionJoinsGroup) }
+    var membersSeePredecessors: Bool { !mutations.has(.membersSeeStoredState) }
+    var groupsNameAllKeys: Bool { !mutations.has(.groupNamesFirstMember) }
+
+    var resultBytesPerLock: Int {
+        mutations.has(.storedResultsAreUnbounded) ? .max : Limits.resultBytesPerLock
+    }
+
+    func timeOfGrant(_ now: Now, _ recorded: WallTime) -> Now {
+        mutations.has(.reserveNeedsNoLease)
+            ? Now(instant: now.instant, wall: min(now.wall, recorded)) : now
+    }
+
+    /// Every answer without an entry needs the lease or a read index, also a grant.
+    func needsLease(toAnswer outcome: Outcome) -> Bool {
+        if case .commitStep(.granted) = outcome, mutations.has(.reserveNeedsNoLease) {
+            return false
+        }
+        return confirmsFailedConditions
+    }
+
+    /// A question waits for the name like the request itself.
+    func names(of transaction: Transaction) -> [Key] {
+        mutations.has(.questionPassesName) && transaction.isQuestion ? [] : transaction.names
+    }
+
+    @inline(__always)
+    func injectBug(
+        beforeStoring decision: TransactionDecision, at version: Timestamp,
+        in changes: inout GroupView.Changes
+    ) {
+        guard mutations.has(.refusedMemberIsSeen) else { return }
+        var batch = WriteBatch()
+        decision.writes.store(at: version, into: &batch)
+        changes.add(batch, from: 0)
+    }
+}
+
+extension Region {
+    @inline(__always)
+    mutating func injectBug(afterFinish step: CommitStep) {
+        guard settings.mutations.has(.primaryRecordsNoOutcome),
+            case .finishLater(let id, let version, _) = step,
+            let name = admission.locks.all.first(where: { $0.id == id })?.name
+        else { return }
+        var key = name.bytes
+        key.appendUInt64(~version.rawValue)
+        proposals.add { $0.delete(.raw, Key(key)) }
+    }
+}

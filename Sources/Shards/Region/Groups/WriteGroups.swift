@@ -1,0 +1,72 @@
+/// The writes of a hot key that hold its latch together, so that they can share a log entry.
+///
+///     formGroup ─▶ round: timestamps ─▶ decide in order ─▶ one entry ─▶ all have left ─┐
+///                    ▲──────────────────── members remain ─────────────────────────────┘
+///
+/// A round ends at a member that needs the disk or does not fit. The next one begins only when the
+/// entry is settled. History otherwise: (1) an increment builds on another one, whose entry is in
+/// flight, (2) the log refuses that entry and takes the next, (3) a refused write has counted.
+package import Messages
+
+package struct WriteGroups: Sendable {
+    package struct Group: Sendable {
+        /// The members that have not begun, in their order. Some may have been withdrawn.
+        fileprivate var waiting: ArraySlice<WriteTask.Handle>
+        /// The members that have begun and not left, and one for the round itself.
+        fileprivate var activeCount = 0
+    }
+
+    package typealias Handle = Slab<Group>.Handle
+
+    private var groups = Slab<Group>()
+
+    mutating func add(_ members: [WriteTask.Handle]) -> Handle {
+        groups.insert(Group(waiting: members[...]))
+    }
+
+    /// Returns the members that wait. The caller ends the round with `CoreWork.endRound`.
+    mutating func beginRound(of group: Handle, among writes: Slab<WriteTask>) -> ArraySlice<
+        WriteTask.Handle
+    > {
+        groups[group]?.activeCount += 1
+        groups[group]?.waiting.removeAll { !writes.contains($0) }
+        return groups[group]?.waiting ?? []
+    }
+
+    /// Returns whether the next round is due. A group without members ends.
+    mutating func noteLeft(_ group: Handle) -> Bool {
+        groups[group]?.activeCount -= 1
+        guard groups[group]?.activeCount == 0 else { return false }
+        if groups[group]?.waiting.isEmpty == true { groups.remove(group) }
+        return groups.contains(group)
+    }
+
+    /// The first member that still waits.
+    mutating func next(of group: Handle, among writes: Slab<WriteTask>) -> WriteTask.Handle? {
+        while let first = groups[group]?.waiting.first {
+            if writes.contains(first) { return first }
+            groups[group]?.waiting.removeFirst()
+        }
+        return nil
+    }
+
+    fileprivate mutating func beginNext(of group: Handle) -> WriteTask.Handle? {
+        groups[group]?.activeCount += 1
+        return groups[group]?.waiting.popFirst()
+    }
+}
+
+extension CoreWork {
+    mutating func nextMember(of group: WriteGroups.Handle) -> WriteTask.Handle? {
+        groups.next(of: group, among: writes)
+    }
+
+    /// The member of `nextMember` begins, and the next round waits until it has left.
+    mutating func beginMember(of group: WriteGroups.Handle) {
+        if let write = groups.beginNext(of: group) { writes[write]?.pass.group = group }
+    }
+
+    mutating func endRound(of group: WriteGroups.Handle, in region: RegionSlot) {
+        if groups.noteLeft(group) { runnable.append(.group(group, region: region)) }
+    }
+}

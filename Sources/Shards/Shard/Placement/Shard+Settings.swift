@@ -1,0 +1,84 @@
+/// Follows the settings that every store acts on: the zone of the leaders, and the data format.
+///
+/// An active cluster sends its state to all stores. Before that, each finds it in its own replica
+/// of region 1.
+
+internal import Base
+internal import Messages
+internal import Placement
+internal import Raft
+internal import Replication
+internal import Storage
+
+struct FollowedSettings: Sendable {
+    /// The entry of region 1 after which the state was last read.
+    var readAt: LogIndex = 0
+    var ofCluster = OutcomeFormat.absent
+    /// That of this store's directory. Each start asks the host again.
+    var ofStore = OutcomeFormat.absent
+    /// What the log has said last.
+    var hasSlowLinks = false
+}
+
+extension Shard {
+    /// Called with each measurement of the disk, so it needs no timer and costs requests nothing.
+    /// Sweeps take the result to the other regions.
+    mutating func followCluster(at now: Now) {
+        guard state.failure == nil else { return }
+        followSettings()
+        let zone = settings.placement.labels["zone"]
+        state.store.demands.isInLeaderZone = zone == state.store.demands.leaderZone
+        if let leader = leaderOfFirst {
+            let nearness =
+                leader == ownStore
+                ? .near : state.store.demands.distances.nearness(to: leader, from: zone)
+            if nearness != .unknown { state.store.demands.nearness = nearness }
+        }
+        withFirst(at: now) { $0.followDistances(mayMove: true, at: $1, on: &$2) }
+        guard links.isMostlySlow != placement.followed.hasSlowLinks else { return }
+        placement.followed.hasSlowLinks.toggle()
+        let warning =
+            "this store needs long to reach a majority, so others lead; see martlet stores --links"
+        state.tellHost(
+            .note(
+                links.isMostlySlow
+                    ? PlacementNote("links_slow", warning, isWarning: true)
+                    : PlacementNote("links_fast", "this store no longer counts as slow")))
+    }
+
+    /// The voters of this store. Only the shard of core 0 knows them.
+    var links: LinkTally { state.isSplit ? rounds.links : LinkTally(first.placement.distances) }
+
+    private mutating func followSettings() {
+        if let cluster = placement.contact.state ?? readClusterIfChanged() {
+            state.store.demands.leaderZone = cluster.settings.leaderZone
+            if cluster.outcomeFormat.rawValue > placement.followed.ofCluster.rawValue {
+                placement.followed.ofCluster = cluster.outcomeFormat
+                if cluster.outcomeFormat == .raised { state.tellGateways(.asyncOutcomes) }
+            }
+        }
+        switch (placement.followed.ofCluster, placement.followed.ofStore) {
+        case (.raising, .absent), (.raised, .absent):
+            placement.followed.ofStore = .raising
+            state.tellHost(.raiseFormat)
+        case (.raising, .raised):
+            guard let leader = leaderOfFirst, level(of: leader) ?? .first >= .zones else { break }
+            send(.formatRaised, to: leader)
+        case (.absent, _), (_, .raising), (.raised, .raised): break
+        }
+    }
+
+    private mutating func readClusterIfChanged() -> ClusterState? {
+        guard hasMap, let status = groupStatus, status.applied != placement.followed.readAt,
+            state.isSplit || settings.placement.labels["zone"] != nil
+                || !state.store.demands.distances.zones.isEmpty
+        else { return nil }
+        placement.followed.readAt = status.applied
+        do throws(StorageError) {
+            return try ClusterState.stored(in: state.engine.latest)
+        } catch {
+            state.effects.append(.damaged(error))
+            return nil
+        }
+    }
+}

@@ -1,0 +1,22 @@
+/// The metrics of the history of events, and of traces.
+
+extension Metric {
+    package static let events = Metric(
+        "martlet_events_total", .counter, labels: ["level"],
+        help: "Events of this node, including those of which the history keeps only the count.")
+    package static let eventsDropped = Metric(
+        "martlet_events_dropped_total", .counter,
+        help: "Events that could not be written to the history, because the disk failed or hung.")
+    package static let loopStalls = Metric(
+        "martlet_event_loop_stalls_total", .counter,
+        help: "Times that an event loop did not respond for more than 300 ms.")
+    package static let spansExported = Metric(
+        "martlet_spans_exported_total", .counter, help: "Spans that the collector has accepted.")
+    package static let spansDropped = Metric(
+        "martlet_spans_dropped_total", .counter, labels: ["reason"],
+        help:
+            "Spans beyond the limits of the rate or the queue, or that the collector did not take."
+    )
+
+    static let eventsAndTraces = [events, eventsDropped, loopStalls, spansExported, spansDropped]
+}

@@ -1,0 +1,117 @@
+"""Archives that are read without a writer: the choice of objects, damage, and the frozen format."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+from archives import Archive, Timeline, save, versioned_lines
+from backups import contents, run, state, unfinished
+
+FROZEN = Path(__file__).parent / "archive1"
+
+
+def numbers(archive, *options):
+    return tuple(map(int, contents(archive.export(*options)).values()))
+
+
+def test_overlapping_segments_and_the_backups_that_were_complete(archive):
+    timeline = Timeline().fill(0)
+    for after, to in (0, 3), (0, 2), (2, 5), (3, 4), (4, 9), (5, 6):
+        timeline.segment(after, to)
+    timeline.backup("raw", 3, lasts=3)
+    del timeline.objects[timeline.backup("raw", 7) + "/end"]
+    save(timeline.objects | {"c1/notes.txt": b"", "lost+found/a": b""}, archive.words[0])
+    assert archive.ranges() == [(timeline.at(0), timeline.at(9))]
+    for second in 0, 1, 4, 5, 6, 9:
+        assert numbers(archive, "--at", timeline.at(second)) == (second, 3 * (second >= 6))
+    assert numbers(archive, "--at", timeline.at(5) - 1) == (4, 0)
+    first, last = archive.command("list").stdout.decode().split()[-2:]
+    assert [numbers(archive, "--at", time) for time in (first, last)] == [(0, 0), (9, 3)]
+
+
+def test_a_slow_backup_does_not_replace_a_newer_one(archive):
+    timeline = Timeline().fill(6, backups=[0, 3])
+    timeline.backup("kv", 1, lasts=4)
+    del timeline.objects[timeline.segment(1, 2)]
+    save(timeline.objects, archive.words[0])
+    assert archive.ranges() == [(timeline.at(0), timeline.at(1)), (timeline.at(3), timeline.at(6))]
+    assert numbers(archive) == (6, 3)
+
+
+def test_moments_between_timelines_are_refused(archive):
+    early = Timeline().fill(2)
+    late = Timeline(origin=early.at(10)).fill(3)
+    unready = Timeline(origin=early.at(20)).fill(1, backups=[])
+    save(early.objects | late.objects | unready.objects, archive.words[0])
+    text = archive.command("export", "--at", early.at(5), status=65).stderr.decode()
+    assert all(str(word) in text for word in ("moment_not_archived", early.at(2), late.at(0)))
+    archive.command("export", "--at", late.at(3) + 1, status=65)
+    newest = archive.command("export")
+    assert contents(newest.stdout)["kv", b"n"] == b"3" and b"archive_gap" in newest.stderr
+
+
+@pytest.mark.parametrize("victim", ["segment", "kv/1", "raw/0", "kv/end"])
+def test_damage_is_refused_before_anything_is_written(archive, node, tmp_path, victim):
+    timeline = Timeline().fill(8, backups=[0, 4])
+    space, _, part = victim.partition("/")
+    name, other, last = timeline.segment(5, 6), timeline.segment(4, 5), timeline.at(5)
+    if part:
+        name, other = (f"{timeline.backup(space, second)}/{part}" for second in (4, 0))
+        last = timeline.at(4) - 1
+    file = save(timeline.objects, archive.words[0]) / name
+    good = file.read_bytes()
+    flipped = good[:-6] + bytes([good[-6] ^ 1]) + good[-5:]
+    # Without its end, a backup is only unfinished.
+    for content in [good[:-1], flipped, timeline.objects[other]] + [None] * (part != "end"):
+        file.unlink()
+        if content:
+            file.write_bytes(content)
+        messages = archive.restore(node, "--temp-dir", tmp_path, status=65)
+        for text in messages, archive.command("verify", status=65).stderr.decode():
+            assert "archive_damaged" in text and f"--at {last}" in text
+            assert (name[:-1] if content == timeline.objects[other] else name) in text
+    assert not state(node, ["kv"]) and not unfinished(node)
+    assert not list(tmp_path.glob("martlet-*"))
+    assert archive.ranges() == [(timeline.at(0), last)]
+    assert numbers(archive, "--at", last)[0] == (3 if part else 5)
+
+
+@pytest.mark.parametrize("kind", ["plain", "sealed"])
+def test_the_frozen_archives_are_read(programs, kind):
+    key = ["--archive-key-file", FROZEN / "test.key"] * (kind == "sealed")
+    archive = Archive(programs, FROZEN / kind, *key)
+    archive.command("verify")
+    expected = (FROZEN / "moment.ndjson").read_bytes()
+    found = archive.export("--at", json.loads(expected.splitlines()[0])["version"])
+    assert (versioned_lines(found), contents(found)) == (
+        versioned_lines(expected), contents(expected),
+    )  # fmt: skip
+
+
+def test_keys(programs, tmp_path):
+    def refusal(folder, key, status=78):
+        options = ["--archive-key-file", key] if key else []
+        return Archive(programs, folder, *options).command("verify", status=status).stderr
+
+    (wrong := tmp_path / "wrong").write_text("ab" * 32)
+    assert b"encryption_key_missing" in refusal(FROZEN / "sealed", None)
+    assert b"encryption_key_wrong" in refusal(FROZEN / "sealed", wrong)
+    assert b"encryption_key_invalid" in refusal(FROZEN / "sealed", tmp_path / "absent")
+    assert b"abab" not in refusal(FROZEN / "sealed", wrong.read_text())
+    assert b"archive_not_encrypted" in refusal(FROZEN / "plain", wrong)
+    copy = shutil.copytree(FROZEN / "sealed", tmp_path / "copy")
+    (folder,) = copy.glob("*/*/kv/*")
+    # An operator's copy is no backup, and could not be unsealed under its new name.
+    shutil.copytree(folder, f"{folder}.bak")
+    Archive(programs, copy, "--archive-key-file", FROZEN / "test.key").export()
+    shutil.copy(folder / "end", *copy.glob("*/*/raw/*/end"))
+    assert b"archive_damaged" in refusal(copy, FROZEN / "test.key", status=65)
+
+
+def test_mistakes(archive, node, tmp_path):
+    assert b"no such file" in archive.command("list", status=64).stderr
+    assert b"moment_not_archived" in run([], "archive", "verify", tmp_path, status=65).stderr
+    for period in "7", "500ms":
+        archive.command("run", "--keep", period, "--url", node.url, status=64)
+    assert b"need --archive" in run([node], "restore", "-", "--at", "5m", status=64).stderr

@@ -1,0 +1,88 @@
+"""The S3 client against a scripted server: signatures, pages, throttling, errors and settings."""
+
+import pytest
+from archives import Timeline, await_event, stop
+from backups import contents, put, run
+from s3_servers import REGION, bucket, error, write_credentials
+
+
+def test_passing_failures_are_repeated(s3):
+    timeline = Timeline().fill(20)
+    s3.objects = timeline.objects | {f"a <&> {n}": b"" for n in range(10)}
+    faults = [error(503, "SlowDown"), error(500, "InternalError"), error(400, "RequestTimeout")]
+    faults += [(429, b""), (502, b"<html>"), (0, b"")]
+    pending = {timeline.segment(n, n + 1): fault for n, fault in enumerate(faults)}
+    s3.fault = lambda _, name: pending.pop(name, None)
+    assert contents(s3.archive.export())["kv", b"n"] == b"20" and not pending
+
+
+def test_an_object_that_one_listing_has_missed_is_no_damage(s3):
+    timeline = Timeline().fill(5)
+    late = timeline.segment(2, 3)
+    s3.objects = {name: content for name, content in timeline.objects.items() if name != late}
+    s3.fault = lambda _, name: name.endswith("/end") and s3.objects.update(timeline.objects)
+    assert s3.archive.ranges() == [(timeline.at(0), timeline.at(5))]
+
+
+def test_verify_tells_a_lost_segment_from_a_pruned_one(s3):
+    timeline = Timeline().fill(5, backups=[0, 3])
+    lost, end = timeline.segment(1, 2), timeline.backup("kv", 0) + "/end"
+    s3.objects = timeline.objects
+    s3.fault = lambda _, name: name == lost and error(404, "NoSuchKey")
+    assert f"{lost} is missing" in s3.archive.command("verify", status=65).stderr.decode()
+    s3.fault = lambda _, name: name == lost and s3.objects.pop(end) and error(404, "NoSuchKey")
+    s3.archive.command("verify")
+
+
+@pytest.mark.parametrize(
+    ("response", "status", "word"),
+    [
+        (error(403, "AccessDenied"), 77, "rights"),
+        (error(400, "ExpiredToken"), 77, "credentials"),
+        (error(403, "RequestTimeTooSkewed"), 77, "clock"),
+        (error(404, "NoSuchBucket"), 78, "create the bucket"),
+        (error(307, "TemporaryRedirect"), 78, "--s3-region"),
+        ((200, b"<ListBucketResult><IsTruncated>false</IsTruncated>"), 69, "incomplete"),
+        ((200, b"<ListBucketResult></ListBucketResult>"), 69, "does not advance"),
+    ],
+)
+def test_lasting_failures_end_the_command(s3, response, status, word):
+    requests = []
+    s3.fault = lambda _, name: requests.append(name) or response
+    assert word in s3.archive.command("list", status=status).stderr.decode()
+    assert requests == [""]
+
+
+def test_credentials_end_only_a_writer_that_starts(s3, node, tmp_path):
+    writer = s3.archive.start([node])
+    s3.archive.catch_up(writer, node)
+    s3.secret, s3.session_token = "renewed", "session/1="
+    s3.archive.command("run", "--url", node.url, status=77)
+    put(node, "kv", {b"a": b"1"})
+    writer.await_that(lambda: "falling behind" in writer.messages, "the refusal")
+    write_credentials(tmp_path, s3.secret, session_token=s3.session_token)
+    stop(writer)
+    await_event(writer, "archive_stopped")
+    assert contents(s3.archive.export())["kv", b"a"] == b"1"
+
+
+def test_settings(s3, programs, tmp_path):
+    location, *options = s3.archive.words
+    for place in 0, 2, 4:
+        rest = options[:place] + options[place + 2 :]
+        text = run([], "archive", "list", location, *rest, status=78).stderr.decode()
+        assert "s3_not_configured" in text and options[place] in text
+    for path in "../shop", "a b", "a//b":
+        bucket(programs, options[1], path).command("list", status=64)
+    # This form leads to the test's server, and does not count as loopback.
+    short = bucket(programs, options[1].replace("127.0.0.1", "127.1"))
+    assert b"--s3-insecure" in short.command("list", status=78).stderr
+    short.command("list", "--s3-insecure")
+
+    (file := tmp_path / "martlet.toml").write_text(f's3_endpoint = "{options[1]}"\n')
+    programs.variables = {"MARTLET_CONFIG": str(file), "MARTLET_S3_REGION": REGION}
+    programs.run("martlet", "archive", "list", location, *options[4:])
+    file.write_text("archive_key_file = unquoted\n")
+    programs.run("martlet", "archive", "list", location, *options, status=78)
+    options[5].write_text("secret_access_key = hidden\n")
+    assert b"hidden" not in s3.archive.command("list", status=78).stderr

@@ -1,0 +1,114 @@
+"""Stores that are far apart: their round trips, their leaders, and snapshots between them."""
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from harness import MIB, Cluster, Node
+from harness.network import Network
+
+SENT = "martlet_snapshot_transferred_bytes_total"
+
+
+@pytest.fixture
+def network(tmp_path: Path) -> Iterator[Network]:
+    with Network(folder=tmp_path, round_trip=0.01) as cluster:
+        yield cluster
+
+
+def leaders(cluster: Cluster) -> set[str]:
+    return {region.get("leader_store_id") for region in cluster.regions()}
+
+
+def has_new_format(node: Node) -> bool:
+    return "format: 6" in (node.data / "IDENTITY").read_text()
+
+
+def fill(node: Node, mebibytes: int) -> None:
+    for number in range(mebibytes * 2):
+        node.succeed("PUT", f"/v1/raw/kv/{number}", os.urandom(MIB // 2))
+
+
+def test_the_settings_and_the_round_trips(network: Network) -> None:
+    network.create(3, zones="abc")
+    first, _, third = network.nodes
+    assert not any(map(has_new_format, network))
+    network.split("m", "kv")
+    network.until(lambda: all(map(has_new_format, network)), "the format for async_outcomes")
+    for change in ({"async_outcomes": False}, {"leader_zone": "d"}):
+        assert third.succeed("GET", "/v1/settings")["async_outcomes"]
+        assert third.send("PATCH", "/v1/settings", change).code == "invalid_argument"
+
+    assert "leader_zone\tc\n" in network.command("settings", "--leader-zone", "c")
+    network.until(lambda: leaders(network) == {third.id}, "all leaders in their zone")
+    network.until(lambda: "0 leaders outside zone c" in network.run("stores").stderr, "the count")
+
+    def measured() -> list[float]:
+        cells = [row.split("\t")[2] for row in network.command("stores", "--links").splitlines()]
+        times = [float(cell) for cell in cells if cell[0].isdigit()]
+        return times if len(times) == 9 else []
+
+    assert min(network.until(measured, "three figures of each store")) >= 10
+    assert first.metric("martlet_peer_round_trip_seconds", 'peer="3"') >= 0.01
+
+
+@pytest.mark.long
+def test_the_leaders_outlive_their_zone_and_return(network: Network) -> None:
+    network.create(3, zones="abc")
+    network.split("m", "kv")
+    preferred = network[2]
+    network.configure(leader_zone="c")
+    network.until(lambda: leaders(network) == {preferred.id}, "all leaders in their zone")
+    preferred.kill()
+    network.succeed("PUT", "/v1/kv/a", "1")
+    network.until(lambda: "2 leaders outside" in network.run("stores").stderr, "the count")
+    network.start([preferred])
+    network.until(lambda: leaders(network) == {preferred.id}, "the return of the leaders")
+    # cockroach#66385
+    network.command("drain", preferred.id)
+    network.configure(leader_zone="b")
+    network.until(lambda: leaders(network) == {network[1].id}, "all leaders in the next zone")
+    network.configure(leader_zone="c")
+    network.until(lambda: "2 leaders outside" in network.run("stores").stderr, "no return")
+
+
+@pytest.mark.long
+def test_a_store_behind_slow_links_stops_leading(network: Network) -> None:
+    network.create(3)
+    network.split("m", "kv")
+    slow = network.leader()
+    network.distant[slow] = 0.2
+    network.until(lambda: not leaders(network) & {slow.id, None}, "other leaders")
+    network.until(lambda: f"store {slow.id} has slow links" in network.run("stores").stderr, "it")
+    network.until(lambda: slow.metric("martlet_store_links_slow") == 1, "the metric")
+    network.until(lambda: len(leaders(network)) == 1, "the leaders near that of region 1")
+
+
+@pytest.mark.long
+def test_a_snapshot_fills_a_slow_link_and_causes_no_election(network: Network) -> None:
+    network.create(2)
+    leader = network.leader()
+    fill(leader, 96)
+    network.round_trip, network.bytes_per_second = 0.06, 20_000_000 // 8
+    learner = network.new_node()
+    learner.launch()
+    network.until(lambda: leader.metric(SENT, "sent") > 2 * MIB, "the start of the snapshot")
+    # The learner hears no heartbeats if they wait behind chunks, and the pings would time out.
+    before = [leader.metric("martlet_raft_term"), leader.log.read_text().count("peer_lost")]
+
+    def is_ahead() -> bool:
+        return leader.metric(SENT, "sent") - learner.metric(SENT, "received") > 12 * MIB
+
+    network.until(is_ahead, "many chunks in flight")
+    network.until(lambda: learner.metric(SENT, "received") > 30 * MIB, "two windows of chunks")
+    assert [leader.metric("martlet_raft_term"), leader.log.read_text().count("peer_lost")] == before
+
+    # The transfer continues where a broken connection has left it.
+    network.cut(leader, learner)
+    network.until(lambda: leader.log.read_text().count("peer_lost") > before[1], "the loss")
+    network.cuts.clear()
+    network.bytes_per_second = 0
+    network.admit([learner])
+    assert learner.metric(SENT, "received") < 100 * MIB
+    assert len(learner.send("GET", "/v1/raw/kv/99?consistency=stale").body) == MIB // 2
