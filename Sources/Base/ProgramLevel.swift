@@ -14,8 +14,11 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Added the survey of health, the lineages of stores, the order to split, and
     /// `QueryStep.isBeyondFirstRelease`.
     package static let health = ProgramLevel(8)
-    /// Added the handover of key locks between leaders, and the links that each store reports.
-    package static let zones = ProgramLevel(9)
+    /// Added patches, inserts, sorted queries, reserved ranges, the handover of key locks between
+    /// leaders, and the broken links that each store reports.
+    package static let patches = ProgramLevel(9)
+    /// Added the shortcuts between zones, lock modes, inquiries, quotas and archives.
+    package static let zones = ProgramLevel(10)
 
     /// The level of this program. A release has one level, however much it adds.
     package static let current = zones

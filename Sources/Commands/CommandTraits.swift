@@ -132,7 +132,7 @@ extension Transaction {
         for comparison in comparisons {
             switch comparison.expectation {
             case .otherValue, .number: level = max(level, .services)
-            case .member: level = max(level, .zones)
+            case .member: level = max(level, .patches)
             case .present, .absent, .value, .anyVersion, .noVersion: break
             }
         }

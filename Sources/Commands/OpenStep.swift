@@ -57,8 +57,9 @@ package enum OpenStep: Hashable, Sendable {
     var level: ProgramLevel {
         switch self {
         case .call(let call): max(call.level, call.work.level)
-        case .renew(_, let renewals): renewals.count > 1 ? .zones : .health
-        case .weaken, .reserve, .unreserve: .zones
+        case .renew(_, let renewals): renewals.count > 1 ? .patches : .health
+        case .reserve, .unreserve: .patches
+        case .weaken: .zones
         case .release, .findBlocker: .health
         }
     }
@@ -98,8 +99,8 @@ package struct OpenCall: Hashable, Sendable {
     /// The level that all stores need for its options.
     package var level: ProgramLevel {
         let compares = (kind == .begin || kind == .step) && !work.comparisons.isEmpty
-        let hasOptions = compares || !modes.isEmpty || !creations.isEmpty || !reserved.isEmpty
-        return hasOptions || kind == .search ? .zones : .health
+        if compares || !modes.isEmpty || !creations.isEmpty { return .zones }
+        return kind == .search || !reserved.isEmpty ? .patches : .health
     }
 
     package var newKeys: [Key] { creations.sorted().compactMap { work.then[$0].key } }

@@ -88,15 +88,15 @@ extension Transaction.Operation {
         case .patch(let write):
             .init(
                 .put, .key(write.key), .stores, .everywhere, bytes: write.patch.text.count,
-                since: .zones)
+                since: .patches)
         case .insert(let insert):
             .init(
                 .put, .newKey(insert.key, prefix: insert.prefix), .stores, .oneRequest,
-                bytes: insert.value.count, since: .zones)
+                bytes: insert.value.count, since: .patches)
         case .putExpiring(let key, let value, _):
             .init(
                 .put, .key(key), .stores, .oneRequest, reads: false, bytes: value.count,
-                since: .zones)
+                since: .patches)
         case .unlock(let key): .init(.transaction, .key(key), .nothing, .openStep, since: .health)
         case .undo(let undo):
             .init(
@@ -170,6 +170,6 @@ extension Transaction.Operation {
 extension QueryStep {
     @inline(never)
     fileprivate var level: ProgramLevel {
-        isBeyondSecondRelease ? .zones : isBeyondFirstRelease ? .health : .services
+        isBeyondSecondRelease ? .patches : isBeyondFirstRelease ? .health : .services
     }
 }

@@ -42,7 +42,7 @@ import Transactions
         #expect(commands.allSatisfy { $0.level == .health })
     }
 
-    @Test func theStepsOfLevelNineMatchTheSchema() throws {
+    @Test func theStepsOfLaterLevelsMatchTheSchema() throws {
         let range = KeyRange(only: key)
         var call = OpenCall(.step, id)
         call.work.then = [.get(key), .put(key, [], timeToLive: nil, returnPrevious: false)]
@@ -58,7 +58,7 @@ import Transactions
             .unreserve(id, range), .call(OpenCall(.search, id)), .call(call),
             .weaken(id, range, [key], to: .exists),
         ]
-        #expect(steps.allSatisfy { Command.open($0).level == .zones })
+        #expect(steps.map { Command.open($0).level.number } == [9, 9, 9, 9, 10, 10])
         let holds = [KeyHold(.commit, [LockedKey(key), lock], by: id), KeyHold(.wait, [], by: id)]
         let commands = steps.map(Command.open) + holds.map(Command.transaction(commit).with)
         let request = RegionRequest(number: 1, deadline: Samples.now, commands: commands)

@@ -72,7 +72,7 @@ import Transactions
             let step = QueryStep(.evaluate(try Query(text), .lines, limit: 5), over: .all)
             return Command.transaction(Transaction(then: [.query(step)]))
         }
-        #expect(commands.allSatisfy { $0.level == .zones })
+        #expect(commands.allSatisfy { $0.level == .patches })
         var received: [Command] = []
         let sent = RegionRequest(number: 1, deadline: .origin, commands: commands)
         if case .request(let request) = try Self.transmit(.request(sent)) {

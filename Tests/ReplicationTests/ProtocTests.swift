@@ -29,6 +29,8 @@ import Transactions
             lines: [
                 .init(Key([1]), grants: [.init(ids[2], .shared, since: .zero), .init(ids[2])]),
                 .init(Key([2]), waiters: waiters),
+                .init(Key([3]), grants: [.init(ids[0], .update, since: .zero)]),
+                .init(Key([4]), grants: [.init(ids[0], .exists)]),
             ],
             reservations: [RangeReservation(.all, by: ids[0], cutoff: WallTime(milliseconds: 4))])
         let plain = try #require(

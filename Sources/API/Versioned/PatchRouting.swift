@@ -132,7 +132,7 @@ extension CommandRequest {
     /// their recorded outcome, or take the commit of their open transaction.
     @inline(__always)
     package func outdatedStore(in levels: ClusterLevel) -> Problem? {
-        guard scansJSON || hasInserts, let store = levels.store(below: .zones) else { return nil }
+        guard scansJSON || hasInserts, let store = levels.store(below: .patches) else { return nil }
         var problem = Problem(Refusal.notUnderstood(.outdated(store)))
         if isNamed { problem.warnOfEarlierAttempts() }
         return problem

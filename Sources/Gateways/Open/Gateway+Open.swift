@@ -35,7 +35,7 @@ extension Gateway {
         lockWaits.limit(&call, of: .client(context.exchange), byteCount: context.bodyBytes)
         request.commands = [.open(.call(call))]
         // An earlier program would refuse a cursor that names its transaction.
-        if !routing.levels.hasStore(below: .zones) { request.answer.transaction = call.id }
+        if !routing.levels.hasStore(below: .patches) { request.answer.transaction = call.id }
         return nil
     }
 

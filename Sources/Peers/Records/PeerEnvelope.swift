@@ -69,7 +69,7 @@ package struct PeerEnvelope: Sendable {
             request.rule != nil && request.commands.first?.kind == .transaction
                 ? .services : request.commands.reduce(request.route.level) { max($0, $1.level) }
         case .raft(let message): message.message.body.level
-        case .placement(.exceeded), .placement(.ask(_, .quotas)): .zones
+        case .placement(.exceeded), .placement(.formatRaised), .placement(.ask(_, .quotas)): .zones
         case .mark: .health
         case .placement, .access, .proof: .services
         case .survey(let message): message.level

@@ -122,7 +122,8 @@ package struct SurveyMessage: Hashable, Sendable {
 
     package var level: ProgramLevel {
         switch body {
-        case .question(.leaders), .question(.inquiry): .zones
+        case .question(.inquiry): .zones
+        case .question(.leaders): .patches
         case .question(.copies): .health
         case .question(.load), .question(.sizes), .answer: .services
         }

@@ -1,7 +1,8 @@
 /// The locks of open transactions and their queues, as a leader leaves them to its successor. The
 /// record is in the data only during a transfer, a split or a merge. See `records.proto`.
 ///
-/// Earlier programs ignore it, and lose the locks as after a failure.
+/// Programs below level 9 ignore it, and lose the locks as after a failure. Level 9 knows no modes:
+/// it reads only the holder that may write a key, and takes its lock as exclusive.
 package import Base
 internal import Raw
 package import Storage
@@ -76,6 +77,9 @@ package struct LockHandover: Hashable, Sendable {
         for line in lines {
             bytes.appendMessage(3) { bytes in
                 bytes.appendField(1, bytes: line.key.bytes)
+                let writer = line.grants.first { $0.mode >= .update }
+                bytes.appendField(2, varint: writer.flatMap { numbers[$0.id] } ?? 0)
+                bytes.appendField(3, optionalVarint: writer?.since?.rawValue)
                 for waiter in line.waiters {
                     bytes.appendMessage(4) { bytes in
                         bytes.appendField(1, varint: numbers[waiter.id] ?? 0)
@@ -83,6 +87,9 @@ package struct LockHandover: Hashable, Sendable {
                         bytes.appendField(3, varint: waiter.wait.wholeNanoseconds)
                         bytes.appendField(4, varint: waiter.mode.rawValue)
                     }
+                }
+                if let writer, line.grants.count == 1 {
+                    return bytes.appendField(6, varint: writer.mode.rawValue)
                 }
                 for grant in line.grants {
                     bytes.appendMessage(5) { bytes in
@@ -163,14 +170,19 @@ extension WireReader {
     {
         var reader = try message(field)
         var line = LockHandover.Line(.least)
+        var (writer, mode, since) = (OpenID?.none, LockMode.exclusive, Timestamp?.none)
         while let field = try reader.next() {
             switch field.number {
             case 1: line.key = Key(try reader.copied(field))
+            case 2: writer = try id(reader.count(field), among: ids)
+            case 3: since = Timestamp(rawValue: try reader.varint(field))
             case 4: line.waiters.append(try reader.waiter(field, among: ids))
             case 5: line.grants.append(try reader.grant(field, among: ids))
+            case 6: mode = try lockMode(reader.varint(field))
             default: try reader.skip(field)
             }
         }
+        if let writer, line.grants.isEmpty { line.grants = [.init(writer, mode, since: since)] }
         return line
     }
 

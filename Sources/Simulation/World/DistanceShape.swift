@@ -34,7 +34,7 @@ struct DistanceShape: Sendable {
 
 extension Shape {
     /// Gives the links round trips from 2 to 100 ms, and adds the faults that they make dangerous.
-    /// - Parameter mayMix: whether the clients send only what the previous release has.
+    /// - Parameter mayMix: whether the clients send only what the last two releases have.
     mutating func drawDistances(mayMix: Bool, from generator: inout SeededGenerator) {
         let longest = generator.pick(generator.chance(1, in: 2) ? 2_000...20_000 : 2_000...100_000)
         let zoneCount = placement?.zones ?? generator.pick(0...3)
@@ -64,7 +64,8 @@ extension Shape {
             faults.append((fault, UInt64(generator.pick(500...3_000))))
         }
         if mayMix, nodes > 1, generator.chance(1, in: 3) {
-            (splits.outdatedNode, distances.outdatedLevel) = (nodes - 1, .health)
+            splits.outdatedNode = nodes - 1
+            distances.outdatedLevel = longest.isMultiple(of: 2) ? .health : .patches
         }
     }
 }
