@@ -127,12 +127,7 @@ final class DiskWatch: Sendable {
             if space.isTight { interval = Self.intervalWhenTight }
             keepReserve(space)
             logEvents(isFull: space.space.isFull)
-            for core in cores {
-                core.post([
-                    Delivery(to: .shard, .diskSpace(space)),
-                    Delivery(to: .gateway, .diskSpace(space)),
-                ])
-            }
+            announce(space)
             if change(.look, to: nil) { logger.notice("the free space can be read again") }
             if !space.space.isFull, change(.reclaim, to: nil) {
                 logger.notice("the disk has enough space again")
@@ -149,6 +144,16 @@ final class DiskWatch: Sendable {
         tidyUp(mayFlush)
         if !workers.hasFailed { garbage.startTurn() }
         return interval
+    }
+
+    /// A node never calls itself ready while it refuses writes. History otherwise: (1) the shard of
+    /// core 0 hears of a full disk, (2) a client of core 1 gets 507, (3) `/readyz` there says 200.
+    private func announce(_ space: DiskGuard) {
+        let shard = Delivery(to: .shard, .diskSpace(space))
+        let gateway = Delivery(to: .gateway, .diskSpace(space))
+        for delivery in space.isFull ? [gateway, shard] : [shard, gateway] {
+            for core in cores { core.post([delivery]) }
+        }
     }
 
     private func logEvents(isFull: Bool) {
