@@ -7,6 +7,7 @@ private import Base
 extension String {
     /// The text without the secrets of tokens, and without the user and password of URLs.
     package var hidingSecrets: String {
+        guard mayHaveSecrets else { return self }
         var (rest, shown) = (Bytes(utf8)[...], Bytes())
         shown.reserveCapacity(rest.count)
         while !rest.isEmpty {
@@ -24,6 +25,16 @@ extension String {
             shown += separator
         }
         return String(decoding: shown, as: UTF8.self)
+    }
+
+    /// Spares nearly all lines of a log the search: a password needs `@`, and a secret `ml`.
+    private var mayHaveSecrets: Bool {
+        var previous: UInt8 = 0
+        return utf8.contains { byte in
+            defer { previous = byte }
+            return byte == UInt8(ascii: "@")
+                || previous == UInt8(ascii: "m") && byte == UInt8(ascii: "l")
+        }
     }
 
     /// A secret has 64 digits. A part of one is hidden too.

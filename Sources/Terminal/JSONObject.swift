@@ -35,6 +35,10 @@ package struct JSONObject: Hashable, Sendable {
     /// A JSON string (RFC 8259 §7). It also escapes DEL and the C1 controls, which a terminal would
     /// interpret, and U+2028/2029.
     package static func quoted(_ text: String) -> String {
+        let isPlain = text.utf8.allSatisfy {
+            (0x20..<0x7F).contains($0) && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\")
+        }
+        if isPlain { return "\"" + text + "\"" }
         var result = "\""
         for scalar in text.unicodeScalars {
             switch scalar {
