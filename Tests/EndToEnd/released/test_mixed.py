@@ -1,0 +1,86 @@
+"""The options of level 10 in a cluster that is upgraded from the program of level 9, f188d068."""
+
+import os
+
+import pytest
+from harness import PROGRAM, Cluster, until
+from open_txns import BORDERS, Txn, lock, ok, problem, put, stored
+
+EARLIER = os.environ.get("MARTLET_LEVEL_9_PROGRAM")
+pytestmark = pytest.mark.skipif(not EARLIER, reason="MARTLET_LEVEL_9_PROGRAM names no program")
+
+NEW_REQUESTS = [
+    *(("POST", "/v1/txns", {"ops": [lock(mode, mode)]}) for mode in ("update", "shared", "exists")),
+    ("POST", "/v1/txns", {"ops": [lock("b"), {"op": "unlock", "key": "b", "keep": "shared"}]}),
+    ("POST", "/v1/txns", {"ops": [put("c") | {"must_be_absent": True}]}),
+    ("POST", "/v1/txns", {"ops": [lock("d")], "compare": [{"key": "d", "exists": False}]}),
+    ("PUT", "/v1/quotas/shop", {"space": "kv", "prefix": "shop/", "bytes": 1 << 30}),
+    ("PUT", "/v1/tokens/shop", {"role": "backup", "work_per_second": 1000}),
+    ("PATCH", "/v1/settings", {"leader_zone": "a"}),
+    ("PATCH", "/v1/settings", {"async_outcomes": True}),
+    *(
+        ("GET", f"/v1/{path}?store=3", None)
+        for path in ("events", "requests", "slow-requests", "debug/log", "debug/report")
+    ),
+]
+
+
+def upgrade(cluster, node):
+    node.stop()
+    node.program = PROGRAM
+    cluster.start([node])
+    cluster.wait_until_settled()
+
+
+def lead_all(cluster, node):
+    for region in cluster.regions():
+        cluster.transfer_leader(region["region_id"], node.id)
+
+
+@pytest.fixture
+def mixed(tmp_path):
+    """Only its last node runs the earlier program."""
+    with Cluster(tokens=True, folder=tmp_path) as cluster:
+        cluster.program = EARLIER
+        cluster.create(3, zones="abc")
+        cluster.divide([], BORDERS)
+        cluster.configure(balance=False)
+        for node in cluster[:2]:
+            upgrade(cluster, node)
+        yield cluster
+        for node in cluster:
+            assert not node.metric("martlet_peer_refused_total", "malformed", is_optional=True)
+
+
+def test_new_options_wait_for_the_last_upgrade(mixed):
+    new, other, old = mixed
+    for leader in other, old:
+        lead_all(mixed, leader)
+        for request in NEW_REQUESTS:
+            assert new.send(*request).code == "store_outdated", request
+        assert new.get("/v1/events")["missing_stores"] == [old.id]
+        timed = ok(new.send("PUT", "/v1/kv/a", "1", {"Martlet-Timing": "true"}))
+        assert timed.headers["Server-Timing"]
+    changes = ("GET", "/v1/backup/changes")
+    problem(new.send(*changes), 503, "store_outdated")
+    assert not old.metric("martlet_peer_refused_total", "malformed", is_optional=True)
+    upgrade(mixed, old)
+    for request in [changes, *NEW_REQUESTS]:
+        until(lambda request=request: new.send(*request).status < 300, request)
+
+
+@pytest.mark.parametrize("coordinator", [0, 2])
+def test_both_programs_hand_over_the_locks_of_writes(mixed, coordinator):
+    """A put takes the mode `update`, and a later delete upgrades it. Level 9 knows neither."""
+    new, _, old = mixed
+    lead_all(mixed, new)
+    txn = Txn(mixed, put("a"), put("k"), lock("z"), node=mixed[coordinator])
+    ok(txn.delete("k"))
+    waiter = txn.blocks(new.send, "POST", "/v1/increment?timeout_ms=300000", {"key": "a"})
+    for leader in old, new, old:
+        lead_all(mixed, leader)
+        for key in "akz":
+            problem(Txn(mixed).lock(key, wait=0), 409, "lock_timeout")
+    ok(txn.commit())
+    ok(waiter.result())
+    assert stored(mixed) == {"a": "2"}
