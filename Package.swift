@@ -288,7 +288,7 @@ let package = Package(
         tests(of: "Base"),
         tests(of: "Sealing", ["Base"]),
         tests(of: "Rows", ["Base"]),
-        tests(of: "Failpoints", ["Base"]),
+        tests(of: "Failpoints", ["ProcessSupport", "Base"]),
         tests(of: "Injection", ["ProcessSupport", "Base", "Failpoints"]),
         tests(of: "Settings", ["Base", "Failpoints"]),
         .testTarget(

@@ -1,6 +1,6 @@
 # The simulator and the long suites.
 
-.PHONY: build-sim sim sim-fixed mutants fuzz endurance soak test-scaling test-watch-long \
+.PHONY: build-sim sim sim-few sim-fixed mutants fuzz endurance soak test-scaling test-watch-long \
     test-access-long test-backup-long test-engines test-python-engines test-postgres-engines \
     test-dist test-postgres-versions test-postgres-version test-transactions-long \
     test-operations-long test-swift-package test-encrypted test-distance
@@ -15,6 +15,9 @@ build-sim: setup
 sim: build-sim ## simulate worlds of every kind with new seeds, for MINUTES=10
 	$(SIM) campaign --minutes $(or $(MINUTES),10)
 
+sim-few: build-tests
+	$(SIM) campaign --at-most 2
+
 sim-fixed: build-tests
 	$(SIM) campaign
 
@@ -22,9 +25,12 @@ mutants: setup ## print which checker finds each known bug; KILLS=1 is the faste
 	$(SWIFT_BUILD) --product martlet-sim --scratch-path .build/mutants -Xswiftc -DMARTLET_MUTATIONS
 	.build/mutants/release/martlet-sim mutants --kills $(or $(KILLS),3)
 
-fuzz: build-tests ## run the fuzz tests FUZZ_ROUNDS=100 times as long as in `make test`
-	FUZZ_ROUNDS=$(or $(FUZZ_ROUNDS),100) $(SWIFT_TESTS) --filter '[Ff]uzz'
-	$(SCRIPT)/endurance/limits.py --seed $$(date +%s) --seeds $(or $(SEEDS),10)
+fuzz: export MARTLET_TEST_SEED := $(or $(MARTLET_TEST_SEED),$(shell date +%s))
+fuzz: build-tests ## run the fuzz tests FUZZ_ROUNDS=100 times as long, and try new seeds
+	@echo MARTLET_TEST_SEED=$(MARTLET_TEST_SEED)
+	FUZZ_ROUNDS=$(or $(FUZZ_ROUNDS),100) $(SWIFT_TESTS) --filter '[Ff]uzz|^FailpointsTests'
+	$(call pytest,.venv,contract/test_schemathesis.py,long)
+	$(SCRIPT)/endurance/limits.py --seed $(MARTLET_TEST_SEED) --seeds $(or $(SEEDS),10)
 
 endurance: $(BUILT_PROGRAM) ## load three nodes for MINUTES=60 at RATE=1000 requests/s
 	@make/packages python3

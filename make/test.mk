@@ -1,33 +1,45 @@
-# The tests and the linters. Each stage is a target that also runs alone, and make/stages.py runs
-# them all. CASE=word selects the tests with this word in their name, and MARTLET_PATIENCE=3 lets
-# every test wait three times as long before it fails.
+# The tests and the linters; docs/dev/checks.md describes their levels. Each stage is a target that
+# also runs alone, and make/stages runs them all. CASE=word selects the tests with this word in
+# their name. A stage starts its tests once, with its last command, so that one can be repeated.
 
 # Stages with real processes wait more than they compute, so they run side by side, and the longest
 # begin first. They never run beside the pure tests or the simulator, which keep all cores busy.
 SERVICE_STAGES := test-cluster test-sockets test-program test-operations test-regions \
     test-durability test-contract test-access test-watch test-placement test-released \
-    test-transactions test-backup test-endurance test-encryption
+    test-transactions test-backup test-endurance test-encryption test-encrypted-kills
 # Those of them that `make test` runs: about two minutes of real nodes, with kills and restores.
 QUICK_STAGES := test-watch test-transactions test-backup test-endurance
+GATE_STAGES := test-contract $(QUICK_STAGES) test-durability test-access test-released
 TOOL_STAGES := test-python test-postgres test-clients
+RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
+    '$(MAKE) --no-print-directory \
+    $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build build-tests)'
+
+.PHONY: test test-all ci stress setup-test setup-tools build-tests test-pure test-sweeps \
+    test-exchanges test-stalls test-runner $(SERVICE_STAGES) $(TOOL_STAGES) test-page \
+    test-javascript test-instructions lint tidy fix openapi test-javascript-long
+
+test: build-tests ## the pure tests, and about two minutes with real nodes
+ifdef GATE
+	@$(RUN_STAGES) --stage-seconds 1200 test-pure '$(GATE_STAGES) test-runner' test-exchanges \
+	    test-instructions sim-few
+else
+	@$(RUN_STAGES) --stage-seconds 1200 test-pure '$(QUICK_STAGES)' test-exchanges
+endif
+
+ci: ## the gate: the linters, `make test`, and a few further stages
+	@.ci/run
+
 # Chromium comes later, because it aborts its requests whenever a test adds a network interface.
-ALL_STAGES := '$(TOOL_STAGES) $(SERVICE_STAGES)' 'test-page test-javascript test-exchanges'
-STAGES := python3 make/stages.py '$(MAKE) --no-print-directory \
-    $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build)'
-
-.PHONY: test test-all ci setup-test setup-tools build-tests test-pure test-exchanges test-stalls \
-    $(SERVICE_STAGES) $(TOOL_STAGES) test-page test-javascript test-instructions lint tidy fix \
-    openapi test-javascript-long
-
-test: setup-test ## the pure tests, and about two minutes with real nodes
-	@$(STAGES) --first build-tests test-pure '$(QUICK_STAGES)' test-exchanges
-
-test-all: setup-tools ## all tests of the service, the clients, the page, Python, Spark and SQL
-	@$(STAGES) --first build-tests test-pure $(ALL_STAGES)
-
-ci: setup-tools ## the linters, test-all, and fixed worlds of the simulator
-	@$(STAGES) --first build-tests lint test-pure $(ALL_STAGES) test-stalls test-instructions \
+test-all: lint build-tests ## all tests of the service, the clients, the page, Spark and SQL
+	@$(RUN_STAGES) test-pure '$(TOOL_STAGES) $(SERVICE_STAGES) test-runner' \
+	    'test-page test-javascript test-exchanges' test-stalls test-instructions test-sweeps \
 	    sim-fixed
+
+# Without CASE and STAGES it takes the real processes of the gate.
+stress: $(if $(STAGES),setup-tools) build-tests ## repeat tests RUNS=20 times beside busy programs
+	@$(RUN_STAGES) --stress $(or $(RUNS),20) \
+	    '$(or $(STAGES),$(if $(CASE),$(SERVICE_STAGES),$(GATE_STAGES) test-runner))'
 
 # Set-up
 
@@ -70,7 +82,10 @@ build-tests: setup-test
 	$(SWIFT_BUILD) --build-tests --disable-xctest
 	rm -rf .build/exchanges
 
-SWIFT_TESTS := .build/release/martletPackageTests.xctest --testing-library swift-testing --quiet
+SWIFT_TESTS := .build/release/martletPackageTests.xctest --testing-library swift-testing --quiet \
+    $(if $(MARTLET_TEST_RECORDS),--event-stream-version 0 \
+    --event-stream-output-path "$$MARTLET_TEST_RECORDS/swift.ndjson")
+SELECTED = --filter $(if $(MARTLET_ONLY_TEST),"$$MARTLET_ONLY_TEST",'^$(SUITE).*$(CASE)')
 # The tests with real processes, sockets or threads, as regular expressions. All others are pure.
 SOCKET_TARGETS := HTTP|Runtime|RocksStorage|Injection|LoadGenerator|MartletClient
 REGION_SUITES := ClusterTests\.\w*(Region|Split|Merge|Coordinator)
@@ -79,15 +94,21 @@ test-cluster: SUITE := (?!$(REGION_SUITES))ClusterTests\.
 test-regions: SUITE := $(REGION_SUITES)
 test-durability: SUITE := DurabilityTests\.
 test-sockets: SUITE := ($(SOCKET_TARGETS))Tests\.
+test-encrypted-kills: SUITE := (?=.*killedAtAnyMoment)DurabilityTests\.
+# The simulator's tests that run many worlds. Those which compare two traces of one world are cheap.
+SWEEPS := SimulationTests\.(\w*World|Mutant|CrashSweep)Tests/(?!\w*OneTrace)
 
 test-pure: build-tests ## the Swift tests that need no real time: units and scenarios
 	$(SWIFT_TESTS) --skip '^(Process|Cluster|Durability|$(SOCKET_TARGETS))Tests\.' \
-	    $(if $(CASE),--filter '$(CASE)')
+	    --skip '^$(SWEEPS)' $(if $(CASE),--filter '$(CASE)')
+
+test-sweeps: build-tests
+	$(SWIFT_TESTS) --filter '^(?=$(SWEEPS)).*$(CASE)'
 
 # One test at a time: a test that waits for a process blocks a thread of Swift's small pool, and
 # the time of other tests would run out meanwhile.
 test-program test-cluster test-regions test-durability test-sockets: build-tests
-	$(SWIFT_TESTS) --no-parallel --filter '^$(SUITE).*$(CASE)'
+	$(SWIFT_TESTS) --no-parallel $(SELECTED)
 
 # Compares the responses that the Swift tests have recorded with openapi.yaml.
 test-exchanges: setup-test
@@ -103,7 +124,7 @@ pytest = $(1)/bin/pytest --quiet --tb=short $(SUITES)/$(2) -m '$(3)' $(if $(CASE
 IN_SANDBOX := PGOPTIONS='-c martlet.timeout=300s' PGCTLTIMEOUT=300 $(SANDBOX)
 
 test-contract test-endurance test-watch test-access test-backup test-released test-operations \
-    test-transactions: test-%: setup-test $(BUILT_PROGRAM)
+    test-transactions test-encryption test-runner: test-%: setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,$*,not long and not tools)
 
 # With this variable, the stores of all tests are encrypted. `make test-encrypted` runs more so.
@@ -112,9 +133,8 @@ ENCRYPTED := MARTLET_TEST_KEY_FILE='$(CURDIR)/.build/test.key'
 .build/test.key:
 	mkdir -p $(@D) && printf '%064d\n' 1 > $@
 
-test-encryption: build-tests .build/test.key
-	$(call pytest,.venv,encryption,not long)
-	$(ENCRYPTED) $(SWIFT_TESTS) --no-parallel --filter '^DurabilityTests.*killedAtAnyMoment'
+test-encrypted-kills: build-tests .build/test.key
+	$(ENCRYPTED) $(SWIFT_TESTS) --no-parallel $(SELECTED)
 
 # No request around a limit may cause an election. That needs a machine that does nothing else.
 test-stalls: setup-test $(BUILT_PROGRAM)

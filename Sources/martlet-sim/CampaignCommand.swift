@@ -15,20 +15,25 @@ struct CampaignCommand: ParsableCommand {
     /// The lines of a bad world's report that name its violations; the replay prints the rest.
     private static let reportLines = 8
 
-    @Option(help: "Run new seeds for this long; by default the fixed seeds of CI.")
+    @Option(help: "Run new seeds for this long; by default the fixed seeds.")
     var minutes: UInt16?
     @Option(help: "With --minutes: the first seed; by default it follows from the clock.")
     var seed: UInt64?
     @Option(help: "Only the kinds whose arguments contain this text, such as merges.")
     var only: String?
+    @Option(help: "At most so many of the fixed seeds of each kind.") var atMost: UInt64?
     @OptionGroup var jobs: JobOptions
 
     private var kinds: [WorldKind] {
         WorldKind.all.filter { kind in only.map { kind.arguments.contains($0) } ?? true }
+            .map { WorldKind($0.arguments, fixedSeeds: min($0.fixedSeeds, atMost ?? .max)) }
     }
 
     func validate() throws {
         guard minutes != nil || seed == nil else { throw ValidationError("--seed needs --minutes") }
+        guard atMost != 0, minutes == nil || atMost == nil else {
+            throw ValidationError("--at-most is at least 1, and excludes --minutes")
+        }
         guard !kinds.isEmpty else {
             throw ValidationError("no kind matches --only; WorldKind.swift lists the kinds")
         }

@@ -142,7 +142,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [3, UInt64.random(in: 0 ... .max)])
+    @Test(arguments: [3, testSeed])
     func garbageFirst(seed: UInt64) throws {
         try withNode { node in
             var generator = SeededGenerator(seed: seed)

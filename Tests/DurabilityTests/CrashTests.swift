@@ -21,7 +21,7 @@ import Testing
         try #require(isDone, "only \(ledger.acknowledgements - start) of \(count) acknowledged")
     }
 
-    @Test(arguments: [1, UInt64.random(in: 2 ... .max)])
+    @Test(arguments: [1, testSeed])
     func killedAtAnyMoment(seed: UInt64) throws {
         try withFolder { folder in
             let data = folder.path + "/data"

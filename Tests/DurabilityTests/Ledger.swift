@@ -5,7 +5,9 @@
 // answer; anything else is a loss, a resurrection or a torn write.
 import Base
 import Foundation
+import ProcessSupport
 import Synchronization
+import Testing
 
 final class Ledger: Sendable {
     /// nil is an absent key.
@@ -69,7 +71,9 @@ final class Ledger: Sendable {
             guard answer.status == 200 || answer.status == 404 else {
                 return "\(key): \(answer.status) \(answer.text)"
             }
-            return judge(key, found: answer.status == 200 ? answer.body : nil)
+            let wrong = judge(key, found: answer.status == 200 ? answer.body : nil)
+            if let wrong { Issue.record(violation(wrong)) }
+            return wrong
         }
     }
 

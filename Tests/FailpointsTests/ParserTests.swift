@@ -2,6 +2,7 @@
 // made reads back as itself.
 import Base
 import Failpoints
+import ProcessSupport
 import RegexBuilder
 import Testing
 
@@ -109,7 +110,7 @@ import Testing
         #expect(throws: FailpointMistake.self) { try actions("off " + padding) }
     }
 
-    @Test(arguments: [UInt64(1), .random(in: 2 ... .max)])
+    @Test(arguments: [1, testSeed])
     func whatIsWrittenReadsBack(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         for _ in 0..<3000 {
@@ -178,7 +179,7 @@ import Testing
     }
 
     /// Any bytes give a program or a mistake that lies within them.
-    @Test(arguments: [UInt64(1), .random(in: 2 ... .max)])
+    @Test(arguments: [1, testSeed])
     func anythingIsReadOrRefused(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         let pieces = [

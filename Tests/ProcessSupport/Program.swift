@@ -83,6 +83,8 @@ package final class RunningProgram {
     private let began = ContinuousClock.now
     /// As waitpid gives it, once the program has ended.
     private var ended: Int32?
+    /// The name of a node, until its end is in the `StageRecord`.
+    private var unrecorded: String?
 
     fileprivate init(_ program: Program) throws {
         folder = try makeFolder()
@@ -91,6 +93,10 @@ package final class RunningProgram {
                 .write(to: folder.appending(path: name))
         }
         pid = try spawn(program, streams: folder)
+        if program.arguments.contains("serve") {
+            let data = program.arguments.drop { $0 != "--data-dir" }.dropFirst().first
+            unrecorded = data ?? "process \(pid)"
+        }
     }
 
     package var isRunning: Bool {
@@ -98,7 +104,13 @@ package final class RunningProgram {
         var status: Int32 = 0
         guard waitpid(pid, &status, WNOHANG) == pid else { return true }
         ended = status
+        recordEnd(status: status & 0x7F == 0 ? status >> 8 & 0xFF : -(status & 0x7F))
         return false
+    }
+
+    private func recordEnd(status: Int32?) {
+        guard let name = unrecorded.take() else { return }
+        StageRecord.noteEnd(ofNode: name, status: status, log: messages)
     }
 
     package var output: Data {
@@ -111,7 +123,11 @@ package final class RunningProgram {
             as: UTF8.self)
     }
 
-    package func send(_ signal: Int32) { if isRunning { Foundation.kill(pid, signal) } }
+    package func send(_ signal: Int32) {
+        guard isRunning else { return }
+        Foundation.kill(pid, signal)
+        if signal == SIGKILL { recordEnd(status: nil) }
+    }
 
     /// For the end of a test, whatever happened.
     package func kill() {

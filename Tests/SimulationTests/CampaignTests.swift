@@ -52,5 +52,8 @@ import Testing
         program.executable = Program.builtFolder.appending(path: "martlet-sim")
         let report = try Tool.succeed(program, within: .seconds(120))
         #expect(report.hasSuffix("\n3 worlds of 3 kinds, 0 bad\n"), "\(report)")
+        program.arguments = ["campaign", "--at-most", "2", "--only", "scenario"]
+        let fixed = try Tool.succeed(program, within: .seconds(120))
+        #expect(fixed.hasSuffix("\n6 worlds of 3 kinds, 0 bad\n"), "\(fixed)")
     }
 }

@@ -2,7 +2,7 @@
 package struct WorldKind: Sendable {
     /// The arguments of `martlet-sim`, which end with the option that takes the seed.
     package let arguments: String
-    /// CI runs the seeds from 1 to this one. All kinds together take five minutes on two cores.
+    /// `make test-all` runs the seeds from 1 to this one, and the gate the first of them.
     package let fixedSeeds: UInt64
 
     package init(_ arguments: String, fixedSeeds: UInt64) {

@@ -25,7 +25,7 @@ import Testing
 
     /// Only root may mount the small disk of node 2. Other users run this test without a full disk.
     @Test func twoHundredRegionsSurviveFaults() async throws {
-        let seed = UInt64.random(in: 0..<UInt64.max)
+        let seed = testSeed
         let folder = try makeFolder()
         defer { try? FileManager.default.removeItem(at: folder) }
         let disk =

@@ -10,7 +10,7 @@ import Testing
 
 @Suite(.serialized) struct HistoryTests {
     @Test func whatClientsAreToldIsLinearizable() async throws {
-        let seed = UInt64.random(in: 0..<UInt64.max)
+        let seed = testSeed
         try await withThreeNodes { nodes in
             let recorded = try RecordedClients(of: ThreeNodes.all.map { nodes.url($0) })
             try await recorded.beside(6, seed: seed) {

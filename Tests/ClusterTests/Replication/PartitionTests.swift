@@ -68,7 +68,7 @@ struct PartitionTests {
     }
 
     @Test func whatClientsAreToldIsLinearizable() async throws {
-        let seed = UInt64.random(in: 0..<UInt64.max)
+        let seed = testSeed
         try await withNetwork { nodes, network in
             let urls = ThreeNodes.all.map { nodes.url($0) }
             let recorded = try RecordedClients(of: urls)
@@ -87,7 +87,7 @@ struct PartitionTests {
 
     @Test(.enabled(if: NodeNetwork.losesPackets, "packets are lost by nftables"))
     func whatClientsAreToldIsLinearizableWherePacketsAreLost() async throws {
-        let seed = UInt64.random(in: 0..<UInt64.max)
+        let seed = testSeed
         try await withNetwork { nodes, network in
             try network.lose(percent: 10)
             let recorded = try RecordedClients(of: ThreeNodes.all.map { nodes.url($0) })

@@ -58,7 +58,7 @@ final class RecordedClients: Sendable {
         let (violations, undecided) = HistoryCheckers(calls: calls).violations()
         // The other checkers need the order of effects, which only the simulator knows.
         let bad = violations.filter { $0.checker == .linearizability || $0.checker == .atomicity }
-        #expect(bad.isEmpty, "clients' seed \(seed)\n\(bad)")
+        #expect(bad.isEmpty, violation("clients' seed \(seed)\n\(bad)"))
         #expect(undecided == 0, "too much was going on for the search")
         let reads = calls.count { if case .read = $0.answer { true } else { false } }
         #expect(reads >= least, "\(calls.count) calls")

@@ -43,9 +43,9 @@ final class SpreadWriters: Sendable {
         for node in nodes.programs.keys {
             let keys = try await nodes.rawKeys("k", "&replica=any", at: node)
             let lost = acknowledged.subtracting(keys)
-            #expect(lost.isEmpty, "on node \(node)")
+            #expect(lost.isEmpty, violation("on node \(node)"))
             let isAscending = zip(keys, keys.dropFirst()).allSatisfy { $0 < $1 }
-            #expect(isAscending, "on node \(node)")
+            #expect(isAscending, violation("on node \(node)"))
         }
     }
 

@@ -3,6 +3,7 @@
 //
 // Each fault happens once. With HISTORY_MINUTES=10 they repeat for that long, hit followers too and
 // last for up to several seconds. Partitions need root, and are left out otherwise.
+import Base
 import Foundation
 import Glibc
 import HTTP
@@ -35,7 +36,7 @@ import Testing
             let file = try makeFolder().appending(path: "history.txt")
             let lines = history.transactions.map { "\($0)" } + history.lists.map { "\($0)" }
             try Data(lines.joined(separator: "\n").utf8).write(to: file)
-            Issue.record("\(anomaly); the history is in \(file.path)")
+            Issue.record(violation("\(anomaly); the history is in \(file.path)"))
         }
         #expect(!history.lists.isEmpty)
         print(
@@ -71,6 +72,7 @@ private struct FaultSchedule {
     let network: NodeNetwork?
     let record: ListRecord
     var count = 0
+    var chance = SeededGenerator(seed: testSeed)
 
     mutating func run() async throws {
         let minutes = try #require(
@@ -78,9 +80,10 @@ private struct FaultSchedule {
         let end = ContinuousClock.now + .seconds(60 * minutes)
         try await awaitCommits("before the faults")
         for fault in Fault.allCases { try await inject(fault, hitsLeader: true, atLeast: .zero) }
-        while ContinuousClock.now < end, let fault = Fault.allCases.randomElement() {
-            let duration = Duration.milliseconds(Int.random(in: 0...Self.faultMillisecondsMax))
-            try await inject(fault, hitsLeader: .random(), atLeast: duration)
+        while ContinuousClock.now < end, let fault = Fault.allCases.randomElement(using: &chance) {
+            let milliseconds = Int.random(in: 0...Self.faultMillisecondsMax, using: &chance)
+            let hitsLeader = Bool.random(using: &chance)
+            try await inject(fault, hitsLeader: hitsLeader, atLeast: .milliseconds(milliseconds))
         }
     }
 
@@ -88,7 +91,8 @@ private struct FaultSchedule {
         _ fault: Fault, hitsLeader: Bool, atLeast duration: Duration
     ) async throws {
         let leader = try await nodes.leader()
-        let candidates = (hitsLeader ? [leader] : []) + all.filter { $0 != leader }.shuffled()
+        let followers = all.filter { $0 != leader }.shuffled(using: &chance)
+        let candidates = (hitsLeader ? [leader] : []) + followers
         let victims = fault == .killAll ? Array(all) : Array(candidates.prefix(all.count / 2))
         for victim in victims {
             switch fault {

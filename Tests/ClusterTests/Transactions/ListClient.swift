@@ -59,7 +59,7 @@ struct ListClient {
         connections = try urls.map {
             HTTPClient.patient(try Origin.parse($0).origin, options: options)
         }
-        generator = SeededGenerator(seed: .random(in: 0 ... .max))
+        generator = SeededGenerator(seed: testSeed &+ UInt64(number))
         node = number % urls.count
         self.number = number
         self.record = record

@@ -6,7 +6,7 @@ import random
 import threading
 
 from backups import put
-from harness import until
+from harness import until, verdict
 
 ACCOUNTS = [f"{side}/{number:02}" for side in ("a", "z") for number in range(10)]
 BALANCE = 100
@@ -56,6 +56,7 @@ class Bank:
         return set(self.receipts)
 
 
+@verdict()
 def require_balanced(values):
     """Each balance is the sum of the receipts."""
     balances = dict.fromkeys(ACCOUNTS, BALANCE)

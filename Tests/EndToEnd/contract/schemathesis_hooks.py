@@ -308,17 +308,24 @@ def before_call(context, case, kwargs):
             case.body = case.body | {"address": "http://127.0.0.1:9"}
 
 
-joined = []  # None of these stores ever starts.
+joined = set()  # None of these stores ever starts.
 
 
 @schemathesis.hook
 def after_call(context, case, response):
     if case.operation.label == "POST /v1/stores" and response.status_code == 200:
-        joined.append(case.body)
+        joined.update({store["store_id"] for store in response.json()["stores"]} - {"1"})
     if case.path == "/v1/txns" and response.status_code == 201:
         # Later requests would wait for its locks.
         url = f"{response.request.url.partition('?')[0]}/{response.json()['txn_id']}/rollback"
         urllib.request.urlopen(urllib.request.Request(url, method="POST")).close()
+
+
+def asked_store(case) -> str:
+    """The id of a running request begins with that of its store."""
+    if case.path == "/v1/requests/{id}":
+        return str(case.path_parameters["id"]).partition("-")[0].lstrip("0")
+    return str((case.query or {}).get("store"))
 
 
 def without_nulls(data):
@@ -373,6 +380,9 @@ def filter_failure(context, failure, case, response):
     if name == "ServerError" and "safe_to_stop" in (case.query or {}):
         # A single node cannot be spared.
         return response.json()["code"] != "store_needed"
+    if name == "ServerError" and asked_store(case) in joined:
+        # The request is for one store, which has joined and never starts.
+        return (response.status_code, response.json()["code"]) != (503, "not_ready")
     if name == "JsonSchemaError" and case.path == "/openapi.yaml":
         # It is described as the bytes it is, which clients get; schemathesis reads the YAML.
         return not isinstance(failure.instance, dict)

@@ -1,21 +1,48 @@
 """Schemathesis makes valid and invalid requests from openapi.yaml, and judges the responses.
 
-schemathesis.toml seeds and bounds the run. schemathesis_hooks.py says what is excused, and why.
+schemathesis_hooks.py says what is excused, and why.
 """
 
-from harness import WAIT_SECONDS
+import pytest
+from harness import SEED, WAIT_SECONDS
 from tools import DESCRIPTION, HERE, installed, succeed
 
 # A random failpoint would break the node, and a random token or quota would lock the test out.
 # Watches never end, and /v1/changes has the same parameters. A profile takes up to a minute.
 EXCLUDED = "^/v1/(debug/(failpoints|profile)|tokens/|quotas/|watch$)"
+# Responses have ids and times, which must not choose the later requests of a fixed run.
+FIXED = """
+phases.examples.extra-data-sources.responses = false
+phases.coverage.extra-data-sources.responses = false
+phases.fuzzing.extra-data-sources.responses = false
+phases.fuzzing.error-feedback.enabled = false
+phases.stateful.enabled = false
+generation.max-examples = 5
+suppress-health-check = ["too_slow"]
+"""
 
 
-def test_all_checks_pass(recorded):
-    with recorded() as url:
-        command = [installed("schemathesis"), "--config-file", HERE / "schemathesis.toml", "run"]
-        command += [DESCRIPTION, "--url", url, "--checks", "all", "--no-color"]
+@pytest.fixture
+def check(recorded, tmp_path):
+    def run(settings, *options):
+        config = tmp_path / "schemathesis.toml"
+        config.write_text(f"{settings}\n{(HERE / config.name).read_text()}")
+        command = [installed("schemathesis"), "--config-file", config, "run", DESCRIPTION]
+        command += ["--checks", "all", "--no-color", "--seed", str(SEED), *options]
         command += ["--generation-database", "none", "--exclude-path-regex", EXCLUDED]
         # A node gives up a request after 30 seconds, so only one that hangs reaches this limit.
         command += ["--request-timeout", str(WAIT_SECONDS)]
-        succeed(*command, PYTHONDONTWRITEBYTECODE="1")
+        with recorded() as url:
+            succeed(*command, "--url", url, PYTHONDONTWRITEBYTECODE="1", PYTHONHASHSEED="0")
+
+    return run
+
+
+def test_fixed_examples_pass(check):
+    """Neither its requests nor its checks depend on the speed of the machine."""
+    check(FIXED, "--max-response-time", str(WAIT_SECONDS))
+
+
+@pytest.mark.long
+def test_all_checks_pass(check):
+    check("max-time = 240")

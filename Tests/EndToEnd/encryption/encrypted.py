@@ -5,7 +5,7 @@ import hashlib
 import json
 import subprocess
 
-from harness import PROGRAM, WAIT_SECONDS, clean_environment
+from harness import PROGRAM, WAIT_SECONDS, clean_environment, verdict
 
 FLAG = "--encryption-key-file"
 # The key of the frozen store, and another one.
@@ -75,6 +75,7 @@ def write_entries(node):
         node.succeed("PUT", path, value.encode())
 
 
+@verdict()
 def check_entries(node):
     assert {path: node.send("GET", path).text for path in ENTRIES} == ENTRIES
 

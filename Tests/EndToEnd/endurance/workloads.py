@@ -8,7 +8,7 @@ import itertools
 import uuid
 from typing import NamedTuple
 
-from harness import require, target
+from harness import guarantee, target
 
 ACCOUNTS = [f"account/{number:03}" for number in range(100)]
 BALANCE = 1000
@@ -47,7 +47,7 @@ def teller(_, random):
         if number % 20 == 0:
             page = (yield Request("GET", "/v1/scan?prefix=account/")).json()
             balances = [int(entry["value"]) for entry in page["entries"]]
-            require(
+            guarantee(
                 sum(balances) == BALANCE * len(ACCOUNTS) and min(balances) >= 0,
                 f"the accounts have {balances} at version {page['version']}",
             )
@@ -72,13 +72,13 @@ def queue(index, _):
             continue
         page = (yield Request("GET", target("/v1/scan", prefix=prefix, limit=1))).json()
         front = page["entries"][0]
-        require(int(front["value"]) == number - QUEUE_LENGTH, f"job {number} finds {front}")
+        guarantee(int(front["value"]) == number - QUEUE_LENGTH, f"job {number} finds {front}")
         body = {
             "compare": [{"key": front["key"], "version": front["version"]}],
             "then": [{"op": "delete", "key": front["key"]}],
         }
         taken = yield Request("POST", "/v1/txn", body, new_key())
-        require(taken.json()["succeeded"], f"{front} was taken twice: {taken}")
+        guarantee(taken.json()["succeeded"], f"{front} was taken twice: {taken}")
 
 
 def expiring(route):
@@ -93,7 +93,7 @@ def expiring(route):
             if number % 4 == 0:
                 # After a long pause of the machine the value may have expired.
                 found = yield Request("GET", path, refusals=("key_not_found",))
-                require(found.code or found.body == value, f"{path} has another value")
+                guarantee(found.code or found.body == value, f"{path} has another value")
 
     return workload
 
@@ -111,10 +111,10 @@ class HotKey:
             self.counts[index] = number + 1
             if number % 10 == 0:
                 second = yield request
-                require(second.body == first.body, f"{first} was replayed as {second}")
+                guarantee(second.body == first.body, f"{first} was replayed as {second}")
 
     def check(self, node):
         """Call it when no request is in progress."""
         value = int(node.get("/v1/entry?key=hot")["value"])
         count = sum(self.counts.values())
-        require(value == count, f"the hot key is {value} after {count} increments")
+        guarantee(value == count, f"the hot key is {value} after {count} increments")

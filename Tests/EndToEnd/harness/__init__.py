@@ -17,19 +17,22 @@ from .settings import (
     MIB,
     PROGRAM,
     ROOT,
+    SEED,
     WAIT_SECONDS,
     Failure,
     clean_environment,
     environment,
+    guarantee,
     patience,
     require,
     require_program,
+    verdict,
 )
 from .waiting import until
 
 __all__ = [
-    "MIB", "PROGRAM", "ROOT", "SMALL", "WAIT_SECONDS", "Client", "Cluster", "Failure", "Node",
-    "Programs", "Response", "clean_environment", "encode", "environment", "free_port", "is_system",
-    "patience", "refusing_address", "require", "require_program", "send", "target", "until",
-    "voters",
+    "MIB", "PROGRAM", "ROOT", "SEED", "SMALL", "WAIT_SECONDS", "Client", "Cluster", "Failure",
+    "Node", "Programs", "Response", "clean_environment", "encode", "environment", "free_port",
+    "guarantee", "is_system", "patience", "refusing_address", "require", "require_program", "send",
+    "target", "until", "verdict", "voters",
 ]  # fmt: skip

@@ -17,10 +17,15 @@ from .waiting import until
 
 # The options of a node that shares its machine with many others. Later options override them.
 SMALL = ("--cores", "1", "--cache-size", "64MiB")
+# Enough of a log for the report of a crash.
+TAIL_BYTES = 16 << 10
 
 
 class Node:
     """Keeps its address, its `data` and its `log` through restarts. `with` starts and closes it."""
+
+    # The nodes that the report of a failed test shows.
+    launched = []
 
     def __init__(self, folder, *options, program=PROGRAM, port=None):
         self.folder = Path(folder)
@@ -34,6 +39,11 @@ class Node:
         self.options = list(options)
         self.variables = {}
         self.process = None
+        self.last_status = None
+        # When a test has killed it, other than to close it.
+        self.killed_at = None
+        # The end of its log when it was closed, because its folder may be deleted then.
+        self.last_words = ""
         # The token of the requests that tests send through this object.
         self.secret = None
         # The id of its store, once a cluster has admitted it.
@@ -64,6 +74,8 @@ class Node:
     def launch(self):
         """Starts the process, and does not wait for it."""
         require_program(self.program)
+        if self not in Node.launched:
+            Node.launched.append(self)
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
                 self.command(),
@@ -96,11 +108,13 @@ class Node:
                 status = process.wait(WAIT_SECONDS)
             finally:
                 process.kill()
+            self.last_status = None if status == -how else status
             has_crashed = status < 0 and status != -how and not is_end_known
             require(not has_crashed, f"{self} has crashed with signal {-status}; see {self.log}")
             require(how == signal.SIGKILL or status == 0, f"{self} stopped with {status}")
 
     def kill(self):
+        self.killed_at = time.time()
         self.stop(signal.SIGKILL)
 
     def close(self):
@@ -109,7 +123,8 @@ class Node:
             # The end of a node explains more than the broken connection that follows from it.
             self.require_running()
         finally:
-            self.kill()
+            self.last_words = self.log_tail()
+            self.stop(signal.SIGKILL)
             shutil.rmtree(self.data, ignore_errors=True)
 
     def freeze(self):
@@ -129,10 +144,21 @@ class Node:
             self.thaw()
             self.is_serving = True
 
+    @property
+    def status(self):
+        """The exit status; None while it runs, and after it was killed."""
+        return self.process.poll() if self.process else self.last_status
+
+    def log_tail(self):
+        if not self.log.exists():
+            return self.last_words
+        with self.log.open("rb") as log:
+            log.seek(max(0, self.log.stat().st_size - TAIL_BYTES))
+            return log.read().decode(errors="replace")
+
     def require_running(self):
         if self.process and (status := self.process.poll()) is not None:
-            tail = self.log.read_text(errors="replace")[-3000:]
-            raise Failure(f"{self} ended with status {status}:\n{tail}")
+            raise Failure(f"{self} ended with status {status}:\n{self.log_tail()[-3000:]}")
 
     # Requests
 

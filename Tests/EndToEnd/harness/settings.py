@@ -1,5 +1,6 @@
 """The program under test, the patience of all waits, and the environment of child processes."""
 
+import contextlib
 import math
 import os
 import sys
@@ -8,6 +9,8 @@ from pathlib import Path
 MIB = 1 << 20
 ROOT = Path(__file__).resolve().parents[3]
 PROGRAM = Path(os.environ.get("MARTLET_PROGRAM") or ROOT / ".build/release/martlet").absolute()
+# The same in every run, unless `make fuzz` or `make stress` sets another one.
+SEED = int(os.environ.get("MARTLET_TEST_SEED") or 20260101)
 
 
 class Failure(AssertionError):
@@ -17,6 +20,22 @@ class Failure(AssertionError):
 def require(condition, message):
     if not condition:
         raise Failure(message)
+
+
+def guarantee(condition, message):
+    """Like `require`, for the verdict of a checker. Its test gets no second attempt."""
+    require(condition, f"VIOLATION: {message}")
+
+
+@contextlib.contextmanager
+def verdict():
+    """Makes each `assert` of a block or a function a `guarantee`."""
+    try:
+        yield
+    except Failure:
+        raise
+    except AssertionError as error:
+        guarantee(False, error)
 
 
 def require_program(program=PROGRAM):

@@ -7,6 +7,7 @@ from http.server import ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
+from harness import send
 from relay import Relay
 from servers import Server, crashes
 from sessions import Session
@@ -35,6 +36,7 @@ def no_crashes():
     earlier = crashes(log)
     yield
     assert crashes(log) == earlier
+    assert send(os.environ["MARTLET_URL"], "GET", "/livez").status == 200
 
 
 @pytest.fixture

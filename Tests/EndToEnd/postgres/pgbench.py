@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 
+from harness import verdict
 from sessions import PATIENCE
 
 TABLES = {"accounts": "abalance", "tellers": "tbalance", "branches": "bbalance"}
@@ -48,6 +49,7 @@ def history(sql):
     return int(sql.value("SELECT count(*) FROM pgbench_history"))
 
 
+@verdict()
 def check_balances(sql, transactions):
     assert history(sql) == transactions
     total = sql.value("SELECT sum(delta) FROM pgbench_history")

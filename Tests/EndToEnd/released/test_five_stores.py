@@ -17,7 +17,7 @@ import tarfile
 from pathlib import Path
 
 import pytest
-from harness import Client, is_system, target, until, voters
+from harness import Client, is_system, target, until, verdict, voters
 
 STORED = Path(__file__).parent / "98d7a4e6"
 # The stores call each other at these addresses until they learn the new ones.
@@ -56,6 +56,7 @@ class Expected:
     def apply(self, space, changes):
         self.entries[space] |= {member(change, "key"): summary(change) for change in changes}
 
+    @verdict()
     def check_entries(self, node):
         for space, entries in self.entries.items():
             found, query = [], {}

@@ -12,7 +12,7 @@ import random
 import threading
 import time
 
-from harness import Failure, patience, require, target
+from harness import Failure, guarantee, patience, require, target
 
 ACCOUNTS = [f"account/{number:02}" for number in range(40)]
 BALANCE = 1000
@@ -64,7 +64,7 @@ class Ballast:
         for region, node in zip(range(self.regions), itertools.cycle(cluster.serving())):
             found = scan(node, "/v1/raw/scan", self.border(region))
             expected = {} if region in lost else self.entries(region)
-            require(found == expected, f"{self.border(region)} differs on {node.name}")
+            guarantee(found == expected, f"{self.border(region)} differs on {node.name}")
 
 
 class Bank:
@@ -98,20 +98,20 @@ class Bank:
     def audit(self, send):
         page = send("GET", "/v1/scan?prefix=account/").json()
         balances = [int(entry["value"]) for entry in page["entries"]]
-        require(len(balances) == len(ACCOUNTS), f"accounts are missing: {page}")
-        require(sum(balances) == BALANCE * len(ACCOUNTS), f"the total is wrong: {page}")
+        guarantee(len(balances) == len(ACCOUNTS), f"accounts are missing: {page}")
+        guarantee(sum(balances) == BALANCE * len(ACCOUNTS), f"the total is wrong: {page}")
 
     def check(self, node):
         # One scan reads one version, also if a transfer with an unknown outcome commits late.
         found = scan(node, "/v1/scan", "")
         receipts = {key: value for key, value in found.items() if key.startswith("receipt/")}
-        require(not (lost := self.acknowledged - set(receipts)), f"lost: {sorted(lost)}")
-        require(not (extra := self.refused & set(receipts)), f"refused but done: {sorted(extra)}")
+        guarantee(not (lost := self.acknowledged - set(receipts)), f"lost: {sorted(lost)}")
+        guarantee(not (extra := self.refused & set(receipts)), f"refused but done: {sorted(extra)}")
         balances = dict.fromkeys(ACCOUNTS, BALANCE)
         for payer, payee, amount in map(str.split, receipts.values()):
             balances[payer] -= int(amount)
             balances[payee] += int(amount)
-        require({key: int(found[key]) for key in ACCOUNTS} == balances, "receipts and balances")
+        guarantee({key: int(found[key]) for key in ACCOUNTS} == balances, "receipts and balances")
 
 
 class Counter:
@@ -151,15 +151,15 @@ class Counter:
             query = "?replica=follower" if is_follower else ""
             value = int(send("GET", f"{self.space}/kv/{self.key}{query}").body)
         with self.lock:
-            require(floor <= value <= self.begun, f"{self.key}: {value} after {floor}")
+            guarantee(floor <= value <= self.begun, f"{self.key}: {value} after {floor}")
             if is_increment:
-                require(value not in self.sums, f"{self.key}: two increments returned {value}")
+                guarantee(value not in self.sums, f"{self.key}: two increments returned {value}")
                 self.sums.add(value)
             self.highest = max(self.highest, value)
 
     def check(self, node):
         value = int(scan(node, f"{self.space}/scan", self.key)[self.key])
-        require(self.highest <= value <= self.begun, f"{self.key}: {value}, not {self.highest}")
+        guarantee(self.highest <= value <= self.begun, f"{self.key}: {value}, not {self.highest}")
 
 
 class Outage(Exception):

@@ -4,7 +4,7 @@ import random
 import threading
 from concurrent.futures import Future
 
-from harness import patience, send, target
+from harness import patience, require, send, target
 
 #: No test lets these end by accident.
 IDLE_SECONDS = 600
@@ -22,7 +22,7 @@ def lock(key, mode=True):
 
 
 def ok(response):
-    assert response.status < 300, response
+    require(response.status < 300, response)
     return response
 
 

@@ -7,7 +7,7 @@ import random
 import threading
 
 import pytest
-from harness import until, voters
+from harness import until, verdict, voters
 from open_txns import (
     BORDERS,
     IDLE_SECONDS,
@@ -184,6 +184,7 @@ class Bank:
 
         return until(attempt, f"the outcome of a {how}")
 
+    @verdict()
     def transfer(self):
         amount, keys = random.randint(1, 1000), random.sample(self.ACCOUNTS, 2)
         deltas = {keys[0]: -amount, keys[1]: amount}

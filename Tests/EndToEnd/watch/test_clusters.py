@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import martlet
 import pytest
-from harness import WAIT_SECONDS, until
+from harness import WAIT_SECONDS, until, verdict
 from martlet import Delete, Put
 
 KEYS = [f"k{number:02}" for number in range(40)]
@@ -70,6 +70,7 @@ def follow(programs, nodes, history):
         commands.append(programs.start("martlet", "kv", "watch", "--progress", *words))
         commands[-1].await_events("progress")
 
+    @verdict()
     def check():
         for command, bounds in zip(commands, ranges, strict=True):
             expected = history.of(*bounds)

@@ -3,6 +3,7 @@
 import random
 
 import pytest
+from harness import verdict
 from sessions import Session
 
 TABLE = """CREATE TABLE t (
@@ -137,6 +138,7 @@ class Statements:
         return self.random.choices([self.query, self.write, self.control], [6, 3, 1])[0]()
 
 
+@verdict()
 def compare(sql, schema, seed, count, after_filling=lambda: None):
     def both(statement):
         outcomes = [session.outcome(statement) for session in (sql, local)]
