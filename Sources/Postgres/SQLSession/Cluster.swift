@@ -62,6 +62,7 @@ package final class Cluster {
     /// The newest version of a write that this session has read.
     var seenVersion: UInt64 = 0
     var descriptions = KnownDescriptions()
+    var sharers = AnnouncedSharers()
     /// Estimated rows by the prefixes of their tables, each with the time at which it expires.
     var sizes: [Key: (rows: Int64, expiry: Int)] = [:]
     /// The migration of the session, while it has something to renew.

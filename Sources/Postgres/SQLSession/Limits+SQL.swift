@@ -9,7 +9,7 @@ extension Limits {
     /// Keys in one step of an open transaction. The longest ones still fit into a request.
     static let sqlKeysPerStep = 1_000
     /// Locks up to which `FOR UPDATE` and `FOR SHARE` take more. The rest of the cluster's 10,000
-    /// is for the waits of the commit.
+    /// is for slots and for the waits of the commit.
     static let sqlLocksForClauses = 9_900
     /// The same for written rows, which leaves some to these clauses.
     static let sqlLocksForWrites = 9_000
@@ -38,7 +38,9 @@ extension Limits {
     static let sqlLostMirrorMilliseconds = 2_000
     /// How often a waiting session asks whether its node still answers. That also renews leases.
     static let sqlLockProbeMilliseconds = sqlLeaseRenewalMilliseconds
-    /// Bytes of a key that a spare lock repeats, which leaves room for a hash.
+    /// Slots of a shared lock of an earlier extension. This number is frozen.
+    static let sqlSharerSlots = 16
+    /// Bytes of a key that a slot or a spare lock repeats, which leaves room for a hash. Frozen.
     static let sqlLockStemBytes = 1_024
     /// How long the cluster keeps locks: the life of an open transaction.
     static let sqlLockSeconds = 600

@@ -145,7 +145,7 @@ extension ClusterTransaction {
         guard !writes.isEmpty else { return true }
         var (rest, waits) = (writes[...], Waits(cluster: cluster, mirrors: mirrors))
         // Writes take every lock that is left, so some are set aside until the end.
-        let spare = writes.prefix(Limits.sqlSpareLocks).map(\.key.companion)
+        let spare = writes.prefix(Limits.sqlSpareLocks).map { $0.key.companion("w") }
         guard try send({ $0.locks(spare, as: .exclusive) }) else { return false }
         while !rest.isEmpty, id != nil {
             var (part, bytes) = (CommitBody(), 0)
@@ -236,9 +236,9 @@ extension ClusterTransaction {
 
 extension Key {
     /// A key next to this one, and so in its region. No key of a table contains `#`.
-    fileprivate var companion: Key {
+    func companion(_ name: String) -> Key {
         var stem = Bytes(bytes.prefix(Limits.sqlLockStemBytes))
         if stem.count < bytes.count { stem += Fingerprint(of: bytes).low.hex.utf8 }
-        return Key(stem + "#w".utf8)
+        return Key(stem + "#\(name)".utf8)
     }
 }

@@ -47,11 +47,15 @@ final class ClusterTransaction {
         while isAvailable {
             let hasModes = cluster.mayHaveLockModes
             guard hasModes || !isExact else { return nil }
-            let known = hasModes ? table.flatMap(cluster.descriptions.comparison) : nil
-            let reads = known == nil ? table.map { [HTTPCall.entry($0.descriptionKey)] } ?? [] : []
+            let known = hasModes ? comparisons(of: table, for: strength) : nil
+            var reads: [HTTPCall] = []
+            if let table, known == nil {
+                reads = [.entry(table.descriptionKey)]
+                if strength >= .update { reads.append(.entry(table.sharingKey)) }
+            }
             func members(_ json: inout JSONWriter) {
                 json.locks(keys, as: hasModes ? strength : .exclusive)
-                if let known { json.objects("compare", [known]) { $0.write(to: &$1) } }
+                if let known { json.objects("compare", known) { $0.write(to: &$1) } }
             }
             let (start, isFirst) = (held.lastNumber, id == nil)
             if !isFirst { held.note(keys, as: strength) }
@@ -64,6 +68,7 @@ final class ClusterTransaction {
                 if isFirst { held.note(keys, as: strength) }
                 let grants = try accept(replies[0], for: keys, after: start)
                 if let table, !reads.isEmpty { _ = try cluster.version(of: table, in: replies[1]) }
+                if let table, reads.count > 1 { try cluster.sharers.note(replies[2], of: table) }
                 return grants
             }
             held.revert(after: start)
@@ -78,13 +83,21 @@ final class ClusterTransaction {
                 return try tryToLock(high, as: strength, of: table, isExact: isExact).map {
                     first + $0
                 }
-            } else if replies[0].status == 412, let known {
-                cluster.descriptions.forget(known.key)
+            } else if replies[0].status == 412, known != nil, let table {
+                cluster.descriptions.forget(table.descriptionKey)
             } else if !hasModes || !cluster.refusesLockModes(by: replies[0]) {
                 try noteLackOfTransactions(by: replies[0])
             }
         }
         return nil
+    }
+
+    /// What a request for locks compares, so that no reads have to follow it; nil if they do.
+    private func comparisons(of table: Table?, for strength: LockStrength) -> [Comparison]? {
+        guard let table, let known = cluster.descriptions.comparison(for: table) else { return nil }
+        guard strength >= .update else { return [known] }
+        guard !cluster.sharers.mayHave(table.rowPrefix) else { return nil }
+        return [known, Comparison(key: table.sharingKey, expectation: .absent)]
     }
 
     private func accept(_ reply: Reply, for keys: [Key], after start: Int) throws(SQLError)
@@ -106,36 +119,37 @@ final class ClusterTransaction {
     }
 
     /// Waits in the queue of a key with one request. That may fail, so the caller tries again.
+    /// - Parameter slot: the lock that it waits for in place of that key.
     /// - Returns: false if the transaction has no room for the lock.
     @discardableResult
-    func queue(_ wait: LockWait) throws(SQLError) -> Bool {
-        try queue(wait, comparing: nil).reply?.exceedsLimit != true
+    func queue(_ wait: LockWait, behind slot: LockName? = nil) throws(SQLError) -> Bool {
+        try queue(wait, for: slot ?? wait.name, comparing: nil).reply?.exceedsLimit != true
     }
 
     /// The same for a row. After a short wait it returns the grant, which spares the next waiters
     /// a request. During a long one the session may sleep in PostgreSQL, and its reply grows old.
     func queue(_ wait: LockWait, forRowOf table: Table?) throws(SQLError) -> [Grant]? {
-        let known = cluster.mayHaveLockModes ? table.flatMap(cluster.descriptions.comparison) : nil
+        let known = cluster.mayHaveLockModes ? comparisons(of: table, for: wait.name.strength) : nil
         let start = held.lastNumber
-        let (reply, isFresh) = try queue(wait, comparing: known)
+        let (reply, isFresh) = try queue(wait, for: wait.name, comparing: known)
         guard let reply, reply.status < 300, isFresh, known != nil else { return nil }
         return try accept(reply, for: [wait.name.key], after: start)
     }
 
-    private func queue(_ wait: LockWait, comparing known: Comparison?) throws(SQLError) -> (
-        reply: Reply?, isFresh: Bool
-    ) {
+    private func queue(
+        _ wait: LockWait, for name: LockName, comparing known: [Comparison]?
+    ) throws(SQLError) -> (reply: Reply?, isFresh: Bool) {
         guard let id else { return (nil, false) }
         guard !isBesideLocks else {
-            obstacle = wait.name
-            throw .conflict(on: wait.name.key)
+            obstacle = name
+            throw .conflict(on: name.key)
         }
         _ = try wait.remainingMilliseconds()
         let (start, hasModes) = (held.lastNumber, cluster.mayHaveLockModes)
-        held.note([wait.name.key], as: wait.name.strength)
+        held.note([name.key], as: name.strength)
         let call = step(seconds: Limits.sqlLockWaitSeconds, isRecent: hasModes) {
-            $0.locks([wait.name.key], as: hasModes ? wait.name.strength : .exclusive)
-            if let known { $0.objects("compare", [known]) { $0.write(to: &$1) } }
+            $0.locks([name.key], as: hasModes ? name.strength : .exclusive)
+            if let known { $0.objects("compare", known) { $0.write(to: &$1) } }
         }
         var isFresh = true
         let probe = HTTPCall.get("/v1/txns/\(id)").forCoordinator

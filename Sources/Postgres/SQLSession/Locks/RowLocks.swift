@@ -111,6 +111,17 @@ package final class RowLocks {
                 awaited = try remote.queue(wait, forRowOf: table)
                 continue
             }
+            if row != nil, remote.mayMeetSharers(of: name) {
+                if let slot = try remote.busySlot(against: name) {
+                    // It waits without the row, which the sharer may still want to update.
+                    try release(since: start)
+                    guard waits else { return .busy }
+                    try remote.queue(wait, behind: slot)
+                    try release(since: start)
+                    continue
+                }
+                guard remote.holds(key) else { continue }
+            }
             if mode.isExplicit, try !remote.hasSurvived() { continue }
             if try mirror(within: 0) || !waits { return .read(row) }
             // As with a local row, it passes a session that only waits. PostgreSQL lets a holder of
@@ -147,9 +158,10 @@ package final class RowLocks {
         else { return nil }
         var rows: [StoredRow?] = []
         for (key, grant) in zip(keys, grants) {
+            let name = LockName(key: key, strength: mode.strength)
             guard case .locked(let row) = grant, try isWanted(rows.count, row),
-                try mirrors.take(
-                    LockName(key: key, strength: mode.strength), isExplicit: false, milliseconds: 0)
+                row == nil || !remote.mayMeetSharers(of: name),
+                try mirrors.take(name, isExplicit: false, milliseconds: 0)
             else { break }
             rows.append(row)
         }
