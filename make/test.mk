@@ -127,6 +127,9 @@ test-contract test-endurance test-watch test-access test-backup test-released te
     test-transactions test-encryption test-runner: test-%: setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,$*,not long and not tools)
 
+# It runs a Swift test too.
+test-runner: build-tests
+
 # With this variable, the stores of all tests are encrypted. `make test-encrypted` runs more so.
 ENCRYPTED := MARTLET_TEST_KEY_FILE='$(CURDIR)/.build/test.key'
 

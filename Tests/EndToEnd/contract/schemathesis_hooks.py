@@ -12,6 +12,7 @@ import schemathesis
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
+import absent_stores  # noqa: E402
 from json_rules import judge_member, judge_patch, judge_prefix  # noqa: E402
 from operation_fields import (  # noqa: E402
     ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, KV, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY,
@@ -308,24 +309,13 @@ def before_call(context, case, kwargs):
             case.body = case.body | {"address": "http://127.0.0.1:9"}
 
 
-joined = set()  # None of these stores ever starts.
-
-
 @schemathesis.hook
 def after_call(context, case, response):
-    if case.operation.label == "POST /v1/stores" and response.status_code == 200:
-        joined.update({store["store_id"] for store in response.json()["stores"]} - {"1"})
+    absent_stores.note(case, response)
     if case.path == "/v1/txns" and response.status_code == 201:
         # Later requests would wait for its locks.
         url = f"{response.request.url.partition('?')[0]}/{response.json()['txn_id']}/rollback"
         urllib.request.urlopen(urllib.request.Request(url, method="POST")).close()
-
-
-def asked_store(case) -> str:
-    """The id of a running request begins with that of its store."""
-    if case.path == "/v1/requests/{id}":
-        return str(case.path_parameters["id"]).partition("-")[0].lstrip("0")
-    return str((case.query or {}).get("store"))
 
 
 def without_nulls(data):
@@ -370,19 +360,18 @@ def filter_failure(context, failure, case, response):
         return broken_rule(case) is None
     if name == "ServerError" and response.status_code == 504 and re.search("merge|move", case.path):
         # It has waited for a move to a store that never starts, which is given up after 30 seconds.
-        return not (joined and response.json()["code"] == "outcome_unknown")
+        return not (absent_stores.joined and response.json()["code"] == "outcome_unknown")
     if name == "ResponseTimeExceeded" and re.search("merge|move", case.path):
         # The same wait.
-        return not joined
+        return not absent_stores.joined
     if name == "ServerError" and response.status_code == 504:
         # The request has asked for it, with a time that is too short.
         return not re.fullmatch(r"\d{1,3}", str((case.query or {}).get("timeout_ms")))
     if name == "ServerError" and "safe_to_stop" in (case.query or {}):
         # A single node cannot be spared.
         return response.json()["code"] != "store_needed"
-    if name == "ServerError" and asked_store(case) in joined:
-        # The request is for one store, which has joined and never starts.
-        return (response.status_code, response.json()["code"]) != (503, "not_ready")
+    if name == "ServerError" and absent_stores.explain(case, response):
+        return False
     if name == "JsonSchemaError" and case.path == "/openapi.yaml":
         # It is described as the bytes it is, which clients get; schemathesis reads the YAML.
         return not isinstance(failure.instance, dict)

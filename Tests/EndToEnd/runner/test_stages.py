@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from harness import ROOT, WAIT_SECONDS, patience
+from harness import PROGRAM, ROOT, WAIT_SECONDS, patience
 
 MAKEFILE = f"""
 Makefile: ;
@@ -24,9 +24,9 @@ def run(tmp_path):
     (tmp_path / "Makefile").write_text(MAKEFILE)
     variables = {name: value for name, value in os.environ.items() if name not in OWN_VARIABLES}
 
-    def run(*arguments, status):
+    def run(*arguments, status, make="make"):
         done = subprocess.run(
-            [sys.executable, "-B", "-m", "make.stages", "make", *arguments],
+            [sys.executable, "-B", "-m", "make.stages", make, *arguments],
             cwd=tmp_path,
             env=variables | {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
             capture_output=True,
@@ -102,3 +102,26 @@ def test_stress_counts_the_failures_with_new_seeds(run, attempts):
     assert "== 1 of 2 runs failed: runner/samples.py::test_checker" in output
     assert len(set(attempts("checker"))) == 2 and output.count("no such test") == 1
     assert "No test has this word" in run("unknown", "--stress", "2", status=1)
+
+
+@pytest.mark.parametrize(
+    "start, fault, status, expected",
+    [
+        (1, "echo no port >&2; exit 69", 0, ["unsteady: DurabilityTests.Crash", "has status 69"]),
+        (1, "kill -SEGV $$", 1, ["a node has crashed", "has status -11"]),
+        (2, 'rm -r "$3"', 1, ["a guarantee is violated", "absent instead of"]),
+    ],
+)
+def test_the_same_rules_hold_in_swift(run, tmp_path, start, fault, status, expected):
+    """A real test gets a program that goes wrong at one of its starts."""
+    program = tmp_path / "martlet"
+    program.write_text(f"""#!/bin/sh
+echo >>"$0.starts"
+if [ "$(wc -l <"$0.starts")" = {start} ]; then {fault}; fi
+exec '{PROGRAM}' "$@"
+""")
+    program.chmod(0o755)
+    make = f"make -C '{ROOT}' -o build-tests CASE=stoppedUnderLoad MARTLET_PROGRAM='{program}'"
+    output = run("test-durability", make=make, status=status)
+    assert all(text in output for text in expected), output
+    assert ("once more" in output) == (status == 0)
