@@ -1,0 +1,122 @@
+"""Loopback servers that play a node or a proxy, and fail as a script says.
+
+A script is a list of steps. Each request takes the next step, and the last step is repeated.
+"""
+
+import contextlib
+import http.server
+import json
+import threading
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+from harness import refusing_address
+
+#: A slow response has so many pieces, and takes this share of the client's timeout. That is more
+#: than the third which one of several addresses gets, while each pause is far less.
+SLOW_PIECES, SLOW_SHARE = 20, 0.5
+#: The responses to a GET of the key `n`, and to its increment. Both have the value 7.
+ENTRY = {"key": "n", "value": "7", "version": "1"}
+SUM = {"succeeded": True, "results": [{"ok": True, "value": "7"}], "version": "1"}
+
+
+@dataclass(frozen=True)
+class Reply:
+    status: int
+    media_type: str
+    body: bytes
+
+
+#: `answer` succeeds, and `slow` does so in pieces. `drop` closes the connection after the request,
+#: and `cut` in the middle of the response. `hang` and `stall` keep it open at these points.
+Step = Reply | Literal["answer", "slow", "drop", "cut", "hang", "stall"]
+#: `stopped` refuses connections. `cleartext` has an address with https, but no TLS.
+Script = Sequence[Step] | Literal["stopped", "cleartext"]
+
+
+def refusal(status: int, code: str, retry: str = "no", **fields: object) -> Reply:
+    problem = {"status": status, "code": code, "detail": "Scripted.", "retry": retry, **fields}
+    return Reply(status, "application/problem+json", json.dumps(problem).encode())
+
+
+def proxy_page(status: int) -> Reply:
+    return Reply(status, "text/html", b"<html>This is the proxy.</html>")
+
+
+@dataclass(frozen=True)
+class Received:
+    body: bytes
+    idempotency_key: str | None
+
+
+class ScriptedNode(http.server.ThreadingHTTPServer):
+    def __init__(self, steps: Sequence[Step], timeout: float, received: list[Received]) -> None:
+        super().__init__(("127.0.0.1", 0), Player)
+        self.steps, self.received = list(steps), received
+        self.pause = timeout * SLOW_SHARE / SLOW_PIECES
+        self.has_ended = threading.Event()
+
+    def next_step(self) -> Step:
+        return self.steps.pop(0) if len(self.steps) > 1 else self.steps[0]
+
+
+class Player(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    server: ScriptedNode
+
+    def handle(self) -> None:
+        # A client closes the connection of an attempt that it has given up.
+        with contextlib.suppress(ConnectionError):
+            if self.rfile.peek(1).startswith(b"\x16"):
+                self.wfile.write(b"HTTP/1.1 400 This port has no TLS\r\n\r\n")
+            else:
+                super().handle()
+
+    def play(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.server.received.append(Received(body, self.headers["Idempotency-Key"]))
+        step = self.server.next_step()
+        if step not in ("drop", "hang"):
+            self.respond(step)
+        if step in ("hang", "stall"):
+            self.server.has_ended.wait()
+        self.close_connection = step in ("drop", "cut", "hang", "stall")
+
+    def respond(self, step: Step) -> None:
+        success = json.dumps(ENTRY if self.command == "GET" else SUM).encode()
+        reply = step if isinstance(step, Reply) else Reply(200, "application/json", success)
+        body = reply.body
+        self.send_response(reply.status)
+        self.send_header("Content-Type", reply.media_type)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        if step == "slow":
+            for index in range(SLOW_PIECES):
+                self.wfile.write(body[index : index + 1])
+                self.server.has_ended.wait(self.server.pause)
+            body = body[SLOW_PIECES:]
+        self.wfile.write(body[: len(body) // 2] if step in ("cut", "stall") else body)
+
+    do_GET = do_POST = play
+
+    def log_message(self, *_: object) -> None:
+        """The requests would only lengthen the report of a failed test."""
+
+
+@contextlib.contextmanager
+def scripted_address(script: Script, timeout: float, received: list[Received]) -> Iterator[str]:
+    """Yields the address of a new server, which appends its requests to `received`."""
+    if script == "stopped":
+        with refusing_address() as address:
+            yield address
+        return
+    scheme, steps = ("https", ["drop"]) if script == "cleartext" else ("http", script)
+    with ScriptedNode(steps, timeout, received) as node:
+        threading.Thread(target=node.serve_forever, args=[0.01], daemon=True).start()
+        try:
+            yield f"{scheme}://127.0.0.1:{node.server_port}"
+        finally:
+            node.has_ended.set()
+            node.shutdown()
