@@ -3,6 +3,7 @@
 // Applications import only this module. It has no dependencies and needs no build, so a node serves
 // it as /ui/martlet.js, with its parts in the folder beside it.
 import { checkNames, kindOf, need, toVersion } from "./martlet/arguments.js";
+import { authorizationOf } from "./martlet/credentials.js";
 import { MartletError, nodeProcess } from "./martlet/errors.js";
 import {
   OPERATIONS, PATCH_NAMES, comparisonFields, operationFields, toFields,
@@ -27,6 +28,7 @@ export { Change } from "./martlet/watches.js";
 /** @typedef {import("./martlet/arguments.js").Value} Value */
 /** @typedef {import("./martlet/arguments.js").Version} Version */
 /** @typedef {import("./martlet/arguments.js").WriteOptions} WriteOptions */
+/** @typedef {import("./martlet/credentials.js").Credentials} Credentials */
 /** @typedef {import("./martlet/operations.js").Comparison} Comparison */
 /** @typedef {import("./martlet/operations.js").Operation} Operation */
 /** @typedef {import("./martlet/operations.js").PatchOptions} PatchOptions */
@@ -66,25 +68,16 @@ export class Client {
 
   /**
    * @param {string | URL | readonly (string | URL)[]} [url] A list, or addresses with commas.
-   * @param {object} [options]
-   * @param {string | (() => string | undefined)} [options.token] A secret, or its source.
-   * @param {string} [options.authorization] The header of this name instead, for a proxy.
-   * @param {number} [options.timeout] The seconds for a request with all its attempts.
+   * @param {Credentials & {timeout?: number}} [options] The timeout is the seconds for a request
+   *   with all its attempts.
    */
   constructor(url = nodeProcess?.env?.MARTLET_URL || "http://127.0.0.1:7171", options = {}) {
-    checkNames(options, "token authorization timeout");
-    const { token, authorization, timeout = 30 } = options;
+    checkNames(options, "token tokenFile authorization timeout");
+    const { timeout = 30, ...credentials } = options;
     const bases = (Array.isArray(url) ? url : String(url).split(",")).map(toBase);
     need(bases.length, "Give at least one address, such as http://127.0.0.1:7171.");
-    need(!(token && authorization), "Give a token or an authorization, but not both.");
-    need(/^[ -~]*$/.test(authorization ?? ""), "authorization must be one line of ASCII.");
-    this.#transport = new Transport([...new Set(bases)], toTimeout(timeout), () => {
-      const secret = typeof token === "function" ? token() : token;
-      if (!secret) return authorization;
-      need(typeof secret === "string" && /^[!-~]+$/.test(secret.trim()),
-        "token must be a secret of one word, or a function that returns one without a promise.");
-      return `Bearer ${secret.trim()}`;
-    });
+    this.#transport =
+      new Transport([...new Set(bases)], toTimeout(timeout), authorizationOf(credentials));
   }
 
   /**

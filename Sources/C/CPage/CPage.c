@@ -61,6 +61,12 @@ static const unsigned char martlet_js[] = {
 static const unsigned char martlet_arguments_js[] = {
 #embed "../../JavaScript/martlet/arguments.js"
 };
+static const unsigned char martlet_attempt_js[] = {
+#embed "../../JavaScript/martlet/attempt.js"
+};
+static const unsigned char martlet_credentials_js[] = {
+#embed "../../JavaScript/martlet/credentials.js"
+};
 static const unsigned char martlet_errors_js[] = {
 #embed "../../JavaScript/martlet/errors.js"
 };
@@ -157,6 +163,8 @@ static const struct cpage_file files[] = {
     {"main.js", main_js, sizeof main_js},
     {"martlet.js", martlet_js, sizeof martlet_js},
     {"martlet/arguments.js", martlet_arguments_js, sizeof martlet_arguments_js},
+    {"martlet/attempt.js", martlet_attempt_js, sizeof martlet_attempt_js},
+    {"martlet/credentials.js", martlet_credentials_js, sizeof martlet_credentials_js},
     {"martlet/errors.js", martlet_errors_js, sizeof martlet_errors_js},
     {"martlet/json.js", martlet_json_js, sizeof martlet_json_js},
     {"martlet/operations.js", martlet_operations_js, sizeof martlet_operations_js},

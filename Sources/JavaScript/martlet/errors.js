@@ -1,22 +1,32 @@
 // The error of a request, and what each failure says about the outcome of a write.
-import { parseJSON } from "./json.js";
 
 /** @typedef {import("./arguments.js").Fields} Fields */
 
 /** The refusals that the cluster records as the outcome of a write. */
-export const RECORDED_CODES = [
+const RECORDED_CODES = [
   "txn_conflict", "txn_aborted", "txn_deadlock", "txn_ended", "txn_expired", "precondition_failed",
   "key_not_found", "not_a_number", "number_overflow", "not_json", "patch_failed", "patch_too_large",
+];
+/** The refusals that follow from the bytes of a request alone, so that every attempt gets them. */
+const MALFORMED_CODES = [
+  "body_required", "invalid_base64", "invalid_range", "key_empty", "key_too_large",
+  "malformed_json", "target_too_long", "value_too_large",
 ];
 /** After these the same node may succeed later. 0 stands for no response. */
 const TEMPORARY_STATUSES = [0, 408, 429, 502, 503, 504, 507];
 /** After these another node may succeed. */
 const DENIED_STATUSES = [401, 403, 421];
 /** With these codes Node.js reports that nothing was sent. A browser gives no reason. */
-const UNSENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$|CERT|UNABLE_TO_VERIFY/;
+const UNSENT_CODES = [
+  /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$|CERT|UNABLE_TO_VERIFY/,
+  /^ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/,
+];
+/** Deno reports it only in the text of its error, after the address. */
+const UNSENT_IN_DENO = /\): (client error \(Connect\)|error trying to connect)/;
 
 export const nodeProcess = Reflect.get(globalThis, "process");
-export const isBrowser = "location" in globalThis || !nodeProcess?.versions?.node;
+export const isBrowser = !("Deno" in globalThis) &&
+  ("location" in globalThis || !nodeProcess?.versions?.node);
 
 /** A request has failed. A write then had no effect, unless the code is `outcome_unknown`. */
 export class MartletError extends Error {
@@ -41,26 +51,43 @@ export function noResponse(base, cause) {
   return new MartletError({ code: "no_response", detail }, cause);
 }
 
+/** @param {any} error The rejection of `fetch`. */
+function isUnsent(error) {
+  const { code, syscall, message } = error?.cause ?? {};
+  return syscall === "connect" || UNSENT_CODES.some((pattern) => pattern.test(code)) ||
+    [error?.message, message].some((text) => UNSENT_IN_DENO.test(text));
+}
+
 /**
- * Returns the content or the error.
- * @param {Response} response @param {Uint8Array} body
+ * Whether a refusal also decides the earlier attempts of a write.
+ * @param {MartletError} error
  */
-export function interpret({ ok, status, url }, body, as = "json") {
-  if (ok && as !== "json") return as === "text" ? new TextDecoder().decode(body) : body;
-  let cause;
-  try {
-    const content = parseJSON(new TextDecoder().decode(body));
-    if (ok) return content;
-    // A proxy may send JSON with a code too, but not with all fields of a problem.
-    if (content.code && content.retry && content.detail) {
-      return new MartletError({ ...content, status });
-    }
-  } catch (error) {
-    cause = error;
+export function isFinal({ code, problem }) {
+  // Without `actual`, the limit is one of the stored keys that the request covers.
+  if (code === "request_too_large") return "actual" in problem;
+  // During an upgrade, another node may know an operation that this one refuses.
+  if (code === "invalid_argument") {
+    return !problem.errors?.some((/** @type {Fields} */ { pointer }) => /\/op$/.test(pointer));
   }
-  const detail = `${url.split("?")[0]} responded with status ${status}, but not as a Martlet ` +
-    "node does. Check the address, and the proxy if there is one.";
-  return new MartletError({ code: "not_from_node", status, detail }, cause);
+  return RECORDED_CODES.includes(code) || MALFORMED_CODES.includes(code);
+}
+
+/**
+ * Whether the token or one of its rights is refused.
+ * @param {MartletError} error
+ */
+export const isDenial = ({ status }) => status === 401 || status === 403;
+
+/**
+ * Chooses the error that a request reports. A node that is down must not hide why another one has
+ * refused it.
+ * @param {MartletError | undefined} earlier @param {MartletError} later
+ */
+export function moreTelling(earlier, later) {
+  if (!earlier || !classify(later).isLocal) return later;
+  /** @param {MartletError} error */
+  const weight = (error) => (isDenial(error) ? 2 : Math.sign(error.status));
+  return weight(earlier) > weight(later) ? earlier : later;
 }
 
 /**
@@ -77,7 +104,7 @@ export function classify({ code, status, problem, cause }) {
   // History: (1) a write succeeds, and its connection breaks; (2) the browser silently sends it
   // again; (3) the node refuses that with 503, which is the only response that `fetch` shows.
   const isUncertain = (isBrowser && isTemporary) || code === "outcome_unknown" ||
-    (code === "no_response" && !UNSENT.test(cause?.cause?.code)) ||
+    (code === "no_response" && !isUnsent(cause)) ||
     (isForeign ? status < 400 || status >= 500 : status >= 500 && !isTemporary);
   const isLocal = isTemporary || isUncertain || isForeign || DENIED_STATUSES.includes(status);
   return { isUncertain, isLocal, isTemporary: isTemporary && !isRemoved };

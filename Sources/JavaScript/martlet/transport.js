@@ -1,11 +1,10 @@
 // The requests of a client: their queue, their attempts, and their repetition.
 import { need } from "./arguments.js";
-import {
-  MartletError, RECORDED_CODES, classify, interpret, isBrowser, noResponse,
-} from "./errors.js";
+import { attempt } from "./attempt.js";
+import { MartletError, classify, isBrowser, isDenial, isFinal, moreTelling } from "./errors.js";
 import { writeJSON } from "./json.js";
 import { toBase64, toBinary } from "./values.js";
-import { Turns, now, pauseOf, setAlarm, sleep } from "./waiting.js";
+import { Turns, now, pauseOf, sleep } from "./waiting.js";
 
 /** @typedef {import("./arguments.js").CallOptions} CallOptions */
 /** @typedef {import("./arguments.js").Fields} Fields */
@@ -22,15 +21,24 @@ import { Turns, now, pauseOf, setAlarm, sleep } from "./waiting.js";
  * @property {"repeatable" | "once"} [write] It is absent if the request changes nothing.
  * @property {number} [wait] The seconds for which the node may wait, beyond the timeout.
  * @property {"json" | "text" | "bytes"} [as]
+ * @property {(text: string) => any} [parse] Reads JSON. By default it rounds no number.
  * @property {(response: any) => any} [finish] Converts the response, also in `repeat`.
  */
 /** @typedef {CallOptions & {retry?: boolean, skipsQueue?: boolean}} SendOptions */
+/** @typedef {{limit: number, deadline: number, signal?: AbortSignal}} Limits */
 
 /** A node would close the connection during a larger body. */
 const BODY_BYTES_MAX = 16 << 20;
 const TIMEOUT_SECONDS_MAX = 600;
-/** With several addresses an attempt gets this share of the timeout, in case its node hangs. */
+/** With several addresses a node may be silent for this share of the timeout, in case it hangs. */
 const ATTEMPT_SHARE = 1 / 3;
+/**
+ * `fetch` does not show the progress of an upload. So a body extends the first silence by its time
+ * at this rate, which is 0.5 Mbit/s, but at most by one more share.
+ */
+const UPLOAD_BYTES_PER_SECOND = 62500;
+/** A cheap request that every node answers, at least with a refusal. */
+const PROBE = { method: "GET", path: "/v1/limits" };
 /** The node gets this share of an attempt as its timeout, so that its response arrives in time. */
 const NODE_SHARE = 0.9;
 /** An attempt with less time could only make the outcome uncertain. */
@@ -93,29 +101,36 @@ function unknownOutcome(call, cause) {
  * Sends a request to one node after the other, until it has an outcome or the time is over.
  *
  * All attempts of a write have the same bytes, token and `Idempotency-Key`. After one that may have
- * been carried out, only a recorded outcome ends the uncertainty. History otherwise: (1) a commit
- * succeeds, and its response is lost; (2) the repetition gets 503; (3) the caller hears that
- * nothing was written, and runs the transaction again.
+ * been carried out, only a success or a final refusal ends the uncertainty. History otherwise:
+ * (1) a commit succeeds, and its response is lost; (2) the repetition gets 503; (3) the caller
+ * hears that nothing was written, and runs the transaction again.
  */
 export class Transport {
   #bases;
   #turns;
+  /** @type {Set<string>} The addresses whose last attempt got a response. */
+  #responsive = new Set();
 
-  /** @param {string[]} bases @param {number} timeout @param {() => string | undefined} secret */
-  constructor(bases, timeout, secret) {
-    const turns = isBrowser && bases.some((base) => base.startsWith("http:")) ? FEW_TURNS : TURNS;
+  /**
+   * @param {string[]} bases @param {number} timeout
+   * @param {() => Promise<string | undefined>} authorization
+   */
+  constructor(bases, timeout, authorization) {
+    this.hasFewConnections = isBrowser && bases.some((base) => base.startsWith("http:"));
+    const turns = this.hasFewConnections ? FEW_TURNS : TURNS;
     this.#bases = bases;
     this.#turns = new Turns(turns.requests);
     this.lockingTurns = new Turns(turns.locks);
     this.timeout = timeout;
-    this.authorization = secret;
+    this.authorization = authorization;
     /** The address that gets the next request. */
     this.current = bases[0];
   }
 
   /** @param {Call} call @param {SendOptions} options */
-  send(call, options) {
-    return this.#settle({ call, authorization: this.authorization(), sent: Date.now() }, options);
+  async send(call, options) {
+    const authorization = await this.authorization();
+    return this.#settle({ call, authorization, sent: Date.now() }, options);
   }
 
   /** @param {Call} call @param {SendOptions & WriteOptions} options */
@@ -146,34 +161,15 @@ export class Transport {
     this.current = this.#bases[(this.#bases.indexOf(base) + 1) % this.#bases.length];
   }
 
-  /**
-   * Wrong arguments throw at once, so that they do not pass for a failed connection.
-   * @param {string} base @param {Call} call @param {AbortSignal} signal
-   * @param {Record<string, string | undefined>} defaults Header fields that the call may replace.
-   */
-  fetch(base, { method, path, query = {}, body, headers: own }, signal, defaults) {
-    const [url, headers] = [new URL(base + path), new Headers()];
-    for (const [name, values] of Object.entries(query)) {
-      for (const value of [values ?? []].flat()) url.searchParams.append(name, String(value));
-    }
-    if (body !== undefined) headers.set("Content-Type", "application/json");
-    for (const [name, value] of Object.entries({ ...defaults, ...own })) {
-      if (value) headers.set(name, value);
-    }
-    // A redirect could turn a write into a GET, whose success would pass for that of the write.
-    // eslint-disable-next-line no-restricted-globals
-    return fetch(url, { method, headers, body, signal, cache: "no-store", redirect: "manual" });
-  }
-
   /** @param {{call: Call, authorization?: string, sent: number}} write @param {SendOptions} own */
   async #settle(write, own, isUncertain = false) {
     const { call, authorization } = write;
     let failure;
-    for await (const outcome of this.#attempts(call, authorization, own)) {
+    for await (const { outcome, wasSent } of this.#attempts(call, authorization, own)) {
       if (!(outcome instanceof MartletError)) return call.finish ? call.finish(outcome) : outcome;
-      if (RECORDED_CODES.includes(outcome.code)) throw outcome;
-      failure = outcome;
-      if (call.write && classify(outcome).isUncertain) isUncertain = true;
+      if (isFinal(outcome)) throw outcome;
+      failure = moreTelling(failure, outcome);
+      if (call.write && wasSent && classify(outcome).isUncertain) isUncertain = true;
       if (isUncertain && call.write === "once") break;
     }
     const detail = "The request was not sent, because the earlier ones of this client have not " +
@@ -187,35 +183,39 @@ export class Transport {
   }
 
   /**
-   * Yields the content or the error of each attempt, while a further one may succeed.
+   * Yields the content or the error of each attempt, while a further one may succeed. A new token
+   * may be missing at one node, so a denial ends the attempts only when its round is complete.
    * @param {Call} call @param {string | undefined} authorization @param {SendOptions} options
    */
   async *#attempts(call, authorization, options) {
     const { signal, timeout = this.timeout, retry = true, skipsQueue } = options;
     let deadline = now() + toTimeout(timeout);
     const latest = deadline + (call.wait ?? 0);
-    const limit = this.#bases.length > 1 && retry ? timeout * ATTEMPT_SHARE : timeout;
+    const share = this.#bases.length > 1 && retry ? timeout * ATTEMPT_SHARE : timeout;
+    const limit = share + Math.min((call.body?.length ?? 0) / UPLOAD_BYTES_PER_SECOND, share);
     if (!skipsQueue && !await this.#turns.take(timeout * (1 - ATTEMPT_SHARE), signal)) return;
     try {
       const bases = new Set([this.current, ...this.#bases]);
       for (let round = 0; ; round++) {
-        let pause = 0;
+        let [pause, isDenied] = [0, false];
         for (const base of bases) {
           if (signal?.aborted) return;
           const remaining = deadline - now();
-          const seconds = Math.max(Math.min(limit, remaining), ATTEMPT_SECONDS_MIN);
-          const outcome = await this.#attempt(base, call, authorization, seconds, signal);
+          const limits = { limit, deadline, signal };
+          const silence = await this.#probe(base, call, authorization, limits);
+          const outcome = silence ?? await this.#attempt(base, call, authorization, limits);
           const failure = outcome instanceof MartletError ? classify(outcome) : undefined;
           if (failure?.isLocal) this.leave(base);
           else this.current = base;
-          yield outcome;
+          yield { outcome, wasSent: !silence };
           // The time that a long poll has waited leaves the timeout to the other attempts.
           deadline = Math.min(now() + remaining, latest);
           if (!failure?.isLocal || !retry || now() + ATTEMPT_SECONDS_MIN > deadline) return;
           if (!failure.isTemporary) bases.delete(base);
+          if (isDenial(outcome)) isDenied = true;
           pause = pauseOf(round) + (outcome.problem.retry_after ?? 0);
         }
-        if (!bases.size || now() + pause + ATTEMPT_SECONDS_MIN > deadline) return;
+        if (isDenied || !bases.size || now() + pause + ATTEMPT_SECONDS_MIN > deadline) return;
         await sleep(pause, signal);
       }
     } finally {
@@ -224,22 +224,30 @@ export class Transport {
   }
 
   /**
+   * Returns an error if a write should skip this node. A browser does not say whether a failed
+   * request was sent, so a stopped node would make the refusals of all others uncertain.
    * @param {string} base @param {Call} call @param {string | undefined} authorization
-   * @param {number} seconds @param {AbortSignal} [signal]
+   * @param {Limits} limits
    */
-  async #attempt(base, call, authorization, seconds, signal) {
-    const abort = new AbortController();
+  async #probe(base, call, authorization, limits) {
+    if (!isBrowser || !call.write || this.#bases.length === 1 || this.#responsive.has(base)) return;
+    const outcome = await this.#attempt(base, PROBE, authorization, limits);
+    return outcome?.code === "no_response" ? outcome : undefined;
+  }
+
+  /**
+   * @param {string} base @param {Call} call @param {string | undefined} authorization
+   * @param {Limits} limits
+   */
+  async #attempt(base, call, authorization, { limit, deadline, signal }) {
+    const remaining = Math.max(deadline - now(), ATTEMPT_SECONDS_MIN);
+    const seconds = Math.max(Math.min(limit, remaining), ATTEMPT_SECONDS_MIN);
     const timeout = call.query?.timeout_ms ? undefined : (seconds * NODE_SHARE).toFixed(3);
-    const headers = { authorization, "Request-Timeout": timeout };
-    const pending = this.fetch(base, call, abort.signal, headers);
-    const cancel = setAlarm(seconds + (call.wait ?? 0), signal, () => abort.abort());
-    try {
-      const response = await pending;
-      return interpret(response, new Uint8Array(await response.arrayBuffer()), call.as);
-    } catch (cause) {
-      return noResponse(base, cause);
-    } finally {
-      cancel();
-    }
+    const wait = call.wait ?? 0;
+    const outcome = await attempt(base, call, { authorization, "Request-Timeout": timeout },
+      { silence: seconds + wait, total: remaining + wait, signal });
+    if (outcome instanceof MartletError && !outcome.status) this.#responsive.delete(base);
+    else this.#responsive.add(base);
+    return outcome;
   }
 }

@@ -1,5 +1,6 @@
 // Follows the transactions that change some keys, also while nodes fail.
 import { checkNames, need, optionalVersion } from "./arguments.js";
+import { start } from "./attempt.js";
 import { toFields } from "./operations.js";
 import { Reads } from "./reads.js";
 import { Entry, KeyRange, toBase64, toBinary, toKeys } from "./values.js";
@@ -113,8 +114,8 @@ export class Follower {
   async *#stream(signal) {
     const [transport, abort] = [this.#transport, new AbortController()];
     const [base, query] = [transport.current, { ...this.#query, since: this.version }];
-    const pending = transport.fetch(base, { method: "GET", path: "/v1/watch", query },
-      abort.signal, { authorization: transport.authorization(), accept: NDJSON });
+    const pending = start(base, { method: "GET", path: "/v1/watch", query },
+      abort.signal, { authorization: await transport.authorization(), accept: NDJSON });
     const cancel = setAlarm(Infinity, signal, () => abort.abort());
     let hasBegun = false;
     try {

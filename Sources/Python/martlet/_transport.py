@@ -1,8 +1,8 @@
 """Sends a request to one node after the other, until it has an outcome or the time is over.
 
 All attempts of a write have the same bytes and the same `Idempotency-Key`, so it takes effect at
-most once. After an attempt that may have been carried out, only an outcome that the cluster
-records ends the uncertainty. History otherwise: (1) a commit succeeds, and its response is lost;
+most once. After an attempt that may have been carried out, only a success or a final refusal
+ends the uncertainty. History otherwise: (1) a commit succeeds, and its response is lost;
 (2) the repetition gets 503, or 401 from a proxy; (3) the caller hears that nothing was written,
 and runs the transaction again.
 """
@@ -12,29 +12,17 @@ from __future__ import annotations
 import json
 import random
 import re
-import ssl
 import time
 import uuid
 import weakref
 from collections.abc import Iterator, Sequence
-from decimal import Decimal
-from typing import Any, Final, NamedTuple, Protocol
+from typing import Any, Final, Protocol
 
 from . import _sockets
 from ._connections import Connections
 from ._credentials import Credentials, digest_of
-from ._errors import (
-    AccessDenied,
-    MartletError,
-    OutcomeUnknown,
-    Overloaded,
-    ServerError,
-    TooLarge,
-    Unavailable,
-    UntrustedCertificate,
-    cause_of,
-    error_of,
-)
+from ._errors import AccessDenied, MartletError, OutcomeUnknown, Overloaded, TooLarge, cause_of
+from ._failures import Failure, broken, interpret, more_telling
 from ._http import Response
 from ._request import IdempotencyKey, Request, target_of
 from ._runtime import Runtime, Stopped
@@ -45,8 +33,8 @@ from ._values import Json
 BODY_BYTES_MAX: Final = 16 << 20
 #: The longest timeout that a node accepts.
 TIMEOUT_SECONDS_MAX: Final = 600
-#: With several addresses an attempt gets this share of the timeout, so that a node which hangs
-#: leaves time for the others.
+#: With several addresses a node may be silent for this share of the timeout, so that one which
+#: hangs leaves time for the others.
 ATTEMPT_SHARE: Final = 1 / 3
 #: The node gets this share of an attempt as its timeout, so that its response arrives in time.
 NODE_SHARE: Final = 0.9
@@ -58,24 +46,6 @@ PAUSE_SECONDS: Final = (0.01, 1.0)
 #: The media type of a page of rows in Arrow. Its response has `arrow` and `next_cursor`.
 ARROW: Final = "application/vnd.apache.arrow.stream"
 
-#: The refusals that the cluster records under an `Idempotency-Key`, as it records a success,
-#: and the final states of an open transaction.
-_RECORDED_CODES: Final = frozenset(
-    (
-        "txn_conflict",
-        "txn_aborted",
-        "txn_deadlock",
-        "txn_ended",
-        "txn_expired",
-        "precondition_failed",
-        "key_not_found",
-        "not_a_number",
-        "number_overflow",
-        "not_json",
-        "patch_failed",
-        "patch_too_large",
-    )
-)
 _NO_KEY: Final = (
     "The write may or may not have taken effect, and has no idempotency key. Read its keys. It "
     "may still arrive after that, so send it again only if it may take effect twice, or if its "
@@ -130,18 +100,6 @@ class Closable(Protocol):
 
     def close(self) -> None:
         """Ends it."""
-
-
-class _Failure(NamedTuple):
-    error: MartletError
-    #: Whether this attempt may have been carried out.
-    is_uncertain: bool = False
-    #: Whether the same node may succeed later.
-    is_temporary: bool = False
-    #: Whether another node may succeed.
-    is_local: bool = False
-    #: Whether the status is 401.
-    is_unauthorized: bool = False
 
 
 class Transport:
@@ -220,22 +178,22 @@ class Transport:
     ) -> Json:
         first = self._current
         order = [(first + step) % len(self.nodes) for step in range(len(self.nodes))]
-        error: MartletError | None = None
+        reported: Failure | None = None
         latest = deadline + request.wait
         for pause in pauses():
             for index in list(order):
                 remaining = deadline - time.monotonic()
-                if error and remaining < ATTEMPT_SECONDS_MIN:
+                if reported and remaining < ATTEMPT_SECONDS_MIN:
                     break
                 seconds = max(min(limit, remaining), ATTEMPT_SECONDS_MIN)
                 outcome = await self._attempt(runtime, index, request, header, seconds)
                 # The time that a long poll has waited leaves the timeout to the other attempts.
                 deadline = min(time.monotonic() + remaining, latest)
-                if not isinstance(outcome, _Failure):
+                if not isinstance(outcome, Failure):
                     self._current = index
                     return outcome
                 error = outcome.error
-                if error.code in _RECORDED_CODES:
+                if outcome.is_final:
                     self._current = index
                     raise error
                 is_uncertain |= outcome.is_uncertain and request.idempotency_key is not None
@@ -245,26 +203,32 @@ class Transport:
                 # The secret of an uncertain write never changes. History otherwise: (1) a write
                 # succeeds, and its response is lost; (2) the file gets another token; (3) the
                 # repetition finds no outcome of that token, and takes effect again.
-                if outcome.is_unauthorized and self.credentials.path and not is_uncertain:
+                if outcome.status == 401 and self.credentials.path and not is_uncertain:
                     outcome = self._read_token(header, outcome)
-                    error, header = outcome.error, self.credentials.header
+                    header = self.credentials.header
+                reported = more_telling(reported, outcome)
                 if not outcome.is_local:
                     order.clear()
                     break
                 self.leave(index)
                 if not outcome.is_temporary:
                     order.remove(index)
-            wait = pause + (error.problem.get("retry_after", 0) if error else 0)
-            if not order or time.monotonic() + wait + ATTEMPT_SECONDS_MIN > deadline:
+            assert reported is not None
+            # A new token may be missing at one node, so a denial counts only after a whole round.
+            if reported.is_denial or not order:
+                break
+            wait = pause + error.problem.get("retry_after", 0)
+            if time.monotonic() + wait + ATTEMPT_SECONDS_MIN > deadline:
                 break
             await runtime.sleep(wait)
-        assert error is not None
+        assert reported is not None
+        error = reported.error
         if is_uncertain:
             advice = _OTHER_SECRET if error.code == "unauthenticated" else _advice(error)
             raise _unknown_outcome(request, digest_of(header), advice) from error
         raise error
 
-    def _read_token(self, refused: str | None, failure: _Failure) -> _Failure:
+    def _read_token(self, refused: str | None, failure: Failure) -> Failure:
         try:
             self.credentials.read_again()
         except (OSError, ValueError) as cause:
@@ -275,7 +239,7 @@ class Transport:
 
     async def _attempt(
         self, runtime: Runtime, index: int, request: Request, header: str | None, seconds: float
-    ) -> Json | _Failure:
+    ) -> Json | Failure:
         node, connection, response = self.nodes[index], None, Response()
         limit = seconds + request.wait
         try:
@@ -285,7 +249,7 @@ class Transport:
             while not response.is_complete:
                 response.feed(await _sockets.receive(runtime, connection, limit))
         except OSError as cause:
-            return _broken(node, cause, was_sent=connection is not None)
+            return broken(node, cause, was_sent=connection is not None)
         except BaseException as cause:
             # History otherwise: (1) a node hangs; (2) the caller's own timeout cancels each request
             # before its first attempt is over; (3) no request ever reaches another node.
@@ -302,7 +266,7 @@ class Transport:
         body = bytes(response.body)
         if response.status == 200 and response.headers.get("content-type") == ARROW:
             return {"arrow": body, "next_cursor": response.headers.get("martlet-next-cursor")}
-        return _interpret(node.url, response.status, body, request.is_exact)
+        return interpret(node.url, response.status, body, request.is_exact)
 
 
 def _message(node: Connections, request: Request, header: str | None, seconds: float) -> bytes:
@@ -320,44 +284,6 @@ def _message(node: Connections, request: Request, header: str | None, seconds: f
     head = "".join(f"{name}: {value}\r\n" for name, value in fields.items() if value is not None)
     start = f"{request.method} {node.path}{request.target} HTTP/1.1\r\n"
     return f"{start}{head}\r\n".encode() + (request.body or b"")
-
-
-def _interpret(url: str, status: int, body: bytes, is_exact: bool) -> Json | _Failure:
-    try:
-        document = json.loads(body, parse_float=Decimal if is_exact else None)
-    except ValueError:
-        document = None
-    if isinstance(document, dict) and status in (200, 201):
-        return document
-    # A proxy may send JSON with a code too, but not with all members of a problem.
-    is_problem = isinstance(document, dict) and document.keys() >= {"code", "retry", "detail"}
-    error = error_of(url, status, document if is_problem else None)
-    # A removed store responds with 503 too, but never recovers.
-    is_removed = error.code == "not_ready" and error.problem["retry"] == "no"
-    return _Failure(
-        error,
-        is_uncertain=isinstance(error, ServerError)
-        or error.code == "outcome_unknown"
-        or (status >= 500 and not is_problem),
-        is_temporary=isinstance(error, Unavailable) and not is_removed,
-        is_local=isinstance(error, (Unavailable, ServerError, AccessDenied)),
-        is_unauthorized=status == 401,
-    )
-
-
-def _broken(node: Connections, cause: OSError, was_sent: bool) -> _Failure:
-    if isinstance(cause, ssl.SSLCertVerificationError) and not was_sent:
-        message = (
-            f"The certificate of {node.url} is not trusted: {cause.verify_message}. Check the "
-            "host name, and name the file of its authority in tls_ca= or MARTLET_TLS_CA."
-        )
-        return _Failure(UntrustedCertificate(message), is_local=True)
-    error = Unavailable(
-        f"No response from {node.url}: {str(cause) or type(cause).__name__}. "
-        "Check that the node runs, and its address and scheme."
-    )
-    error.__cause__ = cause
-    return _Failure(error, is_uncertain=was_sent, is_temporary=True, is_local=True)
 
 
 def _advice(last: MartletError) -> str:

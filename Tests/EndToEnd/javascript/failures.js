@@ -35,10 +35,34 @@ export async function anAbortedWriteCanBeSettled(db) {
 
 export async function theClientStaysAtTheAddressThatWorks(_, { url, refusing, timeout, token }) {
   const db = new Client([refusing, `${url}/proxy/`, url], { timeout, token });
-  const seen = intercept(/txn/, (forward) => forward(), () => new Response("<h1>Welcome"));
-  equal([await db.increment("n"), await db.increment("n")], [1, 2]);
-  equal(seen.map((request) => request.url.href.replace("/v1/txn", "")),
-    [refusing, `${url}/proxy`, url, url]);
+  const seen = intercept(/^\/proxy/, ...times(2, () => () => new Response("<h1>Welcome")));
+  equal([await db.increment("n"), seen.at(-1).url.pathname], [1, "/proxy/v1/txn"]);
+  const later = intercept(/./);
+  equal(await db.increment("n"), 2);
+  equal(later.map((request) => request.url.href), [`${url}/v1/txn`]);
+}
+
+export async function aStoppedNodeHidesNoRefusalOfAWrite(_, { url, refusing, timeout, token }) {
+  for (const urls of [[url, refusing], [refusing, url]]) {
+    const stranger = new Client(urls, { timeout, token: "revoked" });
+    await Promise.all(times(70, () => fails("unauthenticated", () => stranger.put("a", 1))));
+    const db = new Client(urls, { timeout, token });
+    await fails("invalid_argument", () => db.put("a", 1, { ttl: 4e9 }));
+  }
+}
+
+export async function aLargeBodyGetsTimeForItsUpload(_, { url, refusing, timeout, token }) {
+  const [db, seen] = [new Client([url, refusing], { timeout, token }), intercept(/entry/)];
+  for (const size of [1, 3 << 20]) await db.put("a", "x".repeat(size), { timeout: 90 });
+  equal(seen.map(({ headers }) => Math.round(headers.get("Request-Timeout"))), [27, 54]);
+}
+
+export async function requestReadsResponsesWithoutJSON(db) {
+  const headers = { "If-None-Match": `"${await db.put("a", "text")}"` };
+  equal(await db.request("GET", "/v1/kv/a", { headers }), undefined);
+  equal((await db.request("GET", "/readyz")).trim(), "ok");
+  await fails("not_json", () => db.request("GET", "/v1/kv/a"));
+  await fails("not_json", () => db.request("GET", "/readyz", { as: "json" }));
 }
 
 export async function aHangingNodeIsLeft(_, { url, refusing, timeout, token }) {

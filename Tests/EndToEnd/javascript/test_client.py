@@ -35,6 +35,10 @@ def test_cases(request, settings, topic, engine):
     assert outcomes and not failed, "\n".join(failed)
 
 
+def test_the_token_comes_from_a_file(settings, in_node, tmp_path):
+    assert in_node("token_files.js", "readEachSecret", file=str(tmp_path / "token"), **settings)
+
+
 @pytest.mark.parametrize("total", [150, pytest.param(1000, marks=pytest.mark.long)])
 def test_both_engines_count_exactly_while_leaders_are_killed(
     new_cluster, site, in_node, in_chromium, total

@@ -1,0 +1,90 @@
+// One request to one node: how it is sent, how long it may be silent, and what its response means.
+import { MartletError, noResponse } from "./errors.js";
+import { parseJSON } from "./json.js";
+import { setAlarm } from "./waiting.js";
+
+/** @typedef {import("./transport.js").Call} Call */
+/** @typedef {Record<string, string | undefined>} Defaults Header fields that a call may replace. */
+
+/**
+ * Wrong arguments throw at once, so that they do not pass for a failed connection.
+ * @param {string} base @param {Call} call @param {AbortSignal} signal @param {Defaults} defaults
+ */
+export function start(base, { method, path, query = {}, body, headers: own }, signal, defaults) {
+  const [url, headers] = [new URL(base + path), new Headers()];
+  for (const [name, values] of Object.entries(query)) {
+    for (const value of [values ?? []].flat()) url.searchParams.append(name, String(value));
+  }
+  if (body !== undefined) headers.set("Content-Type", "application/json");
+  for (const [name, value] of Object.entries({ ...defaults, ...own })) {
+    if (value) headers.set(name, value);
+  }
+  // A redirect could turn a write into a GET, whose success would pass for that of the write.
+  // eslint-disable-next-line no-restricted-globals
+  return fetch(url, { method, headers, body, signal, cache: "no-store", redirect: "manual" });
+}
+
+/**
+ * Returns the content or the error. It gives up after `silence` seconds without a byte, and after
+ * `total` seconds in any case.
+ * @param {string} base @param {Call} call @param {Defaults} defaults
+ * @param {{silence: number, total: number, signal?: AbortSignal}} limits
+ */
+export async function attempt(base, call, defaults, { silence, total, signal }) {
+  const abort = new AbortController();
+  const pending = start(base, call, abort.signal, defaults);
+  const cancel = setAlarm(total, signal, () => abort.abort());
+  /** @template T @param {Promise<T>} step */
+  const timed = (step) => step.finally(setAlarm(silence, undefined, () => abort.abort()));
+  try {
+    const response = await timed(pending);
+    return interpret(response, await bodyOf(response, timed), call);
+  } catch (cause) {
+    return noResponse(base, cause);
+  } finally {
+    cancel();
+  }
+}
+
+/** @param {Response} response @param {<T>(step: Promise<T>) => Promise<T>} timed */
+async function bodyOf(response, timed) {
+  const reader = response.body?.getReader?.();
+  if (!reader) return new Uint8Array(await response.arrayBuffer());
+  const pieces = [];
+  for (let read; !(read = await timed(reader.read())).done;) pieces.push(read.value);
+  const body = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
+  let offset = 0;
+  for (const piece of pieces) {
+    body.set(piece, offset);
+    offset += piece.length;
+  }
+  return body;
+}
+
+/** @param {Response} response @param {Uint8Array} body @param {Call} call */
+function interpret({ ok, status, url, headers }, body, { method, as, parse = parseJSON }) {
+  const [isFromNode, address] = [headers.has("Martlet-Request-Id"), url.split("?")[0]];
+  if (isFromNode && status === 304) return undefined;
+  if (ok && as === "bytes") return body;
+  const text = new TextDecoder().decode(body);
+  if (ok && as === "text") return text;
+  let cause;
+  try {
+    const content = parse(text);
+    if (ok) return content;
+    // A proxy may send JSON with a code too, but not with all fields of a problem.
+    if (content.code && content.retry && content.detail) {
+      return new MartletError({ ...content, status });
+    }
+  } catch (error) {
+    cause = error;
+  }
+  if (ok && isFromNode && method === "GET") {
+    if (!as && headers.get("Content-Type")?.startsWith("text/")) return text;
+    const detail = `The response of ${address} is no JSON. Request it as "text" or "bytes".`;
+    return new MartletError({ code: "not_json", status, detail }, cause);
+  }
+  const detail = `${address} responded with status ${status}, but not as a Martlet node does. ` +
+    "Check the address, and the proxy if there is one.";
+  return new MartletError({ code: "not_from_node", status, detail }, cause);
+}

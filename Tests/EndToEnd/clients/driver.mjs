@@ -1,0 +1,23 @@
+// Runs one operation of failure_table.py with the JavaScript client.
+import process from "node:process";
+import { Client, MartletError } from "../../../Sources/JavaScript/martlet.js";
+
+const [addresses, timeout, operation] = process.argv.slice(2);
+const db = new Client(addresses, { timeout: Number(timeout) });
+
+async function run() {
+  if (operation === "get") return (await db.get("n")).text;
+  try {
+    return await db.increment("n");
+  } catch (error) {
+    if (operation !== "repeat" || error.code !== "outcome_unknown") throw error;
+    return db.repeat(error);
+  }
+}
+
+try {
+  console.log(`ok ${await run()}`);
+} catch (error) {
+  if (!(error instanceof MartletError)) throw error;
+  console.log(error.code === "no_response" ? "unreachable" : error.code);
+}

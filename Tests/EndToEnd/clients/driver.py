@@ -1,0 +1,29 @@
+"""Runs one operation of failure_table.py with the Python client."""
+
+import sys
+
+import martlet
+
+
+def run(db: martlet.Client, operation: str) -> object:
+    if operation == "get":
+        return db.get("n").text
+    try:
+        return db.increment("n")
+    except martlet.OutcomeUnknown as error:
+        if operation != "repeat":
+            raise
+        return db.repeat(error)["results"][0]["value"]
+
+
+def main(addresses: str, timeout: str, operation: str) -> str:
+    with martlet.Client(addresses, timeout=int(timeout)) as db:
+        try:
+            return f"ok {run(db, operation)}"
+        except martlet.MartletError as error:
+            is_silence = isinstance(error.__cause__, OSError)
+            return error.code or ("unreachable" if is_silence else "not_from_node")
+
+
+if __name__ == "__main__":
+    print(main(*sys.argv[1:]))

@@ -1,0 +1,20 @@
+// A token from a file, which only Node.js can read.
+import { writeFileSync } from "node:fs";
+import process from "node:process";
+import { Client, equal, fails } from "./support.js";
+
+export async function readEachSecret({ url, timeout, token, file }) {
+  process.env.MARTLET_TOKEN_FILE = file;
+  const db = new Client(url, { timeout });
+  await fails("ENOENT", () => db.version());
+  writeFileSync(file, "two words");
+  equal((await fails("TypeError", () => db.version())).message.includes("two words"), false);
+  writeFileSync(file, "revoked\n");
+  await fails("unauthenticated", () => db.version());
+  writeFileSync(file, `${token}\n`);
+  const version = await db.put("a", 1);
+  await fails("unauthenticated", () => new Client(url, { timeout, token: "revoked" }).version());
+  await fails("TypeError", () => new Client(url, { tokenFile: token }));
+  delete process.env.MARTLET_TOKEN_FILE;
+  return (await new Client(url, { timeout, tokenFile: file }).get("a")).version === version;
+}
