@@ -13,7 +13,7 @@ import { Reads } from "./martlet/reads.js";
 import { Attempts } from "./martlet/transactions.js";
 import { Transport, toBase, toBody, toTimeout } from "./martlet/transport.js";
 import { KeyRange, isData, toBinary, toBytes, toKeys } from "./martlet/values.js";
-import { Follower, watchedFields } from "./martlet/watches.js";
+import { Follower } from "./martlet/watches.js";
 
 export { MartletError } from "./martlet/errors.js";
 export { Decimal } from "./martlet/json.js";
@@ -29,6 +29,7 @@ export { Change } from "./martlet/watches.js";
 /** @typedef {import("./martlet/arguments.js").Version} Version */
 /** @typedef {import("./martlet/arguments.js").WriteOptions} WriteOptions */
 /** @typedef {import("./martlet/credentials.js").Credentials} Credentials */
+/** @typedef {import("./martlet/json.js").Numbers} Numbers */
 /** @typedef {import("./martlet/operations.js").Comparison} Comparison */
 /** @typedef {import("./martlet/operations.js").Operation} Operation */
 /** @typedef {import("./martlet/operations.js").PatchOptions} PatchOptions */
@@ -37,10 +38,14 @@ export { Change } from "./martlet/watches.js";
 /** @typedef {import("./martlet/operations.js").ScanOptions} ScanOptions */
 /** @typedef {import("./martlet/queries.js").Condition} Condition */
 /** @typedef {import("./martlet/queries.js").QueryOptions} QueryOptions */
+/** @typedef {import("./martlet/queries.js").Rows} Rows */
+/** @typedef {import("./martlet/reads.js").Page} Page */
+/** @typedef {import("./martlet/reads.js").PageOptions} PageOptions */
 /** @typedef {import("./martlet/transactions.js").Transaction} Transaction */
 /** @typedef {import("./martlet/transport.js").Call} Call */
 /** @typedef {import("./martlet/watches.js").Commit} Commit */
 /** @typedef {import("./martlet/watches.js").Watch} Watch */
+/** @typedef {import("./martlet/watches.js").WatchOptions} WatchOptions */
 
 const CALL_NAMES = "signal timeout";
 const WRITE_NAMES = `idempotencyKey ${CALL_NAMES}`;
@@ -68,16 +73,16 @@ export class Client {
 
   /**
    * @param {string | URL | readonly (string | URL)[]} [url] A list, or addresses with commas.
-   * @param {Credentials & {timeout?: number}} [options] The timeout is the seconds for a request
-   *   with all its attempts.
+   * @param {Credentials & {timeout?: number, numbers?: Numbers}} [options] The timeout is the
+   *   seconds for a request with all its attempts.
    */
   constructor(url = nodeProcess?.env?.MARTLET_URL || "http://127.0.0.1:7171", options = {}) {
-    checkNames(options, "token tokenFile authorization timeout");
-    const { timeout = 30, ...credentials } = options;
+    checkNames(options, "token tokenFile authorization timeout numbers");
+    const { timeout = 30, numbers = "exact", ...credentials } = options;
     const bases = (Array.isArray(url) ? url : String(url).split(",")).map(toBase);
     need(bases.length, "Give at least one address, such as http://127.0.0.1:7171.");
     this.#transport =
-      new Transport([...new Set(bases)], toTimeout(timeout), authorizationOf(credentials));
+      new Transport([...new Set(bases)], toTimeout(timeout), authorizationOf(credentials), numbers);
   }
 
   /**
@@ -111,6 +116,16 @@ export class Client {
    */
   scan(keys, options = {}) {
     return this.#reads(options, "limit reverse keysOnly at").scan(KeyRange.of(keys), options);
+  }
+
+  /**
+   * Returns up to `limit` entries of a range, by default 100. The same call with its cursor
+   * continues. A cursor of another range is refused, so it may come from a user.
+   * @param {Keys} keys @param {PageOptions & ReadOptions} options
+   */
+  async page(keys, options = {}) {
+    return this.#reads(options, "limit reverse keysOnly cursor at")
+      .page(KeyRange.of(keys), options);
   }
 
   /**
@@ -173,10 +188,12 @@ export class Client {
 
   /**
    * Adds to an integer, and returns the sum. A missing key counts as 0, and gets `ttl`.
-   * @param {Key} key @param {number | bigint} delta @param {{ttl?: number} & WriteOptions} options
-   * @returns {Promise<number | bigint>}
+   * From 2^53 on the sum is a `bigint`, which its type shows only for a `bigint` as `delta`.
+   * @template {number | bigint} [T=number]
+   * @param {Key} key @param {T} delta @param {{ttl?: number} & WriteOptions} options
+   * @returns {Promise<T extends bigint ? number | bigint : number>}
    */
-  async increment(key, delta = 1, options = {}) {
+  async increment(key, delta = /** @type {T} */ (1), options = {}) {
     const [own, rest] = divide(options, "ttl");
     return this.#txn({ then: [{ op: "increment", key, delta, ...own }] }, rest,
       ({ results }) => results[0]);
@@ -206,15 +223,14 @@ export class Client {
 
   /**
    * Yields the transactions after `since`, in order, each once and whole. After an error, a new
-   * loop over the same watch continues where it was.
+   * loop over the same watch continues where it was. With `initial` it first yields the present
+   * entries, as one commit.
    * @param {Keys | {key: Key} | Key[]} keys An array has several prefixes.
-   * @param {{since?: Version, previous?: boolean, keysOnly?: boolean} & CallOptions} options
-   * @returns {Watch}
+   * @param {WatchOptions & CallOptions} options @returns {Watch}
    */
   watch(keys, options = {}) {
-    checkNames(options, `since previous keysOnly ${CALL_NAMES}`);
-    const query = { ...watchedFields(keys), previous: options.previous };
-    return new Follower(this.#transport, { ...query, keys_only: options.keysOnly }, options);
+    checkNames(options, `since initial previous keysOnly ${CALL_NAMES}`);
+    return new Follower(this.#transport, keys, options);
   }
 
   /**
@@ -291,7 +307,8 @@ export class Client {
       succeeded,
       version,
       failedCompare,
-      results: branches[succeeded ? 0 : 1].map(({ result }, index) => result?.(results[index])),
+      results: branches[succeeded ? 0 : 1]
+        .map(({ result }, index) => result?.(results[index], this.#transport.numbers)),
     });
     const call = { method: "POST", path: "/v1/txn", body, finish };
     const isRead = branches.flat().every((operation) => operation.isRead);

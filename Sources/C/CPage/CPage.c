@@ -64,6 +64,9 @@ static const unsigned char martlet_arguments_js[] = {
 static const unsigned char martlet_attempt_js[] = {
 #embed "../../JavaScript/martlet/attempt.js"
 };
+static const unsigned char martlet_connections_js[] = {
+#embed "../../JavaScript/martlet/connections.js"
+};
 static const unsigned char martlet_credentials_js[] = {
 #embed "../../JavaScript/martlet/credentials.js"
 };
@@ -164,6 +167,7 @@ static const struct cpage_file files[] = {
     {"martlet.js", martlet_js, sizeof martlet_js},
     {"martlet/arguments.js", martlet_arguments_js, sizeof martlet_arguments_js},
     {"martlet/attempt.js", martlet_attempt_js, sizeof martlet_attempt_js},
+    {"martlet/connections.js", martlet_connections_js, sizeof martlet_connections_js},
     {"martlet/credentials.js", martlet_credentials_js, sizeof martlet_credentials_js},
     {"martlet/errors.js", martlet_errors_js, sizeof martlet_errors_js},
     {"martlet/json.js", martlet_json_js, sizeof martlet_json_js},

@@ -3,7 +3,10 @@
 /** @typedef {string | Uint8Array} Key Text is stored as UTF-8. */
 /** @typedef {{} | null} Value A string or a `Uint8Array` is stored unchanged, all else as JSON. */
 /** @typedef {string | bigint} Version It has too many digits for a number. */
-/** @typedef {Key | {start?: Key, end?: Key}} Keys A prefix, or a range without its end. */
+/**
+ * @typedef {Key | {prefix?: Key, start?: Key, end?: Key}} Keys A prefix, a range without its end,
+ *   or the part of a prefix in such a range.
+ */
 /** @typedef {{signal?: AbortSignal, timeout?: number}} CallOptions The timeout is in seconds. */
 /** @typedef {CallOptions & {at?: Version}} ReadOptions */
 /** @typedef {CallOptions & {idempotencyKey?: string | false}} WriteOptions */

@@ -1,10 +1,10 @@
 // One request to one node: how it is sent, how long it may be silent, and what its response means.
 import { MartletError, noResponse } from "./errors.js";
-import { parseJSON } from "./json.js";
 import { setAlarm } from "./waiting.js";
 
 /** @typedef {import("./transport.js").Call} Call */
 /** @typedef {Record<string, string | undefined>} Defaults Header fields that a call may replace. */
+/** @typedef {(text: string) => any} Parser */
 
 /**
  * Wrong arguments throw at once, so that they do not pass for a failed connection.
@@ -28,9 +28,9 @@ export function start(base, { method, path, query = {}, body, headers: own }, si
  * Returns the content or the error. It gives up after `silence` seconds without a byte, and after
  * `total` seconds in any case.
  * @param {string} base @param {Call} call @param {Defaults} defaults
- * @param {{silence: number, total: number, signal?: AbortSignal}} limits
+ * @param {{silence: number, total: number, signal?: AbortSignal, parse: Parser}} options
  */
-export async function attempt(base, call, defaults, { silence, total, signal }) {
+export async function attempt(base, call, defaults, { silence, total, signal, parse }) {
   const abort = new AbortController();
   const pending = start(base, call, abort.signal, defaults);
   const cancel = setAlarm(total, signal, () => abort.abort());
@@ -38,7 +38,7 @@ export async function attempt(base, call, defaults, { silence, total, signal }) 
   const timed = (step) => step.finally(setAlarm(silence, undefined, () => abort.abort()));
   try {
     const response = await timed(pending);
-    return interpret(response, await bodyOf(response, timed), call);
+    return interpret(response, await bodyOf(response, timed), call, parse);
   } catch (cause) {
     return noResponse(base, cause);
   } finally {
@@ -61,8 +61,10 @@ async function bodyOf(response, timed) {
   return body;
 }
 
-/** @param {Response} response @param {Uint8Array} body @param {Call} call */
-function interpret({ ok, status, url, headers }, body, { method, as, parse = parseJSON }) {
+/**
+ * @param {Response} response @param {Uint8Array} body @param {Call} call @param {Parser} parse
+ */
+function interpret({ ok, status, url, headers }, body, { method, as }, parse) {
   const [isFromNode, address] = [headers.has("Martlet-Request-Id"), url.split("?")[0]];
   if (isFromNode && status === 304) return undefined;
   if (ok && as === "bytes") return body;

@@ -45,7 +45,8 @@ export class MartletError extends Error {
 
 /** @param {string} base @param {any} cause */
 export function noResponse(base, cause) {
-  const reason = cause?.cause?.code ?? (cause?.name === "AbortError" ? "timeout" : cause?.message);
+  const reason = cause?.name === "AbortError" ? "timeout"
+    : cause?.cause?.code ?? cause?.cause?.message ?? cause?.message;
   const detail = `No response from ${base}: ${reason}. Check that the node runs, and its address` +
     (isBrowser ? ". A page of another origin needs --allow-origin." : " and certificate.");
   return new MartletError({ code: "no_response", detail }, cause);

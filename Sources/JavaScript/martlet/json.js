@@ -6,36 +6,55 @@ import { kindOf, need } from "./arguments.js";
 /** The most levels that a node's queries and patches read. */
 const DEPTH_MAX = 512;
 
-/** A number of JSON that a `number` would round. It is stored with the digits of its `text`. */
-export class Decimal {
+/** The name of the method with which `console.log` of Node.js and Deno shows an object. */
+export const INSPECT = Symbol.for("nodejs.util.inspect.custom");
+
+/**
+ * @typedef {"exact" | "plain"} Numbers With `exact`, a number that would be rounded is read as a
+ *   `bigint` or a `Decimal`. With `plain` it is rounded, as by `JSON.parse`.
+ */
+
+/**
+ * A number of JSON that a `number` would round. It calculates and compares as the nearest `number`,
+ * and is stored with the digits of its `text`.
+ */
+export class Decimal extends Number {
   /** @param {string} text */
   constructor(text) {
     need(typeof text === "string" && /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(text),
       'A Decimal needs the text of a number, such as "0.10".');
+    super(text);
     /** @readonly */
     this.text = text;
     Object.freeze(this);
   }
 
-  toString() {
-    return this.text;
-  }
-
-  toJSON() {
-    return this.text;
+  toString(radix = 10) {
+    return radix === 10 ? this.text : super.toString(radix);
   }
 
   /**
-   * Without this, `price + 1` would append a digit.
-   * @returns {never}
+   * An engine without `JSON.rawJSON` writes the nearest `number`, or the text if there is none.
+   * @returns {unknown}
    */
-  valueOf() {
-    throw new TypeError("A Decimal has no arithmetic. Use its text, or a patch with increment.");
+  toJSON() {
+    const nearest = Number.isFinite(this.valueOf()) ? this.valueOf() : this.text;
+    return Reflect.get(JSON, "rawJSON")?.(this.text) ?? nearest;
+  }
+
+  [INSPECT]() {
+    return this.text;
   }
 }
 
+/** @param {unknown} numbers @returns {(text: string) => any} */
+export function parserOf(numbers) {
+  need(numbers === "exact" || numbers === "plain", 'numbers must be "exact" or "plain".');
+  return numbers === "exact" ? parseJSON : JSON.parse;
+}
+
 /** @param {string} token */
-export function exactNumber(token) {
+function exactNumber(token) {
   const number = Number(token);
   if (/^-?\d+$/.test(token)) return Number.isSafeInteger(number) ? number : BigInt(token);
   /** @param {string} text */
@@ -77,6 +96,8 @@ export function writeJSON(value, depth = 0) {
   if (value === null || Number.isFinite(value) || ["string", "boolean"].includes(typeof value)) {
     return JSON.stringify(value);
   }
+  need(kindOf(value) !== "Entry", "An Entry is no value. Give its value, or its json().");
+  need(kindOf(value) !== "Date" || !isNaN(value), "The Date is invalid. Check its source.");
   if (typeof value?.toJSON === "function") return writeJSON(value.toJSON(), depth + 1);
   if (Array.isArray(value)) return `[${Array.from(value, (item) => writeJSON(item, depth + 1))}]`;
   const kind = typeof value === "number" ? value : kindOf(value);

@@ -1,6 +1,6 @@
 // The comparisons and operations of a transaction in one request, and their results.
 import { checkNames, kindOf, need, toVersion } from "./arguments.js";
-import { exactNumber, writeJSON } from "./json.js";
+import { parserOf, writeJSON } from "./json.js";
 import { Entry, isData, toBase64, toBinary } from "./values.js";
 
 /** @typedef {import("./arguments.js").Fields} Fields */
@@ -8,6 +8,7 @@ import { Entry, isData, toBase64, toBinary } from "./values.js";
 /** @typedef {import("./arguments.js").Value} Value */
 /** @typedef {import("./arguments.js").Version} Version */
 /** @typedef {import("./json.js").Decimal} Decimal */
+/** @typedef {import("./json.js").Numbers} Numbers */
 
 /**
  * @typedef {{op: "add" | "replace" | "test" | "append", path: string, value: Value}
@@ -39,20 +40,24 @@ import { Entry, isData, toBase64, toBinary } from "./values.js";
 const COMPARISON_NAMES = "key exists version value notEqual less atMost greater atLeast path op";
 export const PATCH_NAMES = "create ttl returnEntry";
 
-/** @param {Fields} result */
-export const entryIn = (result) => (result.entry ? new Entry(result.entry) : undefined);
-/** @param {Fields} page @returns {Entry[]} */
-export const entriesIn = (page) =>
-  page.entries.map((/** @type {Fields} */ each) => new Entry(each));
+/** @param {Fields} result @param {Numbers} numbers */
+export const entryIn = ({ entry }, numbers) => (entry ? new Entry(entry, numbers) : undefined);
+/** @param {Fields} page @param {Numbers} numbers @returns {Entry[]} */
+export const entriesIn = (page, numbers) =>
+  page.entries.map((/** @type {Fields} */ each) => new Entry(each, numbers));
 
-/** @type {Record<string, {names: string, isRead?: true, result?: (result: Fields) => unknown}>} */
+/**
+ * @type {Record<string,
+ *   {names: string, isRead?: true, result?: (result: Fields, numbers: Numbers) => unknown}>}
+ */
 export const OPERATIONS = {
   get: { names: "key", isRead: true, result: entryIn },
   count: { names: "prefix start end", isRead: true, result: ({ count }) => count },
   scan: {
     names: "prefix start end limit reverse keysOnly",
     isRead: true,
-    result: (page) => ({ entries: entriesIn(page), hasMore: "next_cursor" in page }),
+    result: (page, numbers) =>
+      ({ entries: entriesIn(page, numbers), hasMore: "next_cursor" in page }),
   },
   put: { names: "key value ttl" },
   delete: { names: "key" },
@@ -60,7 +65,7 @@ export const OPERATIONS = {
   insert: { names: "prefix value ttl", result: ({ key }) => key },
   merge: { names: `key value ${PATCH_NAMES}`, result: entryIn },
   patch: { names: `key value ${PATCH_NAMES}`, result: entryIn },
-  increment: { names: "key delta ttl", result: ({ value }) => exactNumber(value) },
+  increment: { names: "key delta ttl", result: ({ value }, numbers) => parserOf(numbers)(value) },
   touch: { names: "key ttl persist", result: ({ found = true }) => found },
 };
 

@@ -20,29 +20,39 @@ import { Decimal } from "./json.js";
  * @property {readonly string[]} [aggregates] Such as "count" and "sum.amount".
  * @property {readonly string[]} [orderBy] Such as "likes.desc". Rows then need a limit.
  * @property {number} [limit]
+ * @property {boolean} [dates] Whether the rows have a `Date` for each `timestamp` and `date`.
  * @property {"error" | "null"} [invalid] The effect of a value of another type.
  */
+/**
+ * @typedef {AsyncGenerator<Fields, void> & {missingColumns: string[]}} Rows `missingColumns` names
+ *   the used columns that none of the values read so far has. They are probably misspelt.
+ */
 
-export const QUERY_NAMES = "columns select where whereAny groupBy aggregates orderBy limit invalid";
+export const QUERY_NAMES =
+  "columns select where whereAny groupBy aggregates orderBy limit invalid dates";
 
-/** @param {any} constant */
-function constantText(constant) {
-  if (kindOf(constant) === "Date") return constant.toISOString();
+/** @param {any} constant @param {string | undefined} type */
+function constantText(constant, type) {
+  if (kindOf(constant) === "Date") {
+    const text = constant.toISOString();
+    // Any other time would be one day or another, depending on the zone. The node refuses it.
+    return type === "date" ? text.replace("T00:00:00.000Z", "") : text;
+  }
   need(constant instanceof Decimal || /^(string|number|bigint|boolean)$/.test(typeof constant),
     `A column cannot be compared with ${kindOf(constant)}. Give a string, or use is_null.`);
   return String(constant);
 }
 
-/** @param {Condition} condition */
-function conditionFields(condition) {
+/** @param {Condition} condition @param {Record<string, string>} columns */
+function conditionFields(condition, columns) {
   need(Array.isArray(condition) && [2, 3].includes(condition.length),
     'Give conditions as a list such as [["likes", "gt", 5]].');
   const [column, op, constant] = condition;
   if (condition.length === 2) return { column, op };
   if (op === "in" && Array.isArray(constant)) {
-    return { column, op, values: constant.map(constantText) };
+    return { column, op, values: constant.map((each) => constantText(each, columns[column])) };
   }
-  return { column, op, value: constantText(constant) };
+  return { column, op, value: constantText(constant, columns[column]) };
 }
 
 /** @param {QueryOptions & Fields} query */
@@ -57,8 +67,8 @@ export function queryFields(query) {
     invalid,
     columns: Object.entries(columns)
       .map(([name, type]) => ({ name, type, path: name.includes(".") ? name : undefined })),
-    where: where?.map(conditionFields),
-    where_any: whereAny?.map(conditionFields),
+    where: where?.map((each) => conditionFields(each, columns)),
+    where_any: whereAny?.map((each) => conditionFields(each, columns)),
     group_by: groupBy,
     aggregates: aggregates?.map((text) => {
       const [op, column] = text.split(/\.(.*)/s);
@@ -68,5 +78,21 @@ export function queryFields(query) {
       const column = Object.hasOwn(columns, text) ? text : text.replace(/\.(asc|desc)$/, "");
       return { column, descending: text === `${column}.desc` };
     }),
+  };
+}
+
+/**
+ * Returns a function that converts the times of a row, if the query asks for that.
+ * @param {QueryOptions} query @returns {(row: Fields) => Fields}
+ */
+export function dateReader({ columns = {}, aggregates = [], dates }) {
+  const times = Object.keys(columns).filter((name) => /^(timestamp|date)$/.test(columns[name]));
+  const extremes = aggregates.filter((text) => /^(min|max)\./.test(text))
+    .filter((text) => times.includes(text.slice("min.".length)))
+    .map((text) => text.replace(".", "_"));
+  const names = dates ? [...times, ...extremes] : [];
+  return (row) => {
+    for (const name of names) if (typeof row[name] === "string") row[name] = new Date(row[name]);
+    return row;
   };
 }

@@ -1,8 +1,8 @@
 // Reads of keys, ranges and rows. The client and its transactions share them.
-import { optionalVersion, toLimit } from "./arguments.js";
+import { need, optionalVersion, toLimit } from "./arguments.js";
 import { MartletError } from "./errors.js";
 import { entriesIn, entryIn } from "./operations.js";
-import { queryFields } from "./queries.js";
+import { dateReader, queryFields } from "./queries.js";
 import { toBody } from "./transport.js";
 import { Entry, toBase64 } from "./values.js";
 
@@ -10,12 +10,25 @@ import { Entry, toBase64 } from "./values.js";
 /** @typedef {import("./arguments.js").ReadOptions} ReadOptions */
 /** @typedef {import("./operations.js").ScanOptions} ScanOptions */
 /** @typedef {import("./queries.js").QueryOptions} QueryOptions */
+/** @typedef {import("./queries.js").Rows} Rows */
 /** @typedef {import("./transport.js").SendOptions} SendOptions */
 /** @typedef {import("./transport.js").Transport} Transport */
 /** @typedef {import("./values.js").KeyRange} KeyRange */
 
+/**
+ * A part of a listing. All its pages show one version.
+ * @typedef {object} Page
+ * @property {Entry[]} entries
+ * @property {string | undefined} cursor Continues the listing, also in another process. The last
+ *   page has none.
+ * @property {string} version
+ */
+/** @typedef {ScanOptions & {cursor?: string | null}} PageOptions */
+
 /** The entries or rows that one request asks for. */
 const PAGE_ENTRIES = 1000;
+/** The entries of a page whose caller gives no limit. */
+const PAGE_ENTRIES_DEFAULT = 100;
 
 /** The reads of one call of the client, or of one attempt of a transaction. */
 export class Reads {
@@ -30,6 +43,7 @@ export class Reads {
     this.#at = optionalVersion(options.at, "at");
     this.#transport = transport;
     this.#options = options;
+    this.numbers = transport.numbers;
   }
 
   /** @param {string} path @param {Fields} query @param {Fields} [body] */
@@ -54,7 +68,8 @@ export class Reads {
   /** @param {string} key */
   async get(key) {
     try {
-      return new Entry(await this.#send("/v1/entry", { key_base64: toBase64(key), at: this.#at }));
+      const query = { key_base64: toBase64(key), at: this.#at };
+      return new Entry(await this.#send("/v1/entry", query), this.numbers);
     } catch (error) {
       if (error instanceof MartletError && error.code === "key_not_found") return undefined;
       throw error;
@@ -73,7 +88,7 @@ export class Reads {
       const { results } = await this.#send("/v1/batch", { at }, { ops });
       for (const result of results) {
         // The response may be full, or a region may have failed. A single read is retried.
-        found.push(result.ok ? entryIn(result) : await this.get(keys[found.length]));
+        found.push(result.ok ? entryIn(result, this.numbers) : await this.get(keys[found.length]));
         if (!result.ok) break;
       }
     }
@@ -87,20 +102,51 @@ export class Reads {
     for (let missing = toLimit(limit); missing > 0;) {
       const size = Math.min(missing, PAGE_ENTRIES);
       const page = await this.#send("/v1/scan", { ...query, limit: size });
-      yield* entriesIn(page);
+      yield* entriesIn(page, this.numbers);
       missing = page.next_cursor ? missing - page.entries.length : 0;
       query = { cursor: page.next_cursor };
     }
   }
 
-  /** @param {KeyRange} range @param {QueryOptions} query @returns {AsyncGenerator<Fields, void>} */
-  async *query(range, query) {
+  /**
+   * It sends the range with the cursor, so that the node refuses a cursor of another listing.
+   * @param {KeyRange} range @param {PageOptions} options @returns {Promise<Page>}
+   */
+  async page(range, { limit = PAGE_ENTRIES_DEFAULT, reverse = false, keysOnly = false, cursor }) {
+    need(typeof (cursor ?? "") === "string", "cursor must be the cursor of the previous page.");
+    const page = await this.#send("/v1/scan",
+      { ...range.fields, limit, reverse, keys_only: keysOnly, at: this.#at, cursor });
+    const entries = entriesIn(page, this.numbers);
+    return { entries, cursor: page.next_cursor, version: page.version };
+  }
+
+  /** @param {KeyRange} range @param {QueryOptions} query @returns {Rows} */
+  query(range, query) {
+    let hasScanned = false;
+    /** @param {{scanned: number, missing_columns?: string[]}} page */
+    const notePage = ({ scanned, missing_columns: names = [] }) => {
+      if (!scanned) return;
+      const earlier = hasScanned ? rows.missingColumns : names;
+      [rows.missingColumns, hasScanned] = [earlier.filter((name) => names.includes(name)), true];
+    };
+    /** @type {Rows} */
+    const rows = Object.assign(this.#rows(range, query, notePage), { missingColumns: [] });
+    return rows;
+  }
+
+  /**
+   * @param {KeyRange} range @param {QueryOptions} query @param {(page: any) => void} notePage
+   * @returns {AsyncGenerator<Fields, void>}
+   */
+  async *#rows(range, query, notePage) {
     const body = { ...range.fields, ...queryFields(query), at: this.#at, cursor: undefined };
+    const readDates = dateReader(query);
     const isPaged = ![query.orderBy, query.groupBy, query.aggregates].some((list) => list?.length);
     for (let missing = toLimit(query.limit); missing > 0;) {
       const limit = isPaged ? Math.min(missing, PAGE_ENTRIES) : query.limit;
       const page = await this.#send("/v1/query", {}, { ...body, limit });
-      yield* page.rows;
+      notePage(page);
+      yield* page.rows.map(readDates);
       missing = page.next_cursor ? missing - page.rows.length : 0;
       body.cursor = page.next_cursor;
     }

@@ -12,6 +12,7 @@ import { now, pauseOf, sleep } from "./waiting.js";
 /** @typedef {import("./arguments.js").Key} Key */
 /** @typedef {import("./arguments.js").Keys} Keys */
 /** @typedef {import("./arguments.js").Value} Value */
+/** @typedef {import("./json.js").Numbers} Numbers */
 /** @typedef {import("./transport.js").Transport} Transport */
 
 /**
@@ -109,7 +110,12 @@ class Attempt {
     const missing = wanted.filter((_, index) => !own[index]);
     for (const key of missing) this.read.add(key);
     const stored = (await this.#reads.getMany(missing)).reverse();
-    return own.map((op) => (!op ? stored.pop() : op.op === "put" ? new Entry(op) : undefined));
+    return own.map((operation) => (operation ? this.#entryOf(operation) : stored.pop()));
+  }
+
+  /** @param {Fields} operation */
+  #entryOf(operation) {
+    return operation.op === "put" ? new Entry(operation, this.#reads.numbers) : undefined;
   }
 
   /**
@@ -123,7 +129,7 @@ class Attempt {
     const progress = { range };
     this.scans.push(progress);
     const stored = this.#reads.scan(range, { limit: limit + own.size, reverse });
-    for await (const entry of withWrites(stored, own, reverse)) {
+    for await (const entry of withWrites(stored, own, this.#reads.numbers, reverse)) {
       this.#checkOpen();
       progress.seen = range.through(toBinary(entry.keyBytes, "key"), reverse);
       yield entry;
@@ -138,8 +144,10 @@ class Attempt {
   }
 }
 
-/** @param {AsyncIterable<Entry>} stored @param {Map<string, Fields>} own */
-async function* withWrites(stored, own, reverse = false) {
+/**
+ * @param {AsyncIterable<Entry>} stored @param {Map<string, Fields>} own @param {Numbers} numbers
+ */
+async function* withWrites(stored, own, numbers, reverse = false) {
   /** @param {string} first @param {string} second */
   const precedes = (first, second) => (reverse ? first > second : first < second);
   const puts = [...own].filter(([, { op }]) => op === "put")
@@ -147,10 +155,12 @@ async function* withWrites(stored, own, reverse = false) {
   let next = 0;
   for await (const entry of stored) {
     const key = toBinary(entry.keyBytes, "key");
-    while (next < puts.length && precedes(puts[next][0], key)) yield new Entry(puts[next++][1]);
+    while (next < puts.length && precedes(puts[next][0], key)) {
+      yield new Entry(puts[next++][1], numbers);
+    }
     if (!own.has(key)) yield entry;
   }
-  for (const [, put] of puts.slice(next)) yield new Entry(put);
+  for (const [, put] of puts.slice(next)) yield new Entry(put, numbers);
 }
 
 /**

@@ -2,13 +2,14 @@
 import { need } from "./arguments.js";
 import { attempt } from "./attempt.js";
 import { MartletError, classify, isBrowser, isDenial, isFinal, moreTelling } from "./errors.js";
-import { writeJSON } from "./json.js";
+import { parserOf, writeJSON } from "./json.js";
 import { toBase64, toBinary } from "./values.js";
 import { Turns, now, pauseOf, sleep } from "./waiting.js";
 
 /** @typedef {import("./arguments.js").CallOptions} CallOptions */
 /** @typedef {import("./arguments.js").Fields} Fields */
 /** @typedef {import("./arguments.js").WriteOptions} WriteOptions */
+/** @typedef {import("./json.js").Numbers} Numbers */
 
 /**
  * A request in a form that can be sent to any node, and repeated.
@@ -21,7 +22,6 @@ import { Turns, now, pauseOf, sleep } from "./waiting.js";
  * @property {"repeatable" | "once"} [write] It is absent if the request changes nothing.
  * @property {number} [wait] The seconds for which the node may wait, beyond the timeout.
  * @property {"json" | "text" | "bytes"} [as]
- * @property {(text: string) => any} [parse] Reads JSON. By default it rounds no number.
  * @property {(response: any) => any} [finish] Converts the response, also in `repeat`.
  */
 /** @typedef {CallOptions & {retry?: boolean, skipsQueue?: boolean}} SendOptions */
@@ -113,15 +113,17 @@ export class Transport {
 
   /**
    * @param {string[]} bases @param {number} timeout
-   * @param {() => Promise<string | undefined>} authorization
+   * @param {() => Promise<string | undefined>} authorization @param {Numbers} numbers
    */
-  constructor(bases, timeout, authorization) {
+  constructor(bases, timeout, authorization, numbers) {
     this.hasFewConnections = isBrowser && bases.some((base) => base.startsWith("http:"));
     const turns = this.hasFewConnections ? FEW_TURNS : TURNS;
     this.#bases = bases;
     this.#turns = new Turns(turns.requests);
     this.lockingTurns = new Turns(turns.locks);
     this.timeout = timeout;
+    this.numbers = numbers;
+    this.parse = parserOf(numbers);
     this.authorization = authorization;
     /** The address that gets the next request. */
     this.current = bases[0];
@@ -245,7 +247,7 @@ export class Transport {
     const timeout = call.query?.timeout_ms ? undefined : (seconds * NODE_SHARE).toFixed(3);
     const wait = call.wait ?? 0;
     const outcome = await attempt(base, call, { authorization, "Request-Timeout": timeout },
-      { silence: seconds + wait, total: remaining + wait, signal });
+      { silence: seconds + wait, total: remaining + wait, signal, parse: this.parse });
     if (outcome instanceof MartletError && !outcome.status) this.#responsive.delete(base);
     else this.#responsive.add(base);
     return outcome;

@@ -3,11 +3,12 @@
 // Within the client, bytes are strings with one character for each byte. They compare in the order
 // of the node, which UTF-16 does not, and can be the keys of a `Map`.
 import { checkNames, kindOf, need } from "./arguments.js";
-import { parseJSON } from "./json.js";
+import { INSPECT, parserOf } from "./json.js";
 
 /** @typedef {import("./arguments.js").Fields} Fields */
 /** @typedef {import("./arguments.js").Key} Key */
 /** @typedef {import("./arguments.js").Keys} Keys */
+/** @typedef {import("./json.js").Numbers} Numbers */
 
 const KEY_BYTES_MAX = 4096;
 /** So many arguments fit on the stack of every engine. */
@@ -67,8 +68,13 @@ export class KeyRange {
   static of(keys) {
     if (isData(keys)) return KeyRange.under(toBinary(keys, "prefix"));
     need(kindOf(keys) === "Object", 'Give a prefix, {start, end}, or "" for all keys.');
-    checkNames(keys, "start end");
-    return new KeyRange(toBinary(keys.start ?? "", "start"), toBinary(keys.end ?? "", "end"));
+    checkNames(keys, "prefix start end");
+    const [start, end] = [toBinary(keys.start ?? "", "start"), toBinary(keys.end ?? "", "end")];
+    if (!("prefix" in keys)) return new KeyRange(start, end);
+    const whole = KeyRange.under(toBinary(keys.prefix, "prefix"));
+    const first = start > whole.start ? start : whole.start;
+    const last = end && (!whole.end || end < whole.end) ? end : whole.end;
+    return new KeyRange(last && last < first ? last : first, last);
   }
 
   /** @param {string} prefix */
@@ -102,8 +108,11 @@ export class KeyRange {
 
 /** A key with its value. */
 export class Entry {
-  /** @param {Fields} fields */
-  constructor(fields) {
+  #numbers;
+
+  /** @param {Fields} fields @param {Numbers} numbers */
+  constructor(fields, numbers = "exact") {
+    this.#numbers = numbers;
     this.keyBytes = bytesIn(fields, "key");
     /** It is empty with `keysOnly`. */
     this.value = bytesIn(fields, "value");
@@ -122,14 +131,45 @@ export class Entry {
     return toText(this.value, "value");
   }
 
-  /** Parses the value. A number that would be rounded becomes a `bigint` or a `Decimal`. */
-  json() {
+  /**
+   * Parses the value. By default it reads numbers as its client does.
+   * @template [T=any] @param {{numbers?: Numbers}} options @returns {T}
+   */
+  json(options = {}) {
+    checkNames(options, "numbers");
+    const parse = parserOf(options.numbers ?? this.#numbers);
     try {
-      return parseJSON(this.text);
+      return parse(this.text);
     } catch (cause) {
       const key = JSON.stringify(new TextDecoder().decode(this.keyBytes));
       throw new SyntaxError(`The value of ${key} is no JSON. Read its text or value.`, { cause });
     }
+  }
+
+  /**
+   * Shows the key and the value as text, or in base64 if they are no UTF-8.
+   * @returns {Fields}
+   */
+  toJSON() {
+    const { keyBytes, value, ...others } = this;
+    return { ...shown(keyBytes, "key", "keyBase64"), ...shown(value, "text", "base64"), ...others };
+  }
+
+  [INSPECT]() {
+    return this.toJSON();
+  }
+
+  get [Symbol.toStringTag]() {
+    return "Entry";
+  }
+}
+
+/** @param {Uint8Array} bytes @param {string} textName @param {string} base64Name */
+function shown(bytes, textName, base64Name) {
+  try {
+    return { [textName]: decoder.decode(bytes) };
+  } catch {
+    return { [base64Name]: btoa(toBinary(bytes, textName)) };
   }
 }
 

@@ -1,17 +1,29 @@
 // Follows the transactions that change some keys, also while nodes fail.
 import { checkNames, need, optionalVersion } from "./arguments.js";
 import { start } from "./attempt.js";
+import { pollPause, takeConnection } from "./connections.js";
 import { toFields } from "./operations.js";
 import { Reads } from "./reads.js";
 import { Entry, KeyRange, toBase64, toBinary, toKeys } from "./values.js";
-import { now, setAlarm } from "./waiting.js";
+import { now, setAlarm, sleep } from "./waiting.js";
 
 /** @typedef {import("./arguments.js").CallOptions} CallOptions */
 /** @typedef {import("./arguments.js").Fields} Fields */
 /** @typedef {import("./arguments.js").Version} Version */
+/** @typedef {import("./json.js").Numbers} Numbers */
 /** @typedef {import("./transport.js").Transport} Transport */
 
-/** @typedef {{version: string, changes: Change[]}} Commit The changes of one transaction. */
+/**
+ * The changes of one transaction.
+ * @typedef {object} Commit
+ * @property {string} version
+ * @property {Change[]} changes
+ * @property {true} [isInitial] The changes are instead all entries at this version, each as a put.
+ */
+/**
+ * @typedef {{since?: Version, initial?: boolean, previous?: boolean, keysOnly?: boolean}}
+ *   WatchOptions
+ */
 /**
  * @typedef {object} WatchState
  * @property {string | undefined} version All commits up to it have been returned.
@@ -29,37 +41,43 @@ const [ENDED_SECONDS, REFUSED_SECONDS] = [1, 60];
 
 /** What a transaction has done with one key. The value is empty unless the kind is `put`. */
 export class Change extends Entry {
-  /** @param {Fields} fields */
-  constructor(fields) {
-    super(fields);
+  /** @param {Fields} fields @param {Numbers} [numbers] */
+  constructor(fields, numbers) {
+    super(fields, numbers);
     const key = { key_base64: fields.previous && toBase64(toBinary(this.keyBytes, "key")) };
     /** @type {"put" | "delete" | "expire"} */
     this.kind = fields.kind;
     /** With the option `previous`, the entry that the key had before. */
-    this.previous = fields.previous ? new Entry({ ...key, ...fields.previous }) : undefined;
+    this.previous =
+      fields.previous ? new Entry({ ...key, ...fields.previous }, numbers) : undefined;
   }
 }
 
 /**
  * Reads the stream /v1/watch. When that fails, it uses long polls for a while, which fail over and
- * report errors like any other request, and pass proxies that hold a stream back.
+ * report errors like any other request, and pass proxies that hold a stream back. While its page
+ * may keep no request open, it polls without waiting.
  */
 export class Follower {
   #transport;
+  #watched;
   #query;
   #options;
   #closed = new AbortController();
   #isReading = false;
 
   /**
-   * @param {Transport} transport @param {Fields} query
-   * @param {CallOptions & {since?: Version}} options
+   * @param {Transport} transport @param {unknown} keys
+   * @param {WatchOptions & CallOptions} options
    */
-  constructor(transport, query, options) {
+  constructor(transport, keys, options) {
+    const { since, initial, previous, keysOnly } = options;
+    need(!initial || since === undefined, "Give since or initial, but not both.");
     this.#transport = transport;
-    this.#query = query;
+    this.#watched = watchedOf(keys);
+    this.#query = { ...this.#watched.fields, previous, keys_only: keysOnly };
     this.#options = options;
-    this.version = optionalVersion(options.since, "since");
+    this.version = optionalVersion(since, "since");
   }
 
   close() {
@@ -72,11 +90,13 @@ export class Follower {
     const cancel = setAlarm(Infinity, this.#options.signal, () => this.close());
     this.#isReading = true;
     try {
-      for await (const { version, changes } of this.#events(signal)) {
+      const options = { signal, timeout: this.#options.timeout, skipsQueue: true };
+      if (!this.version) yield* this.#begin(new Reads(this.#transport, options));
+      for await (const { version, changes } of this.#events(options)) {
         if (signal.aborted) return;
         this.version = version;
         /** @param {Fields} change */
-        const convert = (change) => new Change({ ...change, version });
+        const convert = (change) => new Change({ ...change, version }, this.#transport.numbers);
         if (changes) yield { version, changes: changes.map(convert) };
       }
     } catch (error) {
@@ -88,23 +108,66 @@ export class Follower {
   }
 
   /**
-   * Yields commits, and versions without changes as progress.
-   * @param {AbortSignal} signal
+   * Takes the first version, and yields its entries if they are wanted. Unlike those of a stream,
+   * the pages of a scan continue at another node.
+   * @param {Reads} reads @returns {AsyncGenerator<Commit, void>}
    */
-  async *#events(signal) {
-    const options = { signal, timeout: this.#options.timeout, skipsQueue: true };
-    if (!this.version) yield { version: await new Reads(this.#transport, options).pinVersion() };
-    while (!signal.aborted) {
-      const hasBegun = yield* this.#stream(signal);
-      const end = now() + (hasBegun ? ENDED_SECONDS : REFUSED_SECONDS);
-      while (now() < end) {
-        const wait = Math.min(Math.ceil(end - now()), POLL_SECONDS);
-        const query = { ...this.#query, since: this.version, wait_seconds: wait };
-        const call = { method: "GET", path: "/v1/changes", query, wait };
-        const { commits, version } = await this.#transport.send(call, options);
-        yield* [...commits, { version }];
+  async *#begin(reads) {
+    const [{ initial, keysOnly }, version] = [this.#options, await reads.pinVersion()];
+    const changes = [];
+    for (const range of initial ? this.#watched.ranges : []) {
+      for await (const entry of reads.scan(range, { keysOnly })) {
+        changes.push(Object.assign(new Change({ kind: "put" }, reads.numbers), entry));
       }
     }
+    this.version = version;
+    if (initial) yield { version, changes, isInitial: true };
+  }
+
+  /**
+   * Yields commits, and versions without changes as progress.
+   * @param {CallOptions & {signal: AbortSignal}} options
+   */
+  async *#events(options) {
+    const { signal } = options;
+    while (!signal.aborted) {
+      const connection = takeConnection(this.#transport.hasFewConnections);
+      if (!connection) {
+        if (!(yield* this.#poll(0, options))) await sleep(pollPause(), signal);
+        continue;
+      }
+      const cancel = setAlarm(Infinity, signal, () => connection.abort());
+      try {
+        yield* this.#follow({ ...options, signal: connection.signal });
+      } catch (error) {
+        if (error !== connection.signal.reason) throw error;
+      } finally {
+        cancel();
+        connection.abort();
+      }
+    }
+  }
+
+  /**
+   * Reads one stream, and then long polls until another stream is worth a try.
+   * @param {CallOptions & {signal: AbortSignal}} options
+   */
+  async *#follow(options) {
+    const hasBegun = yield* this.#stream(options.signal);
+    const end = now() + (hasBegun ? ENDED_SECONDS : REFUSED_SECONDS);
+    while (now() < end) yield* this.#poll(Math.min(Math.ceil(end - now()), POLL_SECONDS), options);
+  }
+
+  /**
+   * Returns whether a commit has arrived.
+   * @param {number} wait @param {CallOptions} options
+   */
+  async *#poll(wait, options) {
+    const query = { ...this.#query, since: this.version, wait_seconds: wait };
+    const call = { method: "GET", path: "/v1/changes", query, wait };
+    const { commits, version } = await this.#transport.send(call, options);
+    yield* [...commits, { version }];
+    return commits.length > 0;
   }
 
   /**
@@ -157,14 +220,25 @@ async function* linesOf(pending, abort) {
   }
 }
 
-/** @param {any} keys */
-export function watchedFields(keys) {
+/**
+ * Returns the parameters that name the keys, and their ranges in order and without overlaps.
+ * @param {any} keys @returns {{fields: Fields, ranges: KeyRange[]}}
+ */
+function watchedOf(keys) {
   if (Array.isArray(keys)) {
     need(keys.length, "Give at least one prefix.");
-    const [first, ...others] = toKeys(keys).sort().map(toBase64);
-    return first ? { prefix_base64: first, or_prefix_base64: others } : {};
+    const prefixes = toKeys(keys).sort();
+    const [first, ...others] = prefixes.map(toBase64);
+    const ranges = prefixes
+      .filter((prefix, index) => prefixes.findIndex((each) => prefix.startsWith(each)) === index)
+      .map(KeyRange.under);
+    return { fields: first ? { prefix_base64: first, or_prefix_base64: others } : {}, ranges };
   }
-  if (keys?.key === undefined) return KeyRange.of(keys).fields;
+  if (keys?.key === undefined) {
+    const range = KeyRange.of(keys);
+    return { fields: range.fields, ranges: [range] };
+  }
   checkNames(keys, "key");
-  return toFields(keys);
+  const key = toBinary(keys.key, "key");
+  return { fields: toFields(keys), ranges: [new KeyRange(key, "").through(key)] };
 }

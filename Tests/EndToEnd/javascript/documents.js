@@ -66,3 +66,24 @@ export async function queriesFilterGroupAndSort(db) {
   await fails("invalid_argument", () => rows({ whereAny: [] }));
   await fails("invalid_argument", () => rows({ orderBy: ["likes"] }));
 }
+
+export async function aMisspeltColumnIsNamed(db) {
+  const values = times(1001, (index) => (index ? { likes: 1 } : { title: "Hi" }));
+  await db.txn({ then: values.map((value) => ({ op: "insert", prefix: "posts/", value })) });
+  const rows = db.query("posts/", { columns: { title: "text", likes: "int64", lkes: "int64" } });
+  equal([(await all(rows)).length, rows.missingColumns], [1001, ["lkes"]]);
+}
+
+export async function datesAreWrittenComparedAndRead(db) {
+  const [at, day] = [new Date("2026-01-02T03:04:05.678Z"), new Date("2026-01-02")];
+  await db.put("a/1", { at, day: "2026-01-02" });
+  await db.put("a/2", {});
+  const columns = { at: "timestamp", day: "date" };
+  const rows = (options) => all(db.query("a/", { columns, ...options }),
+    (row) => Object.values(row).map((value) => value?.getTime?.() ?? value));
+  equal(await rows({ dates: true }), [[+at, +day], [null, null]]);
+  equal(await rows({ dates: true, aggregates: ["max.at", "count.day"] }), [[+at, 1]]);
+  const where = [["at", "le", at], ["day", "eq", day], ["day", "in", [day]]];
+  equal(await rows({ where, select: ["day"] }), [["2026-01-02"]]);
+  await fails("invalid_argument", () => rows({ where: [["day", "eq", at]] }));
+}

@@ -7,7 +7,7 @@ export const realFetch = globalThis.fetch.bind(globalThis);
 
 function shown(value) {
   return JSON.stringify(value, function (name, part) {
-    if (this[name] instanceof Decimal) return `Decimal ${part}`;
+    if (this[name] instanceof Decimal) return `Decimal ${this[name].text}`;
     return typeof part === "bigint" ? `bigint ${part}` : part;
   });
 }

@@ -39,6 +39,10 @@ def test_the_token_comes_from_a_file(settings, in_node, tmp_path):
     assert in_node("token_files.js", "readEachSecret", file=str(tmp_path / "token"), **settings)
 
 
+def test_a_refused_connection_is_certain_in_deno(in_node):
+    assert in_node("deno.js", "codesOfFailedWrites") == ["no_response", "outcome_unknown"]
+
+
 @pytest.mark.parametrize("total", [150, pytest.param(1000, marks=pytest.mark.long)])
 def test_both_engines_count_exactly_while_leaders_are_killed(
     new_cluster, site, in_node, in_chromium, total

@@ -49,12 +49,16 @@ def test_the_packed_client_has_types_and_runs_the_examples(node, tmp_path):
     run("tsc", *options.split(), "typed.ts")
 
 
-def test_the_web_application(start, site, chromium):
-    node = start("--allow-origin", site.url)
+def open_questions(chromium, site, node):
     (source,) = blocks("clients/web-application.md", "html")
     (site.folder / "questions.html").write_text(source.replace(ADDRESS, node.url))
     chromium.open(f"{site.url}/questions.html")
     chromium.wait("#status", ["Live"])
+
+
+def test_the_web_application(start, site, chromium):
+    node = start("--allow-origin", site.url)
+    open_questions(chromium, site, node)
     questions = ["Why Swift?", "Is <b>this</b> text?"]
     for count, question in enumerate(questions, 1):
         chromium.type("input", question)
@@ -69,4 +73,28 @@ def test_the_web_application(start, site, chromium):
     with martlet.Client(node.url, timeout=WAIT_SECONDS) as visitor:
         visitor.insert("questions/", {"text": "Still there?", "votes": 2})
     chromium.wait("li span", ["Still there?", *questions[::-1]])
+    assert chromium.errors() == []
+
+
+def test_every_question_gets_its_votes_while_others_vote(start, site, chromium):
+    node = start("--allow-origin", site.url)
+    with martlet.Client(node.url, timeout=WAIT_SECONDS) as visitor:
+        keys = [visitor.insert("questions/", {"text": n, "votes": 1}).key for n in range(11)]
+        visitor.put("questions/junk", "no JSON")
+        open_questions(chromium, site, node)
+        chromium.wait("li span", [str(number) for number in range(11)])
+
+        def mouse(*actions):
+            source = {"type": "pointer", "id": "mouse", "actions": actions}
+            chromium.send("/actions", {"actions": [source]})
+
+        button = chromium.run('return document.querySelector("li:last-child button")')
+        mouse({"type": "pointerMove", "origin": button, "x": 0, "y": 0})
+        mouse({"type": "pointerDown", "button": 0})
+        chromium.run('document.querySelector("#status").textContent = ""')
+        visitor.delete(keys[0])
+        chromium.wait("#status", ["Live"])
+        mouse({"type": "pointerUp", "button": 0})
+        chromium.wait("li span", [str(number) for number in (10, *range(1, 10))])
+        assert visitor.get(keys[10]).json()["votes"] == 2
     assert chromium.errors() == []

@@ -1,5 +1,5 @@
 // Uses the declarations of the installed package. Each marked line must be refused.
-import { Client, Commit, Decimal, Entry, MartletError, Transaction } from "martlet";
+import { Client, Commit, Decimal, Entry, MartletError, Page, Transaction } from "martlet";
 
 interface Post {
   title: string;
@@ -13,6 +13,14 @@ export async function use(db: Client, post: Post, error: MartletError): Promise<
   const commits: AsyncIterable<Commit> = db.watch("posts/", { since: version });
   db.query("posts/", { where: [["a", "in", [1]], ["b", "is_null"]], orderBy: ["a"], limit: 1 });
   await db.txn({ compare: [{ key, path: "/a", op: "ge", value: 1 }], then: [{ op: "get", key }] });
+  const next: number = (await db.increment(key)) + (await db.increment(key, 2)) + 1;
+  const page: Page = await db.page({ prefix: "posts/", start: key }, { limit: next });
+  const titles: string[] = page.entries.map((each) => each.json<Post>().title + each.json().other);
+  db.query("posts/", { dates: true }).missingColumns.concat(titles);
+  // @ts-expect-error
+  entry?.json<Post>().likes;
+  // @ts-expect-error
+  (await db.increment(key, 1n)) + 1;
   // @ts-expect-error
   (await db.get(key)).text;
   // @ts-expect-error

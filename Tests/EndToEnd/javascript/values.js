@@ -1,5 +1,5 @@
 // Keys, values, ranges and the checks of arguments.
-import { Client, Decimal, all, equal, fails, intercept, keysOf, times } from "./support.js";
+import { Client, Decimal, all, equal, fails, first, intercept, keysOf, times } from "./support.js";
 
 export async function everyKeyAndValueKeepsItsBytes(db) {
   for (const text of ["..", "a/../b", "%2F?&#+ ", "\ufeffmark", "\0\n", "😀", "k".repeat(4096)]) {
@@ -28,9 +28,66 @@ export async function numbersKeepTheirDigits(db) {
   equal(value.a, [BigInt("9007199254740993"), -9007199254740991, 0.1, 1e21, ...exact]);
   await db.put("exact", value);
   equal((await db.get("exact")).text, text);
-  await fails("TypeError", () => exact[0] + 1);
   equal(await db.increment("sum"), 1);
   equal(await db.increment("sum", value.a[0]), BigInt("9007199254740994"));
+}
+
+export async function anExactSumCalculatesAsANumber(db) {
+  await db.put("cart", { total: 100 });
+  await db.patch("cart", [{ op: "increment", path: "/total", value: 3 * 1.1 }]);
+  const { total } = (await db.get("cart")).json();
+  equal([total.text, `${total}`], ["103.3000000000000003", "103.3000000000000003"]);
+  equal([total > 5, total + 1, Number(total), total.toFixed(2)], [true, 104.3, 103.3, "103.30"]);
+  equal(JSON.stringify([total]), JSON.rawJSON ? "[103.3000000000000003]" : "[103.3]");
+}
+
+export async function plainNumbersAreAlwaysNumbers(exact, { url, timeout, token }) {
+  const db = new Client(url, { timeout, token, numbers: "plain" });
+  const [text, rounded] = ['{"a":0.10000000000000000001,"b":9007199254740993}', [0.1, 2 ** 53]];
+  const since = await db.put("n", text);
+  await db.put("n", text);
+  const [change] = (await first(db.watch("n", { since, previous: true }))).changes;
+  const entries = [
+    await db.get("n"), ...await db.getMany(["n", "n"]), await first(db.scan("n")),
+    ...(await db.page("n")).entries, (await db.merge("n", {}, { returnEntry: true })).entry,
+    change, change.previous, ...(await first(db.watch("n", { initial: true }))).changes,
+    ...await db.transact(async (tx) => {
+      tx.put("n", text);
+      return [await tx.get("n"), await first(tx.scan("n"))];
+    }),
+  ];
+  for (const entry of entries) equal(Object.values(entry.json()), rounded);
+  const rows = db.query("n", { columns: { a: "decimal", b: "int64" } });
+  equal(await all(rows, Object.values), [rounded]);
+  equal(await db.increment("sum", BigInt("9007199254740993")), 2 ** 53);
+  equal(Object.values((await exact.get("n")).json({ numbers: "plain" })), rounded);
+  equal(entries[0].json({ numbers: "exact" }).b, BigInt("9007199254740993"));
+}
+
+export async function anEntryIsShownAsText(db) {
+  const [version, bytes] = [await db.put("é", { a: 1 }), new Uint8Array([255])];
+  const entry = await db.get("é");
+  equal(JSON.parse(JSON.stringify(entry)), { key: "é", text: '{"a":1}', version });
+  equal(entry[Symbol.for("nodejs.util.inspect.custom")](), entry.toJSON());
+  await fails("TypeError", () => db.put("copy", entry));
+  const binary = { keyBase64: "/w==", base64: "/w==", version: await db.put(bytes, bytes) };
+  equal((await db.get(bytes)).toJSON(), binary);
+}
+
+export async function pagesContinueAtTheirCursor(db) {
+  const keys = ["o", "p/1", "p/2", "p/3", "q"];
+  await db.txn({ then: keys.map((key) => ({ op: "put", key, value: {} })) });
+  const { entries, cursor, version } = await db.page("p/", { limit: 2, cursor: null });
+  await db.delete("p/3");
+  const last = await db.page("p/", { limit: 2, cursor });
+  equal(await keysOf([...entries, ...last.entries]), ["p/1", "p/2", "p/3"]);
+  equal([last.cursor, last.version], [undefined, version]);
+  await fails("cursor_mismatch", () => db.page("q", { cursor }));
+  equal(await keysOf((await db.page("p/", { reverse: true })).entries), ["p/2", "p/1"]);
+  for (const [bounds, expected] of [
+    [{ start: "p/2" }, ["p/2"]], [{ end: "p/2" }, ["p/1"]], [{ start: "r" }, []],
+    [{ start: "a", end: "z" }, ["p/1", "p/2"]], [{ end: "a" }, []],
+  ]) equal(await keysOf(db.scan({ prefix: "p/", ...bounds })), expected);
 }
 
 export async function conditionsDecideAWrite(db) {
@@ -68,6 +125,7 @@ export async function aMistakeSendsNothing(db, { url }) {
   const values = [undefined, NaN, [undefined], new Map(), new ArrayBuffer(1), cycle, "\ud800"];
   for (const mistake of [
     ...[...values, Promise.resolve()].map((value) => () => db.put("a", value)),
+    () => db.put("a", { at: new Date(NaN) }),
     () => db.put("a", 1, { if_version: "1" }),
     () => db.put("a", 1, { ifVersion: undefined }),
     () => db.put("a", 1, { ttl: NaN }),
@@ -78,6 +136,10 @@ export async function aMistakeSendsNothing(db, { url }) {
     () => db.get(7),
     () => db.getMany("abc"),
     () => db.scan(undefined),
+    () => db.scan({ prefix: undefined }),
+    () => db.page("a", { cursor: {} }),
+    () => db.watch("a", { since: "1", initial: true }),
+    () => new Client(url, { numbers: "float" }),
     () => db.watch({ key: undefined }),
     () => db.txn({ then: [{ op: "deleteRange", start: "a", end: "" }] }),
     () => db.txn({ compare: undefined, then: [] }),

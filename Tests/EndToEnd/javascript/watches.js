@@ -1,5 +1,5 @@
 // Watches: their changes, their ends, and their continuation after failures.
-import { all, equal, fails, first, intercept, keysOf, refuse } from "./support.js";
+import { all, equal, fails, first, intercept, keysOf, refuse, times } from "./support.js";
 
 export async function commitsArriveWhole(db) {
   const since = await db.put("a/1", { n: 1 });
@@ -49,4 +49,34 @@ export async function everyEndClosesTheConnection(db) {
     equal((await all(watch, () => setTimeout(() => end(watch, abort)))).length, 1);
   }
   equal(seen.map(({ signal }) => signal.aborted), [true, true, true]);
+}
+
+export async function aWatchBeginsWithThePresentEntries(db) {
+  const versions = [];
+  for (const key of ["a/1", "a/b/1", "b/1", "c/1"]) versions.push(await db.put(key, { key }));
+  const watch = db.watch(["c/", "a/b/", "a/", "c/"], { initial: true });
+  intercept(/scan/, (forward) => forward(), refuse(403, "permission_denied"));
+  await fails("permission_denied", () => first(watch));
+  equal(watch.version, undefined);
+  intercept(/scan/, (forward) => db.delete("c/1").then(forward));
+  const { isInitial, changes, version } = await first(watch);
+  equal([isInitial, watch.version], [true, version]);
+  equal(changes.map((change) => [change.kind, change.json().key, change.version]),
+    [["put", "a/1", versions[0]], ["put", "a/b/1", versions[1]], ["put", "c/1", versions[3]]]);
+  const next = await first(watch);
+  equal([next.isInitial, next.changes[0].kind], [undefined, "delete"]);
+  const one = async (key) => (await first(db.watch({ key }, { initial: true }))).changes;
+  equal([await keysOf(await one("b/1")), await one("b/")], [["b/1"], []]);
+}
+
+export async function tenWatchesOfOnePageBlockNoRequest(db) {
+  const since = await db.version();
+  const watches = times(10, () => db.watch("", { since }));
+  const versions = watches.map(() => []);
+  const loops = watches.map((watch, index) => all(watch, ({ version }) => {
+    if (versions[index].push(version) === 2) watch.close();
+  }));
+  const written = [await db.put("a", 1), await db.put("a", 2)];
+  await Promise.all(loops);
+  equal(versions, watches.map(() => written));
 }
