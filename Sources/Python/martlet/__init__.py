@@ -57,6 +57,7 @@ from ._operations import (
     Touch,
     TxnResult,
 )
+from ._reads import AsyncRows, Rows
 from ._transaction import AsyncTransaction, Transaction
 from ._values import KEEP, Entry, Page
 from ._watch import AsyncWatch, Change, Commit, Watch
@@ -69,6 +70,7 @@ __all__ = [
     "AsyncClient",
     "AsyncLock",
     "AsyncOpenTransaction",
+    "AsyncRows",
     "AsyncTransaction",
     "AsyncWatch",
     "Change",
@@ -109,6 +111,7 @@ __all__ = [
     "PreconditionFailed",
     "QuotaExceeded",
     "Put",
+    "Rows",
     "Scan",
     "ServerError",
     "Snapshot",

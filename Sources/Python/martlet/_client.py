@@ -16,6 +16,7 @@ from ._event_loop import EventLoop
 from ._facade import adapted, awaited, blocking, unchanged
 from ._lock import AsyncLock, Lock
 from ._open import AsyncOpenTransaction, OpenTransaction, Steps
+from ._reads import Rows
 from ._request import Request
 from ._runtime import Blocking, Runtime, iterate, run
 from ._transaction import AsyncTransaction, Attempt, Transaction
@@ -146,7 +147,7 @@ class Client(BaseClient):
     scan = adapted(Commands.scan, iterate)
     page = blocking(Commands.page)
     count = blocking(Commands.count)
-    query = adapted(Commands.query, iterate)
+    query = adapted(Commands.query, Rows)
     watch = adapted(Commands.watch, lambda follower: Watch(run(follower)))
     put = blocking(Commands.put)
     insert = blocking(Commands.insert)

@@ -65,18 +65,26 @@ class Commands(Reads):
         start: Data | None = None,
         end: Data | None = None,
         since: int | None = None,
+        initial: bool = False,
         previous: bool = False,
         keys_only: bool = False,
     ) -> Follower:
         """Returns the transactions that change a key or a range after the version `since`, or
-        after this call: in order, each once and whole."""
+        after this call: in order, each once and whole. With `initial`, the present entries come
+        first, as one commit."""
         if key is None:
-            query = KeyRange.of(prefix, start, end).fields
+            keys = KeyRange.of(prefix, start, end)
+            query = keys.fields
         elif prefix is None and start is None and end is None:
-            query = encode("key", key)
+            first = to_bytes(key, "key")
+            keys, query = KeyRange(first).through(first, reverse=False), encode("key", first)
         else:
             raise ValueError("Give a key or a range, but not both.")
         query |= flags(previous=previous, keys_only=keys_only)
+        if to_flag(initial, "initial"):
+            if since is not None:
+                raise ValueError("Give since or initial, but not both.")
+            return Follower(self, query, 0, self.client, initial=keys)
         since = await self.version() if since is None else to_integer(since, "since")
         return Follower(self, query, since, self.client)
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 import base64
 import json
 import re
-from collections.abc import Mapping, Sequence
-from datetime import date
+from collections.abc import Callable, Mapping, Sequence
+from datetime import date, datetime
 from decimal import Decimal
 from typing import TypeVar
 
@@ -49,6 +49,29 @@ def query_fields(
     if where_any is not None:
         fields["where_any"] = [_condition(each) for each in _listed(where_any, "where_any")]
     return fields
+
+
+def date_readers(
+    columns: Mapping[str, str], aggregates: Sequence[str]
+) -> dict[str, Callable[[str], date]]:
+    """Returns the parser of each date and time that a row of this query may have."""
+    parsers: dict[str, Callable[[str], date]] = {
+        "date": date.fromisoformat,
+        "timestamp": _read_time,
+        "timestamp_ntz": _read_time,
+    }
+    readers = {name: parsers[kind] for name, kind in columns.items() if kind in parsers}
+    return readers | {
+        f"{op}_{column}": readers[column]
+        for op, _, column in (text.partition(".") for text in aggregates)
+        if op in ("min", "max") and column in readers
+    }
+
+
+def _read_time(text: str) -> datetime:
+    # Python 3.10 reads no Z, and only three or six digits after the second.
+    padded = re.sub(r"\.\d+", lambda fraction: fraction[0].ljust(7, "0"), text)
+    return datetime.fromisoformat(padded.replace("Z", "+00:00"))
 
 
 def _listed(items: Sequence[_T], name: str) -> list[_T]:

@@ -9,9 +9,9 @@ from typing import Final, Literal, TypeVar
 
 from ._errors import KeyNotFound
 from ._operations import Get
-from ._queries import Condition, query_fields
+from ._queries import Condition, date_readers, query_fields
 from ._request import Request, target_of
-from ._runtime import Runtime
+from ._runtime import Items, Runtime
 from ._transport import Transport, encode_body
 from ._values import (
     Data,
@@ -105,13 +105,15 @@ class Reads:
         order_by: Sequence[str] = (),
         limit: int | None = None,
         invalid: Literal["error", "null"] = "error",
+        dates: bool = False,
         at: int | None = None,
-    ) -> AsyncIterator[Json]:
+    ) -> AsyncRows:
         """Yields the JSON objects of a range as rows, which the nodes filter, group and sort.
 
         `columns` maps members or paths to types. A condition is a tuple such as
         `("likes", "gt", 5)`, an aggregate a text such as `"sum.likes"`, and an order one such as
-        `"likes.desc"`. The fractions in a row are `Decimal`.
+        `"likes.desc"`. The fractions in a row are `Decimal`. With `dates`, its dates and times are
+        `date` and `datetime` instead of text.
         """
         body = {
             **KeyRange.of(prefix, start, end).fields,
@@ -120,13 +122,18 @@ class Reads:
             "at": None if at is None else str(to_integer(at, "at")),
         }
         is_whole = bool(order_by or group_by or aggregates)
+        readers = date_readers(columns or {}, aggregates) if to_flag(dates, "dates") else {}
 
-        async def fetch(size: int, cursor: str | None) -> tuple[list[Json], str | None]:
+        async def fetch(size: int, cursor: str | None) -> Json:
             encoded = encode_body(body | {"limit": limit if is_whole else size, "cursor": cursor})
             page = await self.send(Request("POST", "/v1/query", encoded, is_exact=True))
-            return page["rows"], page.get("next_cursor")
+            for name, read in readers.items():
+                for row in page["rows"]:
+                    if isinstance(row.get(name), str):
+                        row[name] = read(row[name])
+            return page
 
-        return _Pages(fetch, checked_limit(limit))
+        return AsyncRows(fetch, checked_limit(limit))
 
     async def page(
         self,
@@ -203,6 +210,41 @@ class _Pages(AsyncIterator[_T]):
             elif self._missing is not None:
                 self._missing -= len(items)
         return self._fetched.popleft()
+
+
+class AsyncRows(_Pages[Json]):
+    """The result of `AsyncClient.query`."""
+
+    def __init__(
+        self, fetch: Callable[[int, str | None], Awaitable[Json]], limit: int | None
+    ) -> None:
+        super().__init__(self._fetch_rows, limit)
+        self._fetch_page = fetch
+        self._has_scanned = False
+        #: The used columns that none of the values read so far has. They are probably misspelt.
+        self.missing_columns: list[str] = []
+
+    async def _fetch_rows(self, size: int, cursor: str | None) -> tuple[list[Json], str | None]:
+        page = await self._fetch_page(size, cursor)
+        if page.get("scanned"):
+            names = page.get("missing_columns", [])
+            earlier = self.missing_columns if self._has_scanned else names
+            self.missing_columns = [name for name in earlier if name in names]
+            self._has_scanned = True
+        return page["rows"], page.get("next_cursor")
+
+
+class Rows(Items[Json]):
+    """The result of `Client.query`."""
+
+    def __init__(self, rows: AsyncRows) -> None:
+        super().__init__(rows)
+        self._rows = rows
+
+    @property
+    def missing_columns(self) -> list[str]:
+        """The used columns that none of the values read so far has. They are probably misspelt."""
+        return self._rows.missing_columns
 
 
 def keys_of(keys: Iterable[Data]) -> list[bytes]:

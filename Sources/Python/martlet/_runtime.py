@@ -160,10 +160,10 @@ def run(work: Coroutine[Any, Any, _T]) -> _T:
 
 def iterate(items: AsyncIterator[_T]) -> Iterator[_T]:
     """Yields the items of an iterator that waits only through `Blocking`."""
-    return _Items(items)
+    return Items(items)
 
 
-class _Items(Generator[_T, None, None]):
+class Items(Generator[_T, None, None]):
     """It continues after an exception. A plain generator would then report the end of its range,
     and a transaction would act on an end that it has never read."""
 

@@ -8,7 +8,7 @@ import json
 import math
 import uuid
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from typing import Any, Final
 
@@ -62,7 +62,9 @@ def to_json_text(value: object) -> bytes:
     # `json` cannot write given digits, so they pass as a string between marks that no value has.
     mark = uuid.uuid4().hex
 
-    def digits(part: object) -> str:
+    def convert(part: object) -> str:
+        if isinstance(part, date):
+            return _time_text(part)
         if isinstance(part, Decimal) and part.is_finite():
             return f"{mark}{part}{mark}"
         what = repr(part) if isinstance(part, Decimal) else f"a {type(part).__name__}"
@@ -70,11 +72,20 @@ def to_json_text(value: object) -> bytes:
 
     try:
         text = json.dumps(
-            value, separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=digits
+            value, separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=convert
         )
     except (TypeError, ValueError) as error:
         raise type(error)(f"The value is no JSON: {error}. Convert this part first.") from None
     return text.replace(f'"{mark}', "").replace(f'{mark}"', "").encode()
+
+
+def _time_text(time: date) -> str:
+    """Times are in UTC and have six digits after the second, so that they sort as text."""
+    if not isinstance(time, datetime):
+        return time.isoformat()
+    if time.utcoffset() is None:
+        raise TypeError("it contains a datetime without a zone, to which astimezone() adds one")
+    return time.astimezone(timezone.utc).isoformat(timespec="microseconds").replace("+00:00", "Z")
 
 
 def to_seconds(period: object, name: str) -> int:

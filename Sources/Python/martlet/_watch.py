@@ -16,16 +16,16 @@ import threading
 import time
 from collections import deque
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final, Literal
 
-from ._errors import WatchClosed
+from ._errors import SnapshotExpired, WatchClosed
 from ._reads import Reads
 from ._request import Request, target_of
 from ._runtime import Stop, Stopped, run
 from ._stream import NDJSON, Stream
-from ._values import Decoding, Entry, Json, Seconds, entry_of, to_integer, to_seconds
+from ._values import Decoding, Entry, Json, KeyRange, Seconds, entry_of, to_integer, to_seconds
 
 #: The longest wait of one request, in seconds. It is below the 60 after which proxies give up.
 WAIT_SECONDS_MAX: Final = 10
@@ -48,6 +48,8 @@ class Change(Decoding):
     expires_at: datetime | None = None
     #: With `previous=True`, the entry that the key had before, if it had one.
     previous: Entry | None = None
+    #: The version of the write. Among the initial entries it may be older than that of the commit.
+    version: int = field(default=0, compare=False, repr=False)
 
 
 @dataclass(frozen=True)
@@ -56,13 +58,34 @@ class Commit:
 
     version: int
     changes: tuple[Change, ...]
+    #: Whether the changes are instead all entries at this version, each as a put.
+    is_initial: bool = field(default=False, repr=False)
+
+
+class _Listing:
+    """The initial entries of a watch, while they are read."""
+
+    def __init__(self, reads: Reads, keys: KeyRange, keys_only: bool, version: int) -> None:
+        self._entries = reads.scan(start=keys.start, end=keys.end, keys_only=keys_only, at=version)
+        self._changes: list[Change] = []
+        self._version = version
+
+    async def read(self) -> Commit:
+        async for entry in self._entries:
+            put = Change("put", entry.key, entry.value, entry.expires_at, version=entry.version)
+            self._changes.append(put)
+        return Commit(self._version, tuple(self._changes), is_initial=True)
 
 
 class Follower:
     """The state of a watch. It has one consumer, but any thread may close it."""
 
-    def __init__(self, reads: Reads, query: Json, since: int, client: object) -> None:
+    def __init__(
+        self, reads: Reads, query: Json, since: int, client: object, initial: KeyRange | None = None
+    ) -> None:
         self.version = since
+        #: The keys whose present entries come first, until these have been read.
+        self.initial = initial
         #: The client whose `close` ends it, or None.
         self.client = client
         self._stop = Stop()
@@ -72,6 +95,7 @@ class Follower:
         self._fetched_until = since
         #: The commits of at most one response, or of one piece of the stream.
         self._fetched: deque[Commit] = deque()
+        self._listing: _Listing | None = None
         self._stream: Stream | None = None
         self._polls_until = -math.inf
         #: Held while the stream is in use. It is never waited for.
@@ -81,7 +105,9 @@ class Follower:
         """Returns None once the watch is closed."""
         with contextlib.suppress(Stopped), self._reading():
             while not self._fetched:
-                if (remaining := self._polls_until - time.monotonic()) > 0:
+                if self.initial:
+                    await self._read_entries(self.initial)
+                elif (remaining := self._polls_until - time.monotonic()) > 0:
                     await self._fetch(min(math.ceil(remaining), WAIT_SECONDS_MAX))
                 else:
                     await self._read_stream()
@@ -93,6 +119,8 @@ class Follower:
             raise ValueError("wait must not be negative.")
         try:
             with self._reading():
+                if self.initial:
+                    await self._read_entries(self.initial)
                 while not self._fetched:
                     seconds = min(remaining, WAIT_SECONDS_MAX)
                     await self._fetch(seconds)
@@ -109,6 +137,7 @@ class Follower:
             self._drop_stream()
             self._fetched.clear()
         self.version = self._fetched_until = version
+        self.initial = self._listing = None
 
     def close(self) -> None:
         self._stop.set()
@@ -143,6 +172,21 @@ class Follower:
         self._fetched_until = int(version)
         if not self._fetched:
             self.version = self._fetched_until
+
+    async def _read_entries(self, keys: KeyRange) -> None:
+        """Unlike those of a stream, the pages of a scan continue at another node. After a
+        cancellation it continues too, so that a caller with a short timeout gets to the end."""
+        if self._listing is None:
+            keys_only = self.query["keys_only"] == "true"
+            self._listing = _Listing(self._reads, keys, keys_only, await self._reads.version())
+        try:
+            commit = await self._listing.read()
+        except SnapshotExpired:
+            self._listing = None
+            raise
+        self._fetched.append(commit)
+        self._fetched_until = commit.version
+        self.initial = self._listing = None
 
     async def _fetch(self, wait: int) -> None:
         self._drop_stream()
@@ -190,7 +234,10 @@ class BaseWatch:
 
     @property
     def version(self) -> int:
-        """All commits up to this version have been returned. It is the `since` of a later watch."""
+        """All commits up to this version have been returned. It is the `since` of a later watch.
+
+        With `initial` it is 0 until the entries have been returned.
+        """
         return self._follower.version
 
     @version.setter
@@ -203,11 +250,12 @@ class BaseWatch:
     def __getstate__(self) -> Json:
         # The names are those of version 0.2.0, so that its pickles load too.
         follower = self._follower
-        return {"_client": follower.client, "_query": follower.query, "version": self.version}
+        state = {"_client": follower.client, "_query": follower.query, "version": self.version}
+        return state | {"_initial": follower.initial}
 
     def __setstate__(self, state: Json) -> None:
-        client = state["_client"]
-        self._follower = Follower(client._rules, state["_query"], state["version"], client)
+        client, initial = state["_client"], state.get("_initial")
+        self._follower = Follower(client._rules, state["_query"], state["version"], client, initial)
 
     def close(self) -> None:
         """Ends the iteration, also in another thread or task, and closes the connection."""
@@ -272,4 +320,5 @@ def _change_of(document: Json, version: str) -> Change:
     if previous is not None:
         before = entry_of(previous)
         previous = Entry(entry.key, before.value, before.version, before.expires_at)
-    return Change(document["kind"], entry.key, entry.value, entry.expires_at, previous)
+    kind = document["kind"]
+    return Change(kind, entry.key, entry.value, entry.expires_at, previous, entry.version)

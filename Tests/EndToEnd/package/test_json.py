@@ -4,7 +4,7 @@ import asyncio
 import pickle
 import random
 from concurrent.futures import ThreadPoolExecutor
-from datetime import date
+from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 
 import martlet
@@ -153,3 +153,37 @@ def test_mistakes_are_refused_before_a_request(proxied, proxy):
         with pytest.raises(TypeError):
             mistake()
     assert proxy.connections == 0
+
+
+def test_a_misspelt_column_is_named(db):
+    db.txn(then=[Insert("posts/", {"likes": 1} if n else {"title": "Hi"}) for n in range(1001)])
+    columns = {"title": "text", "likes": "int64", "lkes": "int64"}
+    rows = db.query("posts/", columns=columns)
+    assert (len(list(rows)), rows.missing_columns) == (1001, ["lkes"])
+
+    async def missing():
+        async with martlet.AsyncClient(db.url, timeout=WAIT_SECONDS) as client:
+            rows = client.query("posts/", columns=columns, aggregates=["sum.lkes"])
+            return [row async for row in rows], rows.missing_columns
+
+    assert asyncio.run(missing()) == ([{"sum_lkes": None}], ["lkes"])
+
+
+def test_dates_are_written_compared_and_read(db):
+    whole = datetime(2026, 1, 2, 9, tzinfo=timezone(timedelta(hours=1)))
+    later, day = whole + timedelta(seconds=0.5), date(2026, 1, 2)
+    db.put("a/1", {"at": whole, "day": day})
+    db.put("a/2", {"at": later, "local": "2026-01-02 03:04:05.25"})
+    assert db.get("a/1").json() == {"at": "2026-01-02T08:00:00.000000Z", "day": "2026-01-02"}
+    assert db.txn([Compare("a/1", path="/at", op="lt", value=later)]).succeeded
+    with pytest.raises(TypeError, match="astimezone"):
+        db.put("a/3", {"at": datetime(2026, 1, 2)})
+
+    def rows(**options):
+        columns = {"at": "timestamp", "day": "date", "local": "timestamp_ntz"}
+        return [list(row.values()) for row in db.query("a/", columns=columns, **options)]
+
+    local = datetime(2026, 1, 2, 3, 4, 5, 250000)
+    assert rows(dates=True) == [[whole, day, None], [later, None, local]]
+    assert rows(dates=True, aggregates=["max.at", "count.day"]) == [[later, 1]]
+    assert rows(where=[("at", "lt", later)], select=["day"]) == [["2026-01-02"]]

@@ -1,5 +1,6 @@
 """Watches as streams: their end, and their way around failures."""
 
+import pickle
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
@@ -28,6 +29,38 @@ def test_an_iteration_uses_one_stream_until_it_is_dropped(db, node, monkeypatch)
     await_watches(node, 1)
     del watch
     await_watches(node, 0)
+
+
+@pytest.mark.parametrize("read", [next, martlet.Watch.poll])
+def test_a_watch_begins_with_the_present_entries(db, read):
+    first = db.put("a/0", "old")
+    db.txn(then=[martlet.Put(f"a/{number}", "1") for number in range(1, 1002)])
+    db.put("b", "other")
+    watch = pickle.loads(pickle.dumps(db.watch("a/", initial=True)))
+    state = read(watch)
+    assert (state.is_initial, len(state.changes), watch.version) == (True, 1002, state.version)
+    change = state.changes[0]
+    assert (change.kind, change.key, change.text, change.version) == ("put", b"a/0", "old", first)
+    version = db.delete("a/0")
+    for each in (pickle.loads(pickle.dumps(watch)), watch):
+        commit = read(each)
+        assert (commit.is_initial, commit.version) == (False, version)
+    assert read(db.watch(key="a/", initial=True)).changes == ()
+    one = read(db.watch(key="a/1", initial=True, keys_only=True))
+    assert one.changes == (martlet.Change("put", b"a/1", b""),)
+    with pytest.raises(ValueError, match="not both"):
+        db.watch(since=version, initial=True)
+
+
+def test_the_initial_entries_continue_after_a_failure(db, proxy):
+    db.txn(then=[martlet.Put(f"a/{number}", "1") for number in range(1001)])
+    proxy.is_write = lambda request: "cursor=" in request.path
+    proxy.steps = [(403, b"")]
+    watch = martlet.Client(proxy.url, timeout=WAIT_SECONDS).watch(initial=True)
+    with pytest.raises(martlet.AccessDenied):
+        watch.poll()
+    version = db.delete("a/999")
+    assert (watch.version, len(watch.poll().changes), watch.poll().version) == (0, 1001, version)
 
 
 def test_poll_and_iteration_continue_each_other(db):
