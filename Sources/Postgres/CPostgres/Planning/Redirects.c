@@ -54,9 +54,10 @@ static const char *incomplete_view(const RangeTblEntry *entry) {
 #if PG_MAJORVERSION_NUM >= 17
     Oid view = entry->relid;
 #else
-    // The rewriter leaves the view as the first entry of its own query.
-    List *inner = entry->subquery->rtable;
-    Oid view = inner ? linitial_node(RangeTblEntry, inner)->relid : InvalidOid;
+    // The rewriter leaves the view as the first entry of its own query. In a query that only reads
+    // the view, that entry is a subquery, which may have kept the view's id too.
+    RangeTblEntry *first = entry->subquery->rtable ? linitial(entry->subquery->rtable) : NULL;
+    Oid view = first && first->rtekind == RTE_RELATION ? first->relid : InvalidOid;
 #endif
     if (!OidIsValid(view) || view >= FirstNormalObjectId) return NULL;
     const char *name = get_rel_name(view);

@@ -53,6 +53,7 @@ SELECT translate(replace(indexdef, current_schema, ''), '()', '') FROM pg_indexe
     WHERE schemaname = current_schema ORDER BY indexname;
 ALTER TABLE tasks DROP due, DROP tags;
 SELECT indexname FROM pg_indexes WHERE schemaname = current_schema ORDER BY 1;
+SELECT * FROM (SELECT indexname FROM pg_indexes WHERE schemaname = current_schema) own ORDER BY 1;
 SELECT tablename, hasindexes FROM pg_tables WHERE schemaname = current_schema;
 
 CREATE TABLE steps (id int PRIMARY KEY, task int REFERENCES tasks);
