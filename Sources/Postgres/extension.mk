@@ -55,7 +55,7 @@ $(EXTENSION_BUILD)/SQLSession.o: $(wildcard Sources/Postgres/SQLSession/*.swift)
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 $(EXTENSION_BUILD)/MartletPostgres.o: $(wildcard Sources/Postgres/MartletPostgres/*.swift) \
-    $(GLUE)/include/bridge.h $(EXTENSION_BUILD)/SQLSession.o
+    $(GLUE)/include/bridge.h $(GLUE)/include/records.h $(EXTENSION_BUILD)/SQLSession.o
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 # PostgreSQL's own code needs -fwrapv and -fno-strict-aliasing, and so do its inline functions.

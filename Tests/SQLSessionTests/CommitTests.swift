@@ -64,6 +64,18 @@ struct CommitTests {
         #expect(commit(on: impatient)?.state == .lockNotAvailable)
     }
 
+    @Test func aWriterComparesTheVersionThatTheGuardsHadBeforeItsStatement() throws {
+        let entry = #"{"key":"k","value":"\#(Users.hash)","version":"5"}"#
+        let nodes = ScriptedTransport([.reply(200, entry), .failed(comparison: 0), .succeeded()])
+        let transaction = try nodes.begin()
+        try transaction.beginWriting(Users.table(), subtransaction: 0)
+        try transaction.write(nil, over: Users.row(1))
+        let error = failure { try transaction.commit() }
+        #expect(error?.state == .serializationFailure)
+        #expect(error?.message.contains("has locked table") == true)
+        #expect(nodes.requests[1].list("compare").first == "key=GUARD version=5")
+    }
+
     @Test func theDescriptionDecidesAfterAFailedGuard() {
         let error = commit(on: ScriptedTransport([.failed(comparison: 0), .found("new", "new")]))
         #expect(error?.state == .serializationFailure)

@@ -52,6 +52,20 @@ func lockTable(_ number: Int64, _ isStrict: Bool, _ waits: Bool) -> Bool {
     }
 }
 
+@_cdecl("martlet_begin_writing")
+func beginWriting(_ number: Int64) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (table, access) = try backend.table(number)
+        try backend.transaction(on: access)
+            .beginWriting(table, subtransaction: martlet_host_subtransaction())
+    }
+}
+
+@_cdecl("martlet_confirm_writing")
+func confirmWriting() -> Bool {
+    succeeds { backend throws(SQLError) in try backend.current?.transaction.confirmWriting() }
+}
+
 @_cdecl("martlet_release_table_locks")
 func releaseTableLocks(_ subtransaction: UInt32) -> Bool {
     succeeds { backend throws(SQLError) in

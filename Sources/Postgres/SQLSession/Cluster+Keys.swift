@@ -12,6 +12,13 @@ extension Cluster {
     func write(
         _ value: Bytes?, to keys: [Key], seconds: Int? = nil, if comparisons: [Comparison] = []
     ) throws(SQLError) -> Bool {
+        try version(writing: value, to: keys, seconds: seconds, if: comparisons) != nil
+    }
+
+    /// The same, with the version of the write, or nil if a comparison was false.
+    func version(
+        writing value: Bytes?, to keys: [Key], seconds: Int? = nil, if comparisons: [Comparison]
+    ) throws(SQLError) -> UInt64? {
         let call = HTTPCall.post("/v1/txn") { json in
             json.objects("compare", comparisons) { $0.write(to: &$1) }
             json.objects("then", keys) { key, json in
@@ -21,8 +28,8 @@ extension Cluster {
                 if let seconds { json.member("ttl_seconds", seconds) }
             }
         }
-        return try CommitResponse(send(call), comparisons: comparisons.count, reads: 0).failure
-            == nil
+        let response = try CommitResponse(send(call), comparisons: comparisons.count, reads: 0)
+        return response.failure == nil ? response.version : nil
     }
 
     /// Deletes a prefix in batches. Returns false as soon as the condition does not hold.

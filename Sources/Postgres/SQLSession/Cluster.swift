@@ -67,6 +67,10 @@ package final class Cluster {
     var sizes: [Key: (rows: Int64, expiry: Int)] = [:]
     /// The migration of the session, while it has something to renew.
     weak var migration: Migration?
+    /// The tables that the session's transaction writes, and the last known version of the guards
+    /// of each description. Equal descriptions in two schemas only cost a further request.
+    weak var writtenTables: WrittenTables?
+    var guardVersions: [Fingerprint: UInt64] = [:]
     /// Whether an open transaction has outlasted its first request since the last one was lost.
     var keepsTransactions = false
     /// The number of writes so far of which a copy has had no outcome.
@@ -108,6 +112,10 @@ package final class Cluster {
     /// Returns one reply for each call. Only that of an optional call may ask for a repetition.
     package func exchange(_ calls: [HTTPCall], on line: Line = .pooled) throws(SQLError) -> [Reply]
     {
+        // A wait for a table lock would end the open transaction for which a step was built.
+        if let arrivals = writtenTables?.takeArrivals(), !calls.contains(where: \.isStep) {
+            try writtenTables?.admit(arrivals)
+        }
         try migration?.renewIfDue()
         let replies = try repeatUntilAnswered(calls, on: line)
         // The token may have been rotated. It never changes while a write is uncertain. History:

@@ -83,11 +83,13 @@ package struct HTTPCall: Hashable, Sendable {
     var isRecent = false
     /// Whether it commits an open transaction, whose id serves as its idempotency key.
     var isOpenCommit = false
+    /// Whether it names an open transaction.
+    private(set) var isStep = false
 
     /// The same call with the time that the coordinator of an open transaction may need.
     var forCoordinator: HTTPCall {
         var call = self
-        call.workMilliseconds = Limits.sqlCoordinatorMilliseconds
+        (call.workMilliseconds, call.isStep) = (Limits.sqlCoordinatorMilliseconds, true)
         return call
     }
 

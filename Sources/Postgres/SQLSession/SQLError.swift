@@ -81,6 +81,14 @@ package struct SQLError: Error, Sendable {
         return error
     }
 
+    static func overtaken(_ table: Table) -> SQLError {
+        SQLError(
+            .serializationFailure,
+            "another transaction has locked table \(quoted(table.description.name)) while this "
+                + "one was writing it",
+            hint: "Repeat the transaction. Begin it with LOCK TABLE if this error persists.")
+    }
+
     static func stale(_ table: Table) -> SQLError {
         var error = SQLError(
             .serializationFailure,

@@ -19,6 +19,7 @@ extension SQLTransaction {
     }
 
     private func commit(isPart: Bool) throws(SQLError) {
+        if isPart { try writtenTables.admitArrivals() } else { writtenTables.forgetArrivals() }
         if buffer.hasWrites, let begunMigration {
             // New guards would end the lease of another transaction.
             for (_, table) in begunMigration.originals.sorted(by: { $0.key < $1.key })
@@ -64,6 +65,7 @@ extension SQLTransaction {
     }
 
     private func sendBuffer() throws(SQLError) {
+        try writtenTables.requireNoneOvertaken()
         let references = try ReferenceChecks(of: self)
         try markLargeTables()
         let plan = CommitBody(buffer)
@@ -77,7 +79,8 @@ extension SQLTransaction {
         let guarded = tables.values.filter {
             !hasDefined($0) && cluster.migration?.locks.covers($0) != true
         }
-        let guards = GuardChoice(guarded, seed: cluster.transport.uniqueName())
+        let guards = GuardChoice(
+            guarded, seed: cluster.transport.uniqueName(), written: writtenTables)
         guard references.isEmpty else { return try commit(plan, checking: references, guards) }
         for attempt in 0..<Limits.sqlTableLockAttempts {
             let usesSnapshot = attempt == 0 && canCommitAtSnapshot
@@ -146,11 +149,19 @@ extension SQLTransaction {
         while let failure = try send(plan, if: comparisons) {
             let (sent, meant) = (comparisons[failure].key, plan.comparisons[failure].key)
             guard sent != meant, let table = tables[meant] else { throw conflict(on: [meant]) }
+            try requireUnwritten(table)
             if carrier?.isBesideLocks == true, try cluster.newest([sent])[0]?.isLease == true {
                 releaseRowsForLease()
             }
             try cluster.restoreGuard(sent, of: table)
         }
+    }
+
+    /// A changed guard fails a transaction that writes its table. One that only refers to it waits.
+    private func requireUnwritten(_ table: Table) throws(SQLError) {
+        guard writtenTables.guardVersion(of: table) != nil else { return }
+        try confirm([table.comparison])
+        throw .overtaken(table)
     }
 
     /// The holder of a lease may need the locked rows, and no search for deadlocks sees this wait.
@@ -167,8 +178,10 @@ extension SQLTransaction {
         let keys = plan.comparisons.filter { guards.replace($0) != $0 }
             .map { guards.replace($0).key }
         let found = try cluster.newest(keys)
-        for (key, row) in zip(keys, found) where row?.isLease != false {
+        for (key, row) in zip(keys, found) {
             guard let table = tables[guards.original(of: key)] else { continue }
+            if row?.version != writtenTables.guardVersion(of: table) { try requireUnwritten(table) }
+            guard row?.isLease != false else { continue }
             if row != nil { releaseRowsForLease() }
             try cluster.restoreGuard(key, of: table)
         }

@@ -34,6 +34,9 @@ package final class SQLTransaction {
     var truncations: [(marked: Table, final: Table)] = []
     /// nil until the transaction locks a table or changes a schema.
     var begunMigration: Migration?
+    private(set) lazy var writtenTables = WrittenTables(on: cluster) { [locks] in
+        locks?.remote.rollBack()
+    }
     var unlockedReads = UnlockedReads()
     /// The new keys of a `COPY` whose duplicates the commit reports.
     var unchecked: [NewKey] = []
@@ -220,7 +223,8 @@ package final class SQLTransaction {
         _ comparisons: [Comparison], _ reads: [Read], of table: Table?
     ) throws(SQLError) -> CommitResponse {
         let checked = table.flatMap { hasDefined($0) ? nil : $0 }
-        let all = (checked.map { [$0.comparison] } ?? []) + comparisons
+        let arrivals = cluster.writtenTables?.takeArrivals() ?? []
+        let all = arrivals.map(\.comparison) + (checked.map { [$0.comparison] } ?? []) + comparisons
         let call = HTTPCall.post("/v1/txn") { json in
             json.objects("compare", all) { $0.write(to: &$1) }
             // A transaction needs at least one operation.
@@ -229,6 +233,13 @@ package final class SQLTransaction {
         }
         var verdict = try CommitResponse(
             try cluster.send(call), comparisons: all.count, reads: reads.count)
+        if let failure = verdict.failure {
+            guard failure >= arrivals.count else {
+                try cluster.writtenTables?.admit(arrivals)
+                return try ask(comparisons, reads, of: table)
+            }
+            verdict.failure = failure - arrivals.count
+        }
         if let checked {
             guard verdict.failure != 0 else { throw .stale(checked) }
             confirmed.insert(checked.comparison)

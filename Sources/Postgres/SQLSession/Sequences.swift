@@ -74,23 +74,7 @@ package struct Sequences {
         }
         let size = max(1, min(blocks[key]?.nextSize ?? local.cache ?? 1, Limits.sqlSequenceCache))
         transaction.changedCounters.insert(key)
-        // A repetition only skips numbers, so the request needs no Idempotency-Key.
-        let call = HTTPCall.post("/v1/txn") { json in
-            json.objects("compare", [key]) { key, json in
-                json.key(key)
-                json.member("exists", true)
-            }
-            json.objects("then", [key, local.key]) { each, json in
-                json.member("op", each == key ? "increment" : "get")
-                json.key(each)
-                if each == key { json.member("delta", Int(size)) }
-            }
-        }
-        let reply = try transaction.cluster.exchange([call])[0]
-        if ["not_a_number", "number_overflow"].contains(Cluster.member("code", of: reply)) {
-            throw Self.invalid(key)
-        }
-        let response = try CommitResponse(try Cluster.body(of: reply), comparisons: 1, reads: 2)
+        let response = try Self.advance(local, by: size, in: transaction)
         let results = response.results
         guard let last = results.first?["value"]?.string.flatMap(Int64.init(canonical:)),
             last >= .min + size
@@ -102,6 +86,34 @@ package struct Sequences {
         return try definition.value(at: last - size + 1)
     }
 
+    /// Increments the counter and reads the definition, when no other transaction alters them.
+    private static func advance(
+        _ local: SequenceDefinition, by size: Int64, in transaction: SQLTransaction
+    ) throws(SQLError) -> CommitResponse {
+        let key = local.counterKey
+        let comparisons =
+            [Comparison(key: key, expectation: .present)] + transaction.comparisons(forUsing: local)
+        // A repetition only skips numbers, so the request needs no Idempotency-Key.
+        let call = HTTPCall.post("/v1/txn") { json in
+            json.objects("compare", comparisons) { $0.write(to: &$1) }
+            json.objects("then", [key, local.key]) { each, json in
+                json.member("op", each == key ? "increment" : "get")
+                json.key(each)
+                if each == key { json.member("delta", Int(size)) }
+            }
+        }
+        while true {
+            let reply = try transaction.cluster.exchange([call])[0]
+            if ["not_a_number", "number_overflow"].contains(Cluster.member("code", of: reply)) {
+                throw invalid(key)
+            }
+            let response = try CommitResponse(
+                try Cluster.body(of: reply), comparisons: comparisons.count, reads: 2)
+            guard response.failure == 1 else { return response }
+            try transaction.waitForLock(on: local)
+        }
+    }
+
     /// Gives back the unused numbers of a statement, unless another session has used the counter.
     package mutating func end(statement: Int64) {
         let ended = blocks.filter { $1.endsWithStatement && $1.statement == statement }
@@ -111,8 +123,9 @@ package struct Sequences {
             var body = CommitBody()
             body.writes = [(key, Bytes("\(block.next)".utf8))]
             let unchanged = Comparison(key: key, expectation: .version(block.version))
+            let isFree = Comparison(key: block.definition.lockKey, expectation: .absent)
             let call = HTTPCall.post("/v1/txn") { json in
-                json.objects("compare", [unchanged]) { $0.write(to: &$1) }
+                json.objects("compare", [unchanged, isFree]) { $0.write(to: &$1) }
                 body.writeOperations("then", to: &json)
             }
             // A failure only leaves a gap, which every user of a sequence has to allow for.
@@ -121,11 +134,15 @@ package struct Sequences {
     }
 
     /// The last value that a session has taken, perhaps in advance.
-    /// - Parameter change: makes the commit depend on this state, for an `ALTER SEQUENCE`.
+    /// - Parameter change: locks the sequence for an `ALTER SEQUENCE`, and makes the commit depend
+    ///   on this state.
     package mutating func state(
         of local: SequenceDefinition, epoch: UInt64, in transaction: SQLTransaction,
         before change: Stamp?
     ) throws(SQLError) -> State {
+        if let change, transaction.buffer.change(of: local.counterKey) == nil {
+            try transaction.lock(local, at: change)
+        }
         let stored = try Stored(local, in: transaction)
         guard var count = stored.count else { throw Self.invalid(local.counterKey) }
         if let change {
@@ -155,6 +172,11 @@ package struct Sequences {
         at stamp: Stamp
     ) throws(SQLError) {
         blocks[local.counterKey] = nil
+        if !transaction.comparisons(forUsing: local).isEmpty,
+            transaction.buffer.change(of: local.counterKey) == nil
+        {
+            try transaction.waitForLock(on: local)
+        }
         let stored = try Stored(local, in: transaction)
         guard transaction.buffer.change(of: local.counterKey) == nil else {
             return try Self.define(stored.definition, as: state, in: transaction, at: stamp)

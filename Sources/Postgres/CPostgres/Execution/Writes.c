@@ -282,6 +282,7 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *nu
     EState *estate = node->ps.state;
     Writer *writer = open_writer(target->ri_RelationDesc, estate, estate->es_output_cid);
     target->ri_FdwState = writer;
+    require(martlet_begin_writing(writer->table->description.id));
     writer->node = node;
     if (node->operation != CMD_DELETE) {
         martlet_note_storing_statement();
@@ -321,6 +322,7 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
     Writer *writer = open_writer(target->ri_RelationDesc, node->ps.state,
         GetCurrentCommandId(true));
     target->ri_FdwState = writer;
+    require(martlet_begin_writing(writer->table->description.id));
     martlet_note_storing_statement();
     writer->batch_size = batch_rows;
     if (is_lone_copy(target->ri_TrigDesc)) require(martlet_writer_postpone_checks(writer->ref));
@@ -342,6 +344,7 @@ static void end_modify(EState *estate UNUSED, ResultRelInfo *target) {
     if (writer->copied > writer->batch_size) commit_part(writer);
     require(martlet_writer_finish(writer->ref, false));
     if (writer->checks_references) run_pending_checks(writer->first_check, false);
+    if (IsTransactionBlock()) require(martlet_confirm_writing());
     martlet_close(writer->ref);
 }
 

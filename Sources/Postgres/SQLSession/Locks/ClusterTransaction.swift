@@ -48,6 +48,8 @@ final class ClusterTransaction {
             let hasModes = cluster.mayHaveLockModes
             guard hasModes || !isExact else { return nil }
             let known = hasModes ? comparisons(of: table, for: strength) : nil
+            if known == nil { try cluster.writtenTables?.admitArrivals() }
+            let arrivals = cluster.writtenTables?.takeArrivals() ?? []
             var reads: [HTTPCall] = []
             if let table, known == nil {
                 reads = [.entry(table.descriptionKey)]
@@ -55,7 +57,8 @@ final class ClusterTransaction {
             }
             func members(_ json: inout JSONWriter) {
                 json.locks(keys, as: hasModes ? strength : .exclusive)
-                if let known { json.objects("compare", known) { $0.write(to: &$1) } }
+                guard let known else { return }
+                json.objects("compare", known + arrivals.map(\.comparison)) { $0.write(to: &$1) }
             }
             let (start, isFirst) = (held.lastNumber, id == nil)
             if !isFirst { held.note(keys, as: strength) }
@@ -63,7 +66,10 @@ final class ClusterTransaction {
                 isFirst
                 ? try begin(near: keys[0], isOwned: true, members, then: reads)
                 : try cluster.exchange([step(isRecent: hasModes, members)] + reads)
-            if !isFirst, try hasEnded(by: replies[0]) { continue }
+            if !isFirst, try hasEnded(by: replies[0]) {
+                try cluster.writtenTables?.admit(arrivals)
+                continue
+            }
             if replies[0].status < 300 {
                 if isFirst { held.note(keys, as: strength) }
                 let grants = try accept(replies[0], for: keys, after: start)
@@ -72,6 +78,7 @@ final class ClusterTransaction {
                 return grants
             }
             held.revert(after: start)
+            try cluster.writtenTables?.admit(arrivals)
             if replies[0].exceedsLimit {
                 guard keys.count > 1, Cluster.member("code", of: replies[0]) == "answer_too_large"
                 else { return nil }

@@ -24,8 +24,22 @@ extension SQLTransaction {
         }
     }
 
+    /// Call this before a statement that writes a table has read anything.
+    package func beginWriting(_ table: Table, subtransaction: UInt32) throws(SQLError) {
+        guard let stored = original(of: table), !writtenTables.contains(stored) else { return }
+        try writtenTables.add(stored, subtransaction: subtransaction)
+        // A statement that changes no row has locked its table all the same.
+        try rely(on: table, at: Stamp(subtransaction: subtransaction))
+    }
+
+    /// Call this before such a statement returns to a client that commits later.
+    package func confirmWriting() throws(SQLError) { try writtenTables.admitArrivals() }
+
     package func releaseTableLocks(from subtransaction: UInt32 = 0) throws(SQLError) {
         unlockedReads.rollBack(subtransaction: subtransaction)
+        writtenTables.rollBack(subtransaction: subtransaction)
+        // A writer that has waited for a table then finds its sequences free.
+        try begunMigration?.sequenceLocks.release(from: subtransaction)
         try begunMigration?.locks.release(from: subtransaction)
     }
 

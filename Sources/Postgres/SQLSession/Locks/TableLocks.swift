@@ -121,7 +121,9 @@ final class TableLocks {
         let released = locks.filter { $0.subtransaction >= subtransaction }.map(\.table)
         locks.removeAll { $0.subtransaction >= subtransaction }
         for table in released.reversed() {
-            try cluster.write(table.guardValue, to: table.guardKeys, if: [isOwn(table)])
+            let version = try cluster.version(
+                writing: table.guardValue, to: table.guardKeys, if: [isOwn(table)])
+            cluster.writtenTables?.noteRelease(of: table, at: version)
         }
     }
 
@@ -151,13 +153,16 @@ final class TableLocks {
     /// Returns false if another transaction has the lease, or has changed the table.
     private func takeGuards(of table: Table, seconds: Int) throws(SQLError) -> Bool {
         let key = table.guardKey(0)
+        var replaced: StoredRow?
         while true {
             let found = try cluster.newest([key, table.descriptionKey])
             guard found[1]?.value == table.text,
                 found[0]?.isLease != true || found[0]?.value == leaseValue
             else { return false }
             let unchanged = [table.comparison, Comparison(key, isStill: found[0])]
+            if found[0]?.value != leaseValue { replaced = found[0] }
             if try cluster.write(leaseValue, to: table.guardKeys, seconds: seconds, if: unchanged) {
+                cluster.writtenTables?.noteLease(on: table, replacing: replaced)
                 return true
             }
         }
@@ -180,23 +185,32 @@ extension Cluster {
             let found = try newest([key, table.descriptionKey])
             guard found[1]?.value == table.text else { throw .stale(table) }
             guard found[0]?.isLease == true else { return found[0] }
-            let limit = transport.lockTimeoutMilliseconds
-            // Two holders of table locks could wait for each other.
-            let isAwaited = waits && migration?.locks.isEmpty == false
-            guard waits, !isAwaited, limit == 0 || transport.milliseconds - start < limit else {
-                throw SQLError(
-                    isAwaited ? .serializationFailure : .lockNotAvailable,
-                    "another transaction has locked table \(quoted(table.description.name))",
-                    hint: "Repeat the transaction when the other one has ended.")
-            }
-            beforePause()
-            transport.pause(milliseconds: Limits.sqlLeasePollMilliseconds)
+            try pause(
+                forLockOn: "table \(quoted(table.description.name))", since: start, waits: waits,
+                after: beforePause)
         }
     }
 
+    /// One step of the wait for a table or sequence. Throws if the session may wait no longer.
+    func pause(
+        forLockOn object: String, since start: Int, waits: Bool = true, after prepare: () -> Void
+    ) throws(SQLError) {
+        let limit = transport.lockTimeoutMilliseconds
+        // Two holders of such locks could wait for each other.
+        let isAwaited = waits && migration?.hasLocks == true
+        guard waits, !isAwaited, limit == 0 || transport.milliseconds - start < limit else {
+            throw SQLError(
+                isAwaited ? .serializationFailure : .lockNotAvailable,
+                "another transaction has locked \(object)",
+                hint: "Repeat the transaction when the other one has ended.")
+        }
+        prepare()
+        transport.pause(milliseconds: Limits.sqlLeasePollMilliseconds)
+    }
+
     /// Waits until commits can compare a guard. Restores one that has expired or was deleted.
-    func restoreGuard(_ key: Key, of table: Table) throws(SQLError) {
-        let found = try waitForLease(on: table, at: key)
+    func restoreGuard(_ key: Key, of table: Table, beforePause: () -> Void = {}) throws(SQLError) {
+        let found = try waitForLease(on: table, at: key, beforePause: beforePause)
         guard found?.value != table.guardValue else { return }
         let unchanged = [table.comparison, Comparison(key, isStill: found)]
         try write(table.guardValue, to: table.guardKeys, if: unchanged)

@@ -29,12 +29,14 @@ struct GuardChoice {
     init() {}
 
     /// - Parameter seed: differs between commits, so that they spread over the guards.
-    init(_ tables: some Sequence<Table>, seed: Bytes) {
+    init(_ tables: some Sequence<Table>, seed: Bytes, written: WrittenTables) {
         let number = Int(Fingerprint(of: seed).low % UInt64(Limits.sqlGuardsPerTable))
         for table in tables {
+            let demand = written.guardVersion(of: table).map(KeyDemand.version)
             replacements[table.descriptionKey] = (
                 table.comparison,
-                Comparison(key: table.guardKey(number), expectation: .value(table.guardValue))
+                Comparison(
+                    key: table.guardKey(number), expectation: demand ?? .value(table.guardValue))
             )
         }
     }

@@ -1,5 +1,5 @@
 /// What a transaction that locks or changes tables keeps in the cluster before its commit: its
-/// `TableLocks`, and a key that shows that it is running. Both expire unless they are renewed.
+/// locks, and a key that shows that it is running. All of them expire unless they are renewed.
 internal import Base
 
 final class Migration {
@@ -15,6 +15,7 @@ final class Migration {
     var retyped: Set<Bytes> = []
     private(set) lazy var id = cluster.transport.uniqueName()
     private(set) lazy var locks = TableLocks(on: cluster, owner: id)
+    private(set) lazy var sequenceLocks = SequenceLocks(on: cluster, owner: id)
     private let cluster: Cluster
     private var heartbeats: Set<Key> = []
     /// A read at the oldest version that the commit needs. It keeps that version in the history.
@@ -23,6 +24,8 @@ final class Migration {
     private var isRenewalPaused = false
 
     init(on cluster: Cluster) { self.cluster = cluster }
+
+    var hasLocks: Bool { !locks.isEmpty || !sequenceLocks.isEmpty }
 
     static func heartbeatKey(_ schema: Bytes, id: Bytes) -> Key {
         Key(Encoding.segment(name: schema) + "/.migrations/".utf8 + id)
@@ -59,6 +62,7 @@ final class Migration {
         defer { isRenewalPaused = false }
         if !heartbeats.isEmpty { try cluster.write([], to: heartbeats.sorted(), seconds: seconds) }
         try locks.renew(seconds: seconds)
+        try sequenceLocks.renew(seconds: seconds)
         // The commit reports a version that has expired nevertheless.
         if let (version, key) = oldestRead {
             _ = try cluster.exchange([Read.get(key).call(at: version)])

@@ -225,7 +225,8 @@ def test_migration_waits_for_a_row_of_another_server(sql, other, level):
 
 @pytest.mark.parametrize("before", ["", add(2)])
 def test_lock_with_a_lost_response_is_taken_once(sql, proxy, before):
-    sql.run(f"EXPLAIN {add(1)}; BEGIN; {before}")
+    sql.run(add(1))
+    sql.run(f"BEGIN; {before}")
     proxy.faults.append(Relay.lose_response)
     sql.run(f"{add(1)}; COMMIT")
     assert b'"lock"' in proxy.disturbed[0][2]

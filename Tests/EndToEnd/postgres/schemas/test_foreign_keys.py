@@ -278,7 +278,7 @@ def test_copy_checks_its_parents_together(sql, proxy, create, key):
     create(key, "INSERT INTO p SELECT n, n FROM generate_series(3, 1100) n")
     proxy.faults += [Relay.forward] * 100
     sql.run(copy_children(1, 1100))
-    assert len(proxy.disturbed) <= 11
+    assert len(proxy.disturbed) <= 12
 
 
 @pytest.mark.parametrize("level", LEVELS[:2])

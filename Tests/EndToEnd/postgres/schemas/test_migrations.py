@@ -187,14 +187,14 @@ def test_write_that_passes_the_lease_is_not_lost(sql, other, schema, large):
 
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize(("end", "outcome"), [("COMMIT", "40001"), ("ROLLBACK", [])])
-def test_other_server_reads_and_its_commit_waits(sql, other, proxy, small, level, end, outcome):
+def test_other_server_reads_and_its_write_waits(sql, other, proxy, small, level, end, outcome):
     other.run(f"BEGIN; {VALIDATE}")
-    write = f"BEGIN ISOLATION LEVEL {level}; TABLE t; {WRITE}"
-    sql.run(f"{write}; SET LOCAL lock_timeout = 1")
-    assert sql.outcome("COMMIT") == "55P03"
-    sql.run(write)
+    read = f"BEGIN ISOLATION LEVEL {level}; TABLE t"
+    sql.run(f"{read}; SET LOCAL lock_timeout = 1")
+    assert sql.outcome(WRITE) == "55P03"
+    sql.run(f"ROLLBACK; {read}")
     intercept(proxy, lambda *_: False, None)
-    sql.send("COMMIT")
+    sql.send(f"{WRITE}; COMMIT")
     until(lambda: len(proxy.disturbed) > 4 or sql.has_result())
     other.run(end)
     assert sql.outcome() == outcome

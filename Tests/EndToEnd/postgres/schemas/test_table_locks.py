@@ -146,10 +146,11 @@ def test_commit_after_one_lock_obeys_the_next(sql, other, proxy, level):
         other.run("BEGIN; LOCK t")
         relay.forward()
 
-    sql.run(f"BEGIN ISOLATION LEVEL {level}; {INSERT}; SET LOCAL lock_timeout = 1")
+    sql.run(f"BEGIN ISOLATION LEVEL {level}; TABLE t; SET LOCAL lock_timeout = 1")
     other.run("BEGIN; LOCK t; COMMIT")
+    sql.run(INSERT)
     proxy.spares_reads, proxy.faults = True, [lock]
-    assert sql.outcome("COMMIT") == "55P03"
+    assert sql.outcome("COMMIT") == "40001"
 
 
 @pytest.mark.parametrize(("change", "is_long"), [(ADD, False), (f"{ADD}; TABLE t", True)])
