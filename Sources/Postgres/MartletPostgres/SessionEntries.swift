@@ -66,6 +66,14 @@ func confirmWriting() -> Bool {
     succeeds { backend throws(SQLError) in try backend.current?.transaction.confirmWriting() }
 }
 
+@_cdecl("martlet_require_current")
+func requireCurrent(_ number: Int64) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (table, access) = try backend.table(number)
+        try backend.reader(on: access).requireCurrent(table)
+    }
+}
+
 @_cdecl("martlet_release_table_locks")
 func releaseTableLocks(_ subtransaction: UInt32) -> Bool {
     succeeds { backend throws(SQLError) in

@@ -87,6 +87,12 @@ package final class SQLTransaction {
         if buffer.change(of: key) == nil { try buffer.append(.expect(key, .absent), at: stamp) }
     }
 
+    /// Throws if the cluster has another description than the one that a statement has used.
+    package func requireCurrent(_ table: Table) throws(SQLError) {
+        guard !hasDefined(table), !confirmed.contains(table.comparison) else { return }
+        _ = try ask([], [], of: table)
+    }
+
     func hasDefined(_ table: Table) -> Bool {
         buffer.change(of: table.descriptionKey) != nil
     }

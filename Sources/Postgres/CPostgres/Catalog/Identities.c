@@ -40,6 +40,12 @@ Oid holder_of_name(const SharedObject *object) {
                            object->schema);
 }
 
+bool takes_name(const SharedObject *object, const char *name) {
+    for (int i = 0; object->table && i < object->table->path_count; i++)
+        if (strcmp(object->table->paths[i].name, name) == 0) return true;
+    return strcmp(object->name, name) == 0;
+}
+
 static bool has_label(Label kind, Oid object, const char *wanted) {
     const char *label = label_of(kind, object);
     return strcmp(label ? label : "", wanted) == 0;

@@ -17,6 +17,15 @@ typedef struct {
     List *objects;
 } Attempt;
 
+// A refresh loads one table, or the objects with one name, or else the whole schema.
+typedef struct {
+    Oid schema, table;
+    const char *name;
+    bool fails_on_problem;
+} Scope;
+
+static bool is_whole(const Scope *scope) { return !OidIsValid(scope->table) && !scope->name; }
+
 static const char *const kind_names[] = {"type", "sequence", "table"};
 
 bool is_temporary(int code) {
@@ -49,15 +58,19 @@ static bool loses_predicate(const SharedObject *table) {
     return false;
 }
 
-// The names of a table, of all that were renamed or replaced, and of their new or former partners.
+// The names of the wanted tables, of all that were renamed or replaced, and of their partners.
 // Other users of a changed type have their own workers, which would deadlock with this one.
-static List *tables_needed_by(Oid only, List *objects) {
+static List *needed_tables(Oid schema, List *objects) {
     MartletDescription *tables = palloc(sizeof(MartletDescription) * list_length(objects));
     int count = 0;
-    List *names = list_make1(makeString(get_rel_name(only))), *changed = NIL;
+    List *names = NIL, *changed = NIL;
     ListCell *cell;
     foreach (cell, objects) {
         const SharedObject *object = lfirst(cell);
+        if (object->kind == SHARED_TABLE && object->is_wanted) {
+            const char *name = local_name(object);
+            names = lappend(names, makeString(pstrdup(name ? name : object->name)));
+        }
         if (object->kind == SHARED_TYPE && OidIsValid(object->local) &&
             (object->is_obsolete || !is_current(object)))
             changed = list_concat(changed, users_of_type(object->local, &(List *){NIL}));
@@ -70,7 +83,7 @@ static List *tables_needed_by(Oid only, List *objects) {
             (list_member_oid(changed, object->local) && loses_predicate(object)))
             names = lappend(names, makeString(pstrdup(object->name)));
     }
-    return names_to_reload(get_rel_namespace(only), names, tables, count);
+    return names_to_reload(schema, names, tables, count);
 }
 
 // A table that is being loaded, and whose description may refer to the object.
@@ -86,27 +99,38 @@ static const SharedObject *user_of(const SharedObject *object, List *objects) {
     return found;
 }
 
+static bool is_wanted(const SharedObject *object, const Scope *scope) {
+    if (!scope->name) return OidIsValid(scope->table) && object->local == scope->table;
+    const char *local = local_name(object);
+    return takes_name(object, scope->name) || (local && strcmp(local, scope->name) == 0) ||
+           (object->kind == SHARED_TABLE && is_martlet_table(object->local) &&
+            path_named(read_table(object->local), scope->name));
+}
+
 // The worker is a superuser, so a new table gets the owner of the one that it replaces or that
 // needs it. A new type or sequence gets the owner of its table, or else that of the schema.
-static List *choose_objects(Oid schema, Oid only) {
-    bool is_full = !OidIsValid(only);
+static List *choose_objects(const Scope *scope) {
+    Oid schema = scope->schema;
+    bool is_full = is_whole(scope);
     List *objects = choose_types(schema, match_objects(schema), is_full);
-    List *names = is_full ? NIL : tables_needed_by(only, objects);
     ListCell *cell;
+    foreach (cell, objects)
+        ((SharedObject *)lfirst(cell))->is_wanted = is_wanted(lfirst(cell), scope);
+    List *names = is_full ? NIL : needed_tables(schema, objects);
     foreach (cell, objects) {
         SharedObject *table = lfirst(cell);
         if (table->kind != SHARED_TABLE) continue;
-        table->is_pending = is_full || table->local == only || has_name(names, table->name);
+        table->is_pending = is_full || table->is_wanted || has_name(names, table->name);
         Oid model = OidIsValid(table->local) || is_full ? table->local : holder_of_name(table);
-        table->owner = owner_of(OidIsValid(model) ? model : only);
+        table->owner = owner_of(OidIsValid(model) ? model : scope->table);
     }
     foreach (cell, objects) {
         SharedObject *object = lfirst(cell);
         if (object->kind == SHARED_TABLE) continue;
         const SharedObject *user = user_of(object, objects);
-        object->is_pending = is_full || user || object->kind == SHARED_TYPE;
+        object->is_pending = is_full || user || object->is_wanted || object->kind == SHARED_TYPE;
         const char *table = object->sequence ? object->sequence->table : "";
-        if (is_full && (!user || strcmp(table, user->name) != 0)) continue;
+        if ((is_full || object->is_wanted) && (!user || strcmp(table, user->name) != 0)) continue;
         object->owner =
             user ? user->owner : GetSysCacheOid1(NAMESPACEOID, Anum_pg_namespace_nspowner, schema);
     }
@@ -196,7 +220,7 @@ static bool run_pass(List *objects, List **imported) {
 }
 
 // Tables keep their own problems. The label of the schema has those of all other objects.
-static void report_problems(Oid schema, Oid only, List *objects) {
+static void report_problems(const Scope *scope, List *objects) {
     StringInfo list = makeStringInfo();
     ListCell *cell;
     foreach (cell, objects) {
@@ -205,9 +229,10 @@ static void report_problems(Oid schema, Oid only, List *objects) {
         // A server that may only read cannot tell the others, and keeps its type all the same.
         if (object->is_kept_local && object->error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
             continue;
-        if (OidIsValid(only) && object->local == only) ReThrowError(object->error);
+        if (object->is_wanted) ReThrowError(object->error);
         const char *problem = problem_of(object->error), *kind = kind_names[object->kind];
-        ereport(WARNING,
+        ereport(scope->fails_on_problem ? ERROR : WARNING,
+                scope->fails_on_problem ? errcode(object->error->sqlerrcode) : 0,
                 errmsg("this server cannot %s %s \"%s\"", object->is_obsolete ? "drop" : "load",
                        kind, object->name),
                 errdetail_internal("%s", problem),
@@ -222,11 +247,12 @@ static void report_problems(Oid schema, Oid only, List *objects) {
             escape_json(list, fields[i]);
         }
     }
-    if (!OidIsValid(only))
-        set_label(SCHEMA_PROBLEMS, schema, list->len ? psprintf("%s]]", list->data) : NULL);
+    if (is_whole(scope))
+        set_label(SCHEMA_PROBLEMS, scope->schema, list->len ? psprintf("%s]]", list->data) : NULL);
 }
 
-void refresh(Oid schema, Oid only) {
+static void refresh_scope(const Scope *scope) {
+    Oid schema = scope->schema, only = scope->table;
     if (!schema_cluster(schema))
         ereport(ERROR, errcode(ERRCODE_INVALID_SCHEMA_NAME),
                 errmsg("schema \"%s\" is not attached", get_namespace_name(schema)),
@@ -239,7 +265,7 @@ void refresh(Oid schema, Oid only) {
         locked = list_make1_oid(only);
     }
     // Another session may have changed the catalog before this one got a lock.
-    do objects = choose_objects(schema, only);
+    do objects = choose_objects(scope);
     while (lock_objects(objects, server, &locked));
     ListCell *cell;
     foreach (cell, objects) {
@@ -255,8 +281,14 @@ void refresh(Oid schema, Oid only) {
     }
     while (run_pass(objects, &imported)) CHECK_FOR_INTERRUPTS();
     foreach (cell, imported) attempt(link_table, lfirst(cell), objects);
-    report_problems(schema, only, objects);
-    if (!OidIsValid(only)) set_label(SCHEMA_IS_RESTORED, schema, NULL);
+    report_problems(scope, objects);
+    if (is_whole(scope)) set_label(SCHEMA_IS_RESTORED, schema, NULL);
+}
+
+void refresh(Oid schema, Oid only) { refresh_scope(&(Scope){.schema = schema, .table = only}); }
+
+void refresh_name(Oid schema, const char *name) {
+    refresh_scope(&(Scope){.schema = schema, .name = name});
 }
 
 void share_catalog(Oid relation) {
@@ -281,7 +313,9 @@ void share_catalog(Oid relation) {
 PG_FUNCTION_INFO_V1(martlet_refresh_schema);
 Datum martlet_refresh_schema(PG_FUNCTION_ARGS) {
     PreventCommandIfReadOnly("martlet.refresh");
-    refresh(LookupExplicitNamespace(TextDatumGetCString(PG_GETARG_DATUM(0)), false), InvalidOid);
+    Oid schema = LookupExplicitNamespace(TextDatumGetCString(PG_GETARG_DATUM(0)), false);
+    bool fails_on_problem = PG_NARGS() > 1 && PG_GETARG_BOOL(1);
+    refresh_scope(&(Scope){.schema = schema, .fails_on_problem = fails_on_problem});
     PG_RETURN_VOID();
 }
 

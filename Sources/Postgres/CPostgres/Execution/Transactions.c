@@ -7,10 +7,13 @@
 
 #include "access/parallel.h"
 #include "catalog/catalog.h"
+#include "parser/parsetree.h"
 #include "storage/ipc.h"
 #include "utils/resowner.h"
 
 static ExecutorStart_hook_type next_executor_start;
+static ExecutorRun_hook_type next_executor_run;
+static ExecutorFinish_hook_type next_executor_finish;
 static Statement *statements;
 static int64 last_statement;
 static SubTransactionId first_local_write = InvalidSubTransactionId;
@@ -104,18 +107,53 @@ static void take_snapshot(const PlannedStmt *plan) {
     }
 }
 
+static List *written_relations(const PlannedStmt *plan) {
+    List *relations = NIL;
+    ListCell *cell;
+    foreach (cell, plan->resultRelations)
+        relations = lappend_oid(relations, rt_fetch(lfirst_int(cell), plan->rtable)->relid);
+    return relations;
+}
+
 static void start_executor(QueryDesc *query, int flags) {
     take_snapshot(query->plannedstmt);
-    if (!(flags & EXEC_FLAG_EXPLAIN_ONLY)) {
-        ListCell *cell;
-        foreach (cell, query->plannedstmt->resultRelations) {
-            RangeTblEntry *entry = list_nth(query->plannedstmt->rtable, lfirst_int(cell) - 1);
-            note_local_write(entry->relid);
-        }
-    }
+    ListCell *cell;
+    foreach (cell, flags & EXEC_FLAG_EXPLAIN_ONLY ? NIL : written_relations(query->plannedstmt))
+        note_local_write(lfirst_oid(cell));
     (next_executor_start ? next_executor_start : standard_ExecutorStart)(query, flags);
     // The query may read Martlet only through functions.
     statement_of(query->estate);
+}
+
+static void run_executor(QueryDesc *query, ScanDirection direction,
+                         uint64 count EXECUTE_ONCE(bool once)) {
+    MemoryContext context = CurrentMemoryContext;
+    PG_TRY();
+    {
+        (next_executor_run ? next_executor_run : standard_ExecutorRun)(query, direction,
+                                                                       count EXECUTE_ONCE(once));
+    }
+    PG_CATCH();
+    {
+        MemoryContextSwitchTo(context);
+        rethrow_unless_outdated(written_relations(query->plannedstmt), context);
+    }
+    PG_END_TRY();
+}
+
+// This step runs the AFTER triggers, and the writes in WITH whose rows the query has not read.
+static void finish_executor(QueryDesc *query) {
+    MemoryContext context = CurrentMemoryContext;
+    PG_TRY();
+    {
+        (next_executor_finish ? next_executor_finish : standard_ExecutorFinish)(query);
+    }
+    PG_CATCH();
+    {
+        MemoryContextSwitchTo(context);
+        rethrow_unless_outdated(written_relations(query->plannedstmt), context);
+    }
+    PG_END_TRY();
 }
 
 // An error would tell the client that its transaction has failed.
@@ -217,6 +255,10 @@ static void end_subtransaction(SubXactEvent event, SubTransactionId id,
 void install_transaction_hooks(void) {
     next_executor_start = ExecutorStart_hook;
     ExecutorStart_hook = start_executor;
+    next_executor_run = ExecutorRun_hook;
+    ExecutorRun_hook = run_executor;
+    next_executor_finish = ExecutorFinish_hook;
+    ExecutorFinish_hook = finish_executor;
     RegisterXactCallback(end_transaction, NULL);
     RegisterResourceReleaseCallback(clean_up, NULL);
     RegisterSubXactCallback(end_subtransaction, NULL);

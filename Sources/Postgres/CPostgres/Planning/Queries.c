@@ -29,14 +29,43 @@ static bool refuse_system_columns(Node *node, List *queries) {
     return false;
 }
 
+static List *written_relations(const Query *query) {
+    List *relations = NIL;
+    if (query->resultRelation > 0)
+        relations = list_make1_oid(rt_fetch(query->resultRelation, query->rtable)->relid);
+    ListCell *cell;
+    foreach (cell, query->hasModifyingCTE ? query->cteList : NIL) {
+        const Node *part = lfirst_node(CommonTableExpr, cell)->ctequery;
+        relations = list_concat(relations, written_relations((const Query *)part));
+    }
+    return relations;
+}
+
+// The planner already casts constants to the types of their columns.
+static PlannedStmt *run_planner(Query *query, const char *text, int options,
+                                ParamListInfo parameters) {
+    MemoryContext context = CurrentMemoryContext;
+    List *const written = written_relations(query);
+    PlannedStmt *volatile plan = NULL;
+    PG_TRY();
+    {
+        plan = (next_planner ? next_planner : standard_planner)(query, text, options, parameters);
+    }
+    PG_CATCH();
+    {
+        rethrow_unless_outdated(written, context);
+    }
+    PG_END_TRY();
+    return plan;
+}
+
 static PlannedStmt *plan_query(Query *query, const char *text, int options,
                                ParamListInfo parameters) {
     if (OidIsValid(get_foreign_data_wrapper_oid("martlet", true))) {
         refuse_system_columns((Node *)query, NIL);
         query = (Query *)redirect_functions((Node *)query);
     }
-    PlannedStmt *plan =
-        (next_planner ? next_planner : standard_planner)(query, text, options, parameters);
+    PlannedStmt *plan = run_planner(query, text, options, parameters);
     // PostgreSQL compiles a plan with a high cost, which takes hundreds of milliseconds. Here the
     // cost stands for requests and for guessed sizes, and compiling saves neither.
     ListCell *cell;

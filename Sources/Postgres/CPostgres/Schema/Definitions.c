@@ -231,6 +231,8 @@ bool handle_drop_table(const Command *command, DropStmt *statement) {
             lock_martlet_table(makeRangeVarFromNameList(lfirst(cell)), AccessExclusiveLock);
         if (!OidIsValid(relation)) continue;
         require_no_pending_checks(relation, "DROP TABLE");
+        // After the local drop, an outdated table could not be found for its reload.
+        require(martlet_require_current(read_table(relation)->description.id));
         if (!list_member_oid(seen, relation)) tables = lappend(tables, read_table(relation));
         seen = lappend_oid(seen, relation);
         foreign->objects = lappend(foreign->objects, lfirst(cell));

@@ -59,9 +59,12 @@ static NamedIndex lock_index(RangeVar *name) {
     return (NamedIndex){relation, path_named(read_table(relation), name->relname)};
 }
 
+bool is_name_in_use(Oid schema, const char *name) {
+    return OidIsValid(get_relname_relid(name, schema)) || index_in_schema(schema, name).path;
+}
+
 static bool is_taken(Oid relation, const char *name) {
-    Oid schema = get_rel_namespace(relation);
-    return OidIsValid(get_relname_relid(name, schema)) || index_in_schema(schema, name).path ||
+    return is_name_in_use(get_rel_namespace(relation), name) ||
            has_unenforced_key(read_table(relation), name) ||
            ConstraintNameIsUsed(CONSTRAINT_RELATION, relation, name);
 }

@@ -205,7 +205,9 @@ static bool handle_arguments(const Command *command, Node *statement) {
 // The handlers change a copy, because a prepared statement keeps its tree.
 static bool handle(const Command *command, Node *statement) {
     if (handle_restore(command, statement)) return true;
+    if (command->context != PROCESS_UTILITY_SUBCOMMAND) load_named_objects(statement);
     refuse_unsupported(statement);
+    if (handle_conditional_type_change(command, statement)) return true;
     switch (nodeTag(statement)) {
     case T_CreateStmt: return handle_create_table(command, (void *)copyObject(statement));
     case T_CreateTableAsStmt: return handle_create_table_as(command, (void *)copyObject(statement));
@@ -239,6 +241,35 @@ static bool handle(const Command *command, Node *statement) {
     }
 }
 
+// The table whose definition decides whether a statement is valid, if there is one.
+static RangeVar *target_of(Node *statement) {
+    switch (nodeTag(statement)) {
+    case T_AlterTableStmt: return ((AlterTableStmt *)statement)->relation;
+    case T_RenameStmt: return ((RenameStmt *)statement)->relation;
+    case T_IndexStmt: return ((IndexStmt *)statement)->relation;
+    case T_CopyStmt: return ((CopyStmt *)statement)->relation;
+    default: return NULL;
+    }
+}
+
+static bool handle_or_blame_table(const Command *command, Node *statement) {
+    const Oid table = martlet_table_named(target_of(statement));
+    if (!OidIsValid(table)) return handle(command, statement);
+    MemoryContext context = CurrentMemoryContext;
+    List *const tables = list_make1_oid(table);
+    volatile bool is_handled = false;
+    PG_TRY();
+    {
+        is_handled = handle(command, statement);
+    }
+    PG_CATCH();
+    {
+        rethrow_unless_outdated(tables, context);
+    }
+    PG_END_TRY();
+    return is_handled;
+}
+
 static void process_utility(PlannedStmt *planned, const char *text, bool is_read_only,
                             ProcessUtilityContext context, ParamListInfo parameters,
                             QueryEnvironment *environment, DestReceiver *destination,
@@ -262,7 +293,8 @@ static void process_utility(PlannedStmt *planned, const char *text, bool is_read
             AlterTableStmt *alter = (AlterTableStmt *)statement;
             drop_obstructing_keys(martlet_table_named(alter->relation), alter->cmds);
         }
-        if (is_local || !handle(&command, statement)) pass_on(&command, planned, is_read_only);
+        if (is_local || !handle_or_blame_table(&command, statement))
+            pass_on(&command, planned, is_read_only);
     }
     PG_FINALLY();
     {

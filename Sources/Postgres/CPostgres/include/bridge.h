@@ -68,6 +68,8 @@ bool martlet_create_table(const MartletCluster *cluster, const char *schema, con
                           const char *NULLABLE *NONNULL text);
 bool martlet_change_table(int64_t table, const MartletChange *change, uint32_t command,
                           const char *NULLABLE *NONNULL text);
+// Fails with 40001 if the cluster has another description.
+bool martlet_require_current(int64_t table);
 bool martlet_estimate_rows(int64_t table, int64_t *rows);
 // Returns a key and a problem for each difference.
 bool martlet_check_table(int64_t table, MartletTexts *differences);

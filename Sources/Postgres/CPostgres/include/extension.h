@@ -226,6 +226,8 @@ bool handle_alter_table(const Command *command, AlterTableStmt *statement);
 bool handle_rename(const Command *command, RenameStmt *statement);
 void add_constraint(Oid relation, Constraint *constraint);
 bool drop_constraint(Oid relation, const char *name, DropBehavior behavior);
+// Whether a relation or an index of this server has a name.
+bool is_name_in_use(Oid schema, const char *name);
 void require_new_name(Oid relation, const char *name);
 bool rename_key(Oid relation, const char *name, const char *new_name);
 bool rename_index(RangeVar *name, const char *new_name);
@@ -355,6 +357,13 @@ void share_catalog(Oid relation);
 // Whether an error with this code says nothing about the object that was being loaded.
 bool is_temporary(int code);
 const char *problem_of(const ErrorData *error);
+
+// Outdated.c
+// Precedes DDL, so that no name of the local catalog alone makes PostgreSQL skip or refuse it.
+void load_named_objects(Node *statement);
+bool handle_conditional_type_change(const Command *command, Node *statement);
+// Ends a PG_CATCH block. It raises 40001 instead if one of these tables has changed in the cluster.
+pg_attribute_noreturn() void rethrow_unless_outdated(List *relations, MemoryContext context);
 
 // RefreshWorker.c
 // Raises an error if the last attempt has failed for a lasting reason.

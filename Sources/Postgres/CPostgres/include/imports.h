@@ -20,6 +20,8 @@ typedef struct {
     Oid schema, local, owner;
     // Whether it has to be dropped, or else has to be loaded.
     bool is_obsolete, is_pending;
+    // Whether the refresh runs for its sake, and fails with it.
+    bool is_wanted;
     // A type that each server has for itself, and whether the cluster knows that.
     bool is_kept_local, is_marked;
     // Why its stored text cannot be read, or NULL. Such an object has only a kind and a name.
@@ -36,10 +38,16 @@ const char *local_name(const SharedObject *object);
 // The local type or relation that has the object's name now.
 Oid holder_of_name(const SharedObject *object);
 bool is_current(const SharedObject *object);
+// Whether the object or one of its indexes has a name.
+bool takes_name(const SharedObject *object, const char *name);
 // Whether a description has the columns and checks of a local table.
 bool describes(const char *text, Oid relation);
 // Whether a description or record may refer to a name.
 bool mentions(const char *text, const char *name);
+
+// Refresh.c
+// Loads or drops the objects that have a name here or in the cluster, with all that they need.
+void refresh_name(Oid schema, const char *name);
 
 // Imports.c. These change only the local catalog.
 // Gives the local object its name, after others have made way.

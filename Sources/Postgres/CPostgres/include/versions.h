@@ -47,6 +47,7 @@
 #define lc_collate_is_c(oid) (OidIsValid(oid) && pg_newlocale_from_collation(oid)->collate_is_c)
 #define pg_attribute_noreturn() pg_noreturn
 #define ExecutorRun(query, direction, count, once) ExecutorRun(query, direction, count)
+#define EXECUTE_ONCE(argument)
 // A path also has a number of disabled nodes.
 #define PATH_ROWS(rows) rows, 0
 // A constraint is also enforced, and has no period.
@@ -54,6 +55,8 @@
     CreateConstraintEntry(name, schema, type, is_deferrable, is_deferred, true, __VA_ARGS__, \
                           NULL, NULL, NULL, true, 0, true, false, true)
 #else
+// The last argument of the hook for ExecutorRun.
+#define EXECUTE_ONCE(argument) , argument
 #define PATH_ROWS(rows) rows
 #define create_internal_constraint(...) \
     CreateConstraintEntry(__VA_ARGS__, NULL, NULL, NULL, true, 0, true, true)

@@ -8,6 +8,7 @@ package struct Listing<Item> {
 }
 
 extension SQLTransaction {
+    /// Reads the newest state at every isolation level, as PostgreSQL reads its catalog.
     /// - Parameter name: the name for the rest of a key, or nil if such a key defines nothing.
     /// - Parameter parse: returns the item, and the key that it should have.
     func list<Item>(
@@ -15,7 +16,7 @@ extension SQLTransaction {
         parse: (StoredRow) throws(SQLError) -> (Item, Key)
     ) throws(SQLError) -> Listing<Item> {
         var found = Listing<Item>()
-        try forEach(under: prefix, of: nil, in: view()) { page throws(SQLError) in
+        try forEach(under: prefix, of: nil, in: ReadView()) { page throws(SQLError) in
             for row in page {
                 guard let name = name(Bytes(row.key.bytes.dropFirst(prefix.bytes.count))) else {
                     continue

@@ -1,0 +1,102 @@
+"""A server that has missed a migration neither skips nor refuses a statement because of that."""
+
+import pytest
+from sessions import REFRESH
+
+RELATIONS = """SELECT relname FROM pg_class WHERE relnamespace = current_schema::regnamespace
+    UNION SELECT indexname FROM pg_indexes WHERE schemaname = current_schema"""
+
+
+@pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])
+@pytest.mark.parametrize(
+    ("kind", "rest"), [("TABLE", "(id serial)"), ("SEQUENCE", ""), ("INDEX", "ON t (v)")]
+)
+def test_conditions_follow_the_cluster(sql, other, level, kind, rest):
+    create, drop = f"CREATE {kind} IF NOT EXISTS x {rest}", f"DROP {kind} IF EXISTS x"
+    sql.run("CREATE TABLE t (v int)")
+    other.run(REFRESH)
+    for first, second in [(create, drop), (create, create), (drop, create)]:
+        other.run(f"BEGIN ISOLATION LEVEL {level}; SELECT")
+        sql.run(first)
+        if other.outcome(f"{second}; COMMIT") == "40001":
+            other.run(f"ROLLBACK; {second}")
+        assert (("x",) in other.run(RELATIONS)) == (second == create)
+        assert sorted(sql.run(f"{REFRESH}; {RELATIONS}")) == sorted(other.run(RELATIONS))
+
+
+def test_skipped_creation_loads_the_table_for_its_role(sql, other, schema):
+    create = "CREATE TABLE IF NOT EXISTS t (id serial PRIMARY KEY, parent int REFERENCES p)"
+    sql.run(f"CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE unrelated (); {create}")
+    other.run(f"CREATE ROLE {schema}_app; GRANT ALL ON SCHEMA {schema} TO {schema}_app")
+    other.run(f"SET ROLE {schema}_app; {create}")
+    assert other.value("INSERT INTO t DEFAULT VALUES RETURNING id") == "1"
+    assert other.outcome("INSERT INTO t (parent) VALUES (1)") == "23503"
+    assert other.outcome("TABLE unrelated") == "42P01"
+
+
+def test_column_that_another_server_has_dropped_is_added(sql, other):
+    sql.run("CREATE TABLE t (id int, v int)")
+    other.run(REFRESH)
+    sql.run("ALTER TABLE t DROP v")
+    other.run("ALTER TABLE t ADD IF NOT EXISTS v text DEFAULT 'new'")
+    assert sql.run(f"{REFRESH}; INSERT INTO t VALUES (1) RETURNING v") == [("new",)]
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "probe"),
+    [
+        (
+            "ALTER TYPE mood RENAME VALUE 'b' TO 'c'",
+            "ALTER TYPE mood ADD VALUE IF NOT EXISTS 'b'",
+            "SELECT 'b'::mood > 'c'",
+        ),
+        (
+            "ALTER DOMAIN size ADD CONSTRAINT small CHECK (VALUE < 5)",
+            "ALTER DOMAIN size DROP CONSTRAINT IF EXISTS small",
+            "SELECT 9::size = 9",
+        ),
+        (
+            "ALTER TYPE pair ADD ATTRIBUTE more int",
+            "ALTER TYPE pair DROP ATTRIBUTE IF EXISTS more",
+            "SELECT ROW(1)::pair IS NOT NULL",
+        ),
+        ("CREATE TYPE e AS ENUM ()", "DROP TYPE IF EXISTS e", "SELECT to_regtype('e') IS NULL"),
+    ],
+)
+def test_conditions_on_shared_types(sql, other, first, second, probe):
+    sql.run("CREATE TYPE mood AS ENUM ('a', 'b'); CREATE TYPE pair AS (n int)")
+    sql.run("CREATE DOMAIN size AS int")
+    for session in (sql, other):
+        session.run("CALL martlet.share_types(current_schema)")
+    sql.run(first)
+    other.run(second)
+    sql.run(REFRESH)
+    assert (sql.value(probe), other.value(probe)) == ("t", "t")
+
+
+@pytest.mark.parametrize(
+    ("change", "write", "error"),
+    [
+        ("TABLE t DROP CONSTRAINT small", "INSERT INTO t (n) VALUES (9)", "23514"),
+        ("TABLE t DROP CONSTRAINT small", "UPDATE t SET n = 9", "23514"),
+        ("TABLE t DROP CONSTRAINT small", "COPY t (n) FROM PROGRAM 'echo 9'", "23514"),
+        ("TABLE t ALTER n DROP NOT NULL", "INSERT INTO t DEFAULT VALUES", "23502"),
+        ("TABLE t ALTER n SET DEFAULT 1", "WITH w AS (INSERT INTO t VALUES ('')) SELECT", "23502"),
+        ("TABLE t ALTER s TYPE text", "INSERT INTO t VALUES ('long', 1)", "22001"),
+        ("TABLE t ALTER s TYPE text", "WITH w AS (UPDATE t SET s = 'long') SELECT", "22001"),
+        ("TABLE t ALTER n TYPE bigint", "INSERT INTO t (n) VALUES (-3000000000)", "22003"),
+        ("TABLE t DROP CONSTRAINT t_s_key", "INSERT INTO t VALUES ('b', 1), ('b', 1)", "23505"),
+        ("TABLE t ADD UNIQUE (n)", "INSERT INTO t TABLE t ON CONFLICT (n) DO NOTHING", "42P10"),
+        ("DOMAIN size DROP CONSTRAINT low", "INSERT INTO t (n, d) VALUES (1, 9)", "23514"),
+        ("TABLE t ADD w int", "CREATE INDEX ON t (w)", "42703"),
+    ],
+)
+def test_loosened_definition_is_loaded(sql, other, change, write, error):
+    sql.run("CREATE DOMAIN size AS int CONSTRAINT low CHECK (VALUE < 5)")
+    sql.run("CREATE TABLE t (s varchar(2) UNIQUE, n int NOT NULL, d size)")
+    sql.run("ALTER TABLE t ADD CONSTRAINT small CHECK (n < 5); INSERT INTO t VALUES ('a', 0)")
+    other.run(REFRESH)
+    assert other.outcome(write) == error
+    sql.run(f"ALTER {change}")
+    assert other.outcome(write) == "40001"
+    other.run(write)
