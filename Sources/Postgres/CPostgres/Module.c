@@ -18,7 +18,7 @@ PG_MODULE_MAGIC;
 #define EXIT_TIMEOUT_MILLISECONDS 2000
 
 int batch_rows;
-bool pushes_down, allows_unenforced_keys;
+bool pushes_down, allows_unenforced_keys, fills_defaults;
 static int timeout_milliseconds;
 
 void _PG_init(void) {
@@ -34,6 +34,10 @@ void _PG_init(void) {
                              "Accepts a foreign key that Martlet cannot enforce, with a warning.",
                              NULL, &allows_unenforced_keys, false, PGC_USERSET, 0, NULL, NULL,
                              NULL);
+    DefineCustomBoolVariable("martlet.fill_defaults",
+                             "Writes the default of a new numeric column into the rows of a large "
+                             "table, after the commit.",
+                             NULL, &fills_defaults, true, PGC_USERSET, 0, NULL, NULL, NULL);
     MarkGUCPrefixReserved("martlet");
     install_transaction_hooks();
     install_query_hooks();

@@ -91,6 +91,11 @@ func emptyMarkedTables() -> Bool {
     succeeds { backend throws(SQLError) in try backend.current?.transaction.emptyMarkedTables() }
 }
 
+@_cdecl("martlet_fill_defaults")
+func fillDefaults() -> Bool {
+    succeeds { backend throws(SQLError) in try backend.ended?.fillNumericDefaults() }
+}
+
 @_cdecl("martlet_end_migration")
 func endMigration() -> Bool {
     succeeds { backend throws(SQLError) in try backend.ended.take()?.endMigration() }

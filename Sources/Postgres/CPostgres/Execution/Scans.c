@@ -1,8 +1,10 @@
 // Executes and explains the scans that Planner.c has chosen, and samples rows for ANALYZE.
 #include "plans.h"
+#include "references.h"
 
 #include "access/parallel.h"
 #include "access/sysattr.h"
+#include "catalog/pg_trigger.h"
 #include "common/pg_prng.h"
 #include "utils/array.h"
 
@@ -22,11 +24,47 @@ typedef struct {
     bool aggregates_locally;
 } TableScan;
 
-static void choose_columns(TableScan *state, List *needed) {
+static bool is_in_foreign_key(const Table *table, const char *column) {
+    ListCell *cell;
+    foreach (cell, foreign_keys_of(&table->description)) {
+        const MartletForeignKey *key = lfirst(cell);
+        for (int i = 0; i < key->columns.count; i++)
+            if ((is_child(table, key) && strcmp(key->columns.texts[i], column) == 0) ||
+                (is_parent(table, key) && strcmp(key->parent_columns.texts[i], column) == 0))
+                return true;
+    }
+    return false;
+}
+
+// PostgreSQL asks for the whole old row of an UPDATE. Returns the numbers of the columns in it that
+// are only overwritten. They stay unread, so an UPDATE can replace a value that does not fit.
+static List *overwritten_columns(const Table *table, EState *estate, Index entry) {
+    ResultRelInfo *target =
+        entry > 0 && estate->es_result_relations ? estate->es_result_relations[entry - 1] : NULL;
+    // Since PostgreSQL 18, RETURNING may show the old row.
+    if (!target || (PG_MAJORVERSION_NUM >= 18 && estate->es_plannedstmt->hasReturning)) return NIL;
+    const int offset = -FirstLowInvalidHeapAttributeNumber;
+    const Bitmapset *updated = ExecGetUpdatedCols(target, estate);
+    if (!updated || bms_is_member(offset, selected_columns(estate, exec_rt_fetch(entry, estate))) ||
+        has_user_trigger(target->ri_RelationDesc, TRIGGER_TYPE_BEFORE, TRIGGER_TYPE_UPDATE) ||
+        has_user_trigger(target->ri_RelationDesc, TRIGGER_TYPE_AFTER, TRIGGER_TYPE_UPDATE))
+        return NIL;
+    List *numbers = NIL;
+    for (int i = 0; i < table->description.column_count; i++)
+        if (bms_is_member(table->columns[i].number + offset, updated) &&
+            !is_in_foreign_key(table, table->description.columns[i].name))
+            numbers = lappend_int(numbers, table->columns[i].number);
+    return numbers;
+}
+
+static void choose_columns(TableScan *state, List *needed, List *overwritten) {
     int *positions = palloc(sizeof(int) * state->table->description.column_count);
-    for (int i = 0; i < state->table->description.column_count; i++)
-        if (list_member_int(needed, 0) || list_member_int(needed, state->table->columns[i].number))
+    for (int i = 0; i < state->table->description.column_count; i++) {
+        AttrNumber number = state->table->columns[i].number;
+        if (list_member_int(needed, number) ||
+            (list_member_int(needed, 0) && !list_member_int(overwritten, number)))
             positions[state->options.column_count++] = i;
+    }
     state->options.columns = positions;
     state->needs_handles = list_member_int(needed, SelfItemPointerAttributeNumber);
 }
@@ -62,7 +100,8 @@ static void begin_scan(ForeignScanState *node, int flags) {
                                           .limit = planned(plan, PLAN_LIMIT)};
     state->values = ExecInitExprList(plan->fdw_exprs, &node->ss.ps);
     bool has_rows = planned(plan, PLAN_KIND) == SCAN_OF_ROWS;
-    choose_columns(state, has_rows ? planned_outputs(plan) : NIL);
+    choose_columns(state, has_rows ? planned_outputs(plan) : NIL,
+                   overwritten_columns(state->table, estate, plan->scan.scanrelid));
     if (has_rows) {
         state->conditions = node->ss.ps.qual;
         node->ss.ps.qual = NULL;

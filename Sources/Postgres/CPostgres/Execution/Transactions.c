@@ -167,10 +167,22 @@ static void warn_of_leftovers(const char *message, const char *hint) {
     RESUME_INTERRUPTS();
 }
 
+static void fill_defaults(void) {
+    is_cleaning_up = true;
+    bool is_done = martlet_fill_defaults();
+    is_cleaning_up = false;
+    if (is_done) return;
+    QueryCancelPending = false;
+    warn_of_leftovers("stored rows may still lack the default of a new column",
+                      "SQL is not affected. Run VACUUM for the table before a client increments "
+                      "that column through HTTP.");
+}
+
 // Runs after the locks of a transaction were released, so that no session waits for it.
-static void clean_up(ResourceReleasePhase phase, bool is_commit UNUSED, bool is_top_level,
+static void clean_up(ResourceReleasePhase phase, bool is_commit, bool is_top_level,
                      void *argument UNUSED) {
     if (phase != RESOURCE_RELEASE_AFTER_LOCKS || !is_top_level || proc_exit_inprogress) return;
+    if (is_commit && fills_defaults) fill_defaults();
     is_cleaning_up = true;
     bool is_done = martlet_end_migration();
     is_cleaning_up = false;

@@ -211,7 +211,8 @@ static void blame_row(const char *key, const char *column, MemoryContext context
             errmsg("the row with key \"%s\" has a value that does not fit column \"%s\"", key,
                    column),
             errdetail_internal("%s", cause->message),
-            errhint("Correct or delete the value of this key through Martlet's HTTP interface."));
+            errhint("Set the column with an UPDATE that does not read it, or correct the value of "
+                    "this key through Martlet's HTTP interface."));
 }
 
 // The slot refers to memory of the current context.

@@ -20,7 +20,7 @@ static void report_layout(Oid relation) {
             errmsg("the stored rows of table \"%s\" now differ from its definition",
                    get_rel_name(relation)),
             errdetail("SQL is not affected. The view martlet.layouts lists the differences."),
-            errhint("Run VACUUM FULL for the table if clients read its keys without SQL."));
+            errhint("Run VACUUM FULL for the table if clients use its keys without SQL."));
 }
 
 void accept_description(const Table *old, const char *text) {

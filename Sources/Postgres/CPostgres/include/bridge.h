@@ -41,6 +41,7 @@ bool martlet_has_writes(void);
 bool martlet_commit(void);
 bool martlet_empty_marked_tables(void);
 void martlet_end_transaction(void);
+bool martlet_fill_defaults(void);
 bool martlet_end_migration(void);
 void martlet_roll_back_subtransaction(uint32_t subtransaction);
 bool martlet_roll_back_locks(uint32_t subtransaction);

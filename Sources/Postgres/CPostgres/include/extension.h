@@ -31,7 +31,7 @@
 
 // Module.c
 extern int batch_rows;
-extern bool pushes_down, allows_unenforced_keys;
+extern bool pushes_down, allows_unenforced_keys, fills_defaults;
 // Raises the error of a function of the bridge that has returned false.
 void require(bool succeeded);
 pg_attribute_noreturn() void refuse(const char *what, const char *hint);

@@ -15,6 +15,7 @@
 #include "executor/executor.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
+#include "parser/parse_relation.h"
 #include "storage/lock.h"
 #include "utils/guc.h"
 #include "utils/selfuncs.h"
@@ -31,11 +32,15 @@
                               NIL, own)
 #define estimate_list_length(root, array) estimate_array_length(root, array)
 #define file_number_of(relation) ((relation)->rd_locator.relNumber)
+#define selected_columns(estate, entry) \
+    (getRTEPermissionInfo((estate)->es_rteperminfos, entry)->selectedCols)
+#define Anum_pg_database_daticulocale Anum_pg_database_datlocale
 // GROUP BY without the columns that the planner has found redundant.
 #define grouping_of(root) ((root)->processed_groupClause)
 #else
 #define estimate_list_length(root, array) estimate_array_length(array)
 #define file_number_of(relation) ((relation)->rd_node.relNode)
+#define selected_columns(estate, entry) ((entry)->selectedCols)
 #define grouping_of(root) ((root)->parse->groupClause)
 #define TransactionTimeoutPending false
 #endif

@@ -11,6 +11,8 @@ final class Migration {
     var clearedKeys: Int64 = 0
     /// The generations of the tables whose row keys the transaction has dropped.
     var unkeyedTables: Set<Bytes> = []
+    /// The tables whose old rows get their numeric defaults after the commit.
+    var unfilledTables: [(schema: Bytes, generation: Bytes)] = []
     /// The written descriptions that only announce a change of a type.
     var retyped: Set<Bytes> = []
     private(set) lazy var id = cluster.transport.uniqueName()

@@ -96,5 +96,6 @@ extension SchemaChange {
     package func sweepSchema(of table: Table) throws(SQLError) {
         try confirm(table, allowsWrites: true)
         transaction.migration.sweptSchemas.insert(table.schema)
+        transaction.noteNumericDefaults(of: table)
     }
 }

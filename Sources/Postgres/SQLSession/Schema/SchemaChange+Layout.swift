@@ -35,6 +35,7 @@ extension SchemaChange {
         var new = table.description
         new.layout.initialValues[column.name] = member
         let result = try rewriteIfSmall(publish(new, replacing: table))
+        transaction.noteNumericDefaults(of: result)
         // In a JSON column, `null` is a value and cannot stand for NULL.
         let canStay = column.encoding != .json && member.text.count <= Limits.sqlInitialValueBytes
         return canStay || result.description.layout.hasPlainRows ? result : try copy(result)

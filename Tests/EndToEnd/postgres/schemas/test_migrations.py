@@ -67,6 +67,7 @@ def test_small_table_keeps_the_plain_layout(sql, schema, small):
 
 @pytest.mark.parametrize("level", LEVELS[:2])
 def test_new_names_and_defaults_write_no_row(sql, other, schema, large, level):
+    sql.run("SET martlet.fill_defaults = off")
     sql.run(f"BEGIN ISOLATION LEVEL {level}; {NEW_NAMES}")
     expire_leases(other)
     other.run("INSERT INTO t VALUES (0, 5)")
