@@ -48,6 +48,20 @@ struct TableTests {
         (#""dropped":[]}"#, #""dropped":[]"#),
     ]
 
+    @Test(arguments: [
+        #""nulls_not_distinct":true"#,
+        #""expressions":["lower(email)"],"operator_classes":[""],"encodings":["text"]"#,
+    ])
+    func anIndexThatEarlierExtensionsCannotMaintainNeedsTheFormat4(clauses: String) {
+        func load(format: Int) throws -> Table {
+            let changed = Users.description.replacing(#""constraint":"unique""#, with: clauses)
+                .replacing(#""format":1"#, with: #""format":\#(format)"#)
+            return try Table(schema: bytes("shop"), text: bytes(changed))
+        }
+        #expect(state { try load(format: 3) } == "XX001")
+        #expect(state { try load(format: 4) } == nil)
+    }
+
     @Test(arguments: damage)
     func refusesADamagedDescription(old: String, new: String) {
         #expect(state { try Users.table(replacing: old, with: new) } == "XX001")

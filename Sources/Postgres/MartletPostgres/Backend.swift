@@ -68,7 +68,7 @@ final class Backend {
             return number
         }
         let number = newNumber()
-        let table = try Table(schema: schema, text: text, satisfies: satisfiesPredicate)
+        let table = try Table(schema: schema, text: text, evaluator: evaluate)
         tables[number] = (table, access)
         tableNumbers[fingerprint] = number
         return number

@@ -200,6 +200,9 @@ func changeTable(
 extension SchemaChange {
     fileprivate func perform(_ request: MartletChange, on table: Table) throws(SQLError) -> Table {
         let name = request.name.map(Bytes.init(c:))
+        let constraint: TableDescription.Constraint? =
+            request.constraint == FOR_NO_CONSTRAINT
+            ? nil : request.constraint == FOR_PRIMARY_KEY ? .primary : .unique
         switch request.kind {
         case CHANGE_COLUMNS:
             return try alter(
@@ -211,11 +214,11 @@ extension SchemaChange {
             var index = TableDescription.Index(
                 name: name ?? [], columns: columns.compactMap { $0.map(Bytes.init(c:)) },
                 isUnique: request.is_unique,
-                constraint: request.constraint == FOR_NO_CONSTRAINT
-                    ? nil : request.constraint == FOR_PRIMARY_KEY ? .primary : .unique)
+                constraint: constraint)
             index.isReady = !request.is_concurrent
             index.clauses = IndexClauses(request.clauses)
             return try add(index, to: table, allowsSteps: request.allows_steps)
+        case CHANGE_ADOPT_INDEX: return try adopt(name ?? [], for: constraint, in: table)
         case CHANGE_FILL_INDEX: try fill(name ?? [], of: table)
         case CHANGE_FINISH_INDEX: return try finish(name ?? [], of: table)
         case CHANGE_DROP_INDEX: return try dropIndex(name ?? [], from: table)

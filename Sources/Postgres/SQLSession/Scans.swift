@@ -156,7 +156,7 @@ package final class RowScan {
         }
         let key = table.key(path, leading: values)
         guard key.bytes.count <= Limits.keyBytes else { return }
-        if path.isUnique, values.count == path.columns.count { return keys.append(key) }
+        if path.isUnique, values.count == path.width { return keys.append(key) }
         var range = KeyRange(prefix: values.isEmpty ? key : Key(key.bytes + "/".utf8))
         func border(_ bound: Bound, isAfter: Bool) -> Key {
             let key = table.key(path, leading: values + [bound.value])

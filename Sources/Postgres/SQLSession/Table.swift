@@ -6,7 +6,7 @@ package final class Table: Sendable {
     /// A way to find rows: the row key, or an index. Each written key refers to one.
     package final class Path: Sendable {
         package let name: Bytes
-        /// Positions in the columns of the description.
+        /// Positions in the columns of the description. A computed index has none.
         package let columns: [Int]
         package let isUnique: Bool
         package let isReady: Bool
@@ -25,7 +25,9 @@ package final class Table: Sendable {
         }
 
         /// Whether a foreign key can refer to it.
-        var isKey: Bool { isUnique && !clauses.isPartial }
+        var isKey: Bool { isUnique && !clauses.isPartial && !clauses.isComputed }
+        /// The number of values in a key.
+        var width: Int { clauses.isComputed ? clauses.encodings.count : columns.count }
     }
 
     package let schema: Bytes
@@ -44,12 +46,12 @@ package final class Table: Sendable {
     /// The positions of the columns by their names, and by those of their members.
     private let positions: [ArraySlice<UInt8>: Int]
     private let memberPositions: [ArraySlice<UInt8>: Int]
-    private let satisfies: PredicateTest?
+    private let evaluator: Evaluator?
 
     var rowPrefix: Key { paths[0].prefix }
     var indexes: ArraySlice<Path> { paths.dropFirst() }
 
-    package init(schema: Bytes, text: Bytes, satisfies: PredicateTest? = nil) throws(SQLError) {
+    package init(schema: Bytes, text: Bytes, evaluator: Evaluator? = nil) throws(SQLError) {
         let invalid = SQLError(
             .dataCorrupted, "a table description in schema \(quoted(schema)) cannot be read",
             detail: "It begins with \(quoted(Bytes(text.prefix(100)))).",
@@ -76,9 +78,10 @@ package final class Table: Sendable {
         indexesPrefix = Key(base + ".".utf8)
         for index in description.indexes {
             let prefix = Self.prefix(of: index, under: indexesPrefix)
+            let columns = index.clauses.isComputed ? [] : try resolve(index.columns)
             paths.append(
                 Path(
-                    name: index.name, columns: try resolve(index.columns), isUnique: index.isUnique,
+                    name: index.name, columns: columns, isUnique: index.isUnique,
                     isReady: index.isReady, prefix: prefix, clauses: index.clauses,
                     inputs: index.clauses.isDeclared ? [] : try resolve(index.inputs)))
         }
@@ -88,7 +91,7 @@ package final class Table: Sendable {
         self.description = description
         self.positions = positions
         self.paths = paths
-        self.satisfies = satisfies
+        self.evaluator = evaluator
         descriptionKey = Self.descriptionKey(schema, description.name)
     }
 
@@ -107,7 +110,7 @@ package final class Table: Sendable {
     func position(of column: Bytes) -> Int? { positions[column[...]] }
 
     func with(_ description: TableDescription) throws(SQLError) -> Table {
-        try Table(schema: schema, text: description.text, satisfies: satisfies)
+        try Table(schema: schema, text: description.text, evaluator: evaluator)
     }
 
     /// The same table after all its rows were rewritten.
@@ -123,29 +126,53 @@ package final class Table: Sendable {
     /// The prefix of a path and the segments of its first columns, without a final slash.
     func key(_ path: Path, leading values: some Sequence<SQLCell>) -> Key {
         var key = path.prefix.bytes
-        for (number, (column, value)) in zip(path.columns, values).enumerated() {
+        for (number, value) in zip(0..<path.width, values) {
             if number > 0 { key.append(ascii("/")) }
-            key += description.columns[column].encoding.segment(value)
+            key += encoding(of: number, in: path).segment(value)
         }
         return Key(key)
+    }
+
+    private func encoding(of element: Int, in path: Path) -> Encoding {
+        path.clauses.isComputed
+            ? path.clauses.encodings[element] : description.columns[path.columns[element]].encoding
+    }
+
+    private func evaluate(
+        _ text: Bytes, isPredicate: Bool = false, of index: Path, on cells: [SQLCell]
+    ) throws(SQLError) -> SQLCell {
+        guard let evaluator else { throw SQLError(.internalError, "no evaluator for an index") }
+        return try evaluator(
+            IndexFormula(table: self, index: index, text: text, isPredicate: isPredicate), cells)
+    }
+
+    /// The values that a row has in the elements of a path.
+    private func values(in path: Path, of cells: [SQLCell]) throws(SQLError) -> [SQLCell] {
+        guard path.clauses.isComputed else { return path.columns.map { cells[$0] } }
+        return try path.clauses.expressions.map { text throws(SQLError) in
+            try evaluate(text, of: path, on: cells)
+        }
     }
 
     func key(_ path: Path, of cells: [SQLCell]) -> Key {
         key(path, leading: path.columns.lazy.map { cells[$0] })
     }
 
-    /// The key of a row's entry in an index. A unique index has none for a row with a NULL.
+    /// The key of a row's entry in an index. A unique one usually has none for a row with a NULL.
     func entry(in index: Path, of cells: [SQLCell], rowKey: Key) throws(SQLError) -> Key? {
         if index.clauses.isDeclared { return nil }
-        if index.clauses.isPartial {
-            guard let satisfies else { throw SQLError(.internalError, "no test for a predicate") }
-            guard try satisfies(self, index, cells) else { return nil }
+        if let predicate = index.clauses.predicate,
+            try evaluate(predicate, isPredicate: true, of: index, on: cells) != .integer(1)
+        {
+            return nil
         }
         guard index.isUnique else {
             let suffix = rowKey.bytes.dropFirst(rowPrefix.bytes.count)
             return Key(key(index, of: cells).bytes + "/".utf8 + suffix)
         }
-        return index.columns.contains { cells[$0] == .null } ? nil : key(index, of: cells)
+        let values = try values(in: index, of: cells)
+        guard index.clauses.hasEqualNulls || !values.contains(.null) else { return nil }
+        return key(index, leading: values)
     }
 
     func entry(in index: Path, of row: StoredRow) throws(SQLError) -> Key? {
@@ -173,7 +200,8 @@ package final class Table: Sendable {
     /// The columns whose values are part of a key; nil for a key of another table.
     package func columns(in key: Key) -> [Bytes]? {
         paths.first { key.bytes.starts(with: $0.prefix.bytes) }.map { path in
-            (path.columns + (path.isUnique ? [] : paths[0].columns)).map {
+            let own = path.clauses.isComputed ? path.inputs : path.columns
+            return (own + (path.isUnique ? [] : paths[0].columns)).map {
                 description.columns[$0].name
             }
         }
@@ -263,16 +291,21 @@ package final class Table: Sendable {
     }
 
     func duplicate(in path: Path, _ cells: [SQLCell]) -> SQLError {
-        let columns = path.columns.map { (description.columns[$0], cells[$0]) }
+        let values: [SQLCell]
+        do { values = try self.values(in: path, of: cells) } catch { return error }
         func list(_ texts: [Bytes]) -> String {
             texts.map { String(decoding: $0, as: UTF8.self) }.joined(separator: ", ")
         }
-        let values = columns.compactMap { $0.encoding.member($1) }.map {
-            $0.string ?? Bytes($0.text)
+        let names =
+            path.clauses.isComputed
+            ? path.clauses.expressions : path.columns.map { description.columns[$0].name }
+        let texts = values.enumerated().map { number, value in
+            let member = encoding(of: number, in: path).member(value) ?? JSON(literal: "null")
+            return member.string ?? Bytes(member.text)
         }
         var error = SQLError(
             .uniqueViolation, "duplicate key value violates unique constraint \(quoted(path.name))",
-            detail: "Key (\(list(columns.map(\.0.name))))=(\(list(values))) already exists.",
+            detail: "Key (\(list(names)))=(\(list(texts))) already exists.",
             showing: path.prefix)
         error.constraint = path.name
         return error

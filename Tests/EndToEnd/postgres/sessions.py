@@ -53,10 +53,11 @@ class SQLError(Exception):
 class Session:
     """Values are returned as text, and NULL as None."""
 
-    def __init__(self, host=None, port=None):
+    def __init__(self, host=None, port=None, database=None):
         self.notices = []
         self.host = host or os.environ["PGHOST"]
         address = f"host={self.host} port={port or os.environ['PGPORT']}"
+        address += f" dbname={database}" if database else ""
         self._connection = libpq.PQconnectdb(f"{address} client_encoding=UTF8".encode())
         self._handler = NoticeHandler(lambda _, text: self.notices.append(text.decode()))
         libpq.PQsetNoticeProcessor(self._connection, self._handler, None)

@@ -142,7 +142,11 @@ Datum martlet_constraint_definition(PG_FUNCTION_ARGS) {
     if (!key)
         return PG_NARGS() == 1 ? pg_get_constraintdef(fcinfo) : pg_get_constraintdef_ext(fcinfo);
     StringInfo text = makeStringInfo();
-    appendStringInfoString(text, key->type == 'p' ? "PRIMARY KEY (" : "UNIQUE (");
+    const MartletPath *path =
+        is_martlet_table(key->relation) ? path_named(read_table(key->relation), key->name) : NULL;
+    bool has_clause = key->type == 'u' && path && path->clauses.has_equal_nulls;
+    appendStringInfo(text, "%s%s (", key->type == 'p' ? "PRIMARY KEY" : "UNIQUE",
+                     has_clause ? " NULLS NOT DISTINCT" : "");
     ListCell *cell;
     foreach (cell, key->columns)
         appendStringInfo(text, "%s%s", foreach_current_index(cell) ? ", " : "",

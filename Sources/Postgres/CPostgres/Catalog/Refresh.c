@@ -45,15 +45,20 @@ static bool attempt(void (*step)(void *), SharedObject *object, List *objects) {
     return !error;
 }
 
-// A predicate with the old name of a type or value could not be parsed any more.
-static bool loses_predicate(const SharedObject *table) {
+static bool lacks_text(const SharedObject *table, const char *text) {
+    StringInfo json = makeStringInfo();
+    escape_json(json, text);
+    return !strstr(table->text, json->data);
+}
+
+// A clause of an index with the old name of a type or value could not be parsed any more.
+static bool loses_clause(const SharedObject *table) {
     const MartletDescription *old = &read_table(table->local)->description;
     for (int i = 1; i < old->path_count; i++) {
-        const char *predicate = old->paths[i].clauses.predicate;
-        if (!predicate) continue;
-        StringInfo json = makeStringInfo();
-        escape_json(json, predicate);
-        if (!strstr(table->text, json->data)) return true;
+        const MartletClauses *clauses = &old->paths[i].clauses;
+        if (clauses->predicate && lacks_text(table, clauses->predicate)) return true;
+        for (int k = 0; k < clauses->encodings.count; k++)
+            if (lacks_text(table, clauses->expressions.texts[k])) return true;
     }
     return false;
 }
@@ -80,7 +85,7 @@ static List *needed_tables(Oid schema, List *objects) {
         if (!object->table || object->is_obsolete) continue;
         tables[count++] = *object->table;
         if (holder_of_name(object) != object->local ||
-            (list_member_oid(changed, object->local) && loses_predicate(object)))
+            (list_member_oid(changed, object->local) && loses_clause(object)))
             names = lappend(names, makeString(pstrdup(object->name)));
     }
     return names_to_reload(schema, names, tables, count);

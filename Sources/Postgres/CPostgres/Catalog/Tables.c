@@ -141,7 +141,7 @@ Table *open_table(Relation relation) {
     Table *table = read_table(RelationGetRelid(relation));
     TupleDesc tuple = RelationGetDescr(relation);
     int count = 0;
-    table->columns = palloc(sizeof(Column) * tuple->natts);
+    table->columns = palloc0(sizeof(Column) * tuple->natts);
     for (int i = 0; i < tuple->natts; i++) {
         Form_pg_attribute attribute = TupleDescAttr(tuple, i);
         if (attribute->attisdropped) continue;

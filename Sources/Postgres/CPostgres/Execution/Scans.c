@@ -249,11 +249,12 @@ static void explain_conditions(ForeignScanState *node, const MartletPath *path, 
                        : i == count && lower ? lower
                                              : planned(plan, PLAN_UPPER_STRATEGY);
         const char *value = value_for_explain(list_nth(plan->fdw_exprs, i));
+        const char *element = path->clauses.encodings.count > 0
+                                  ? path->clauses.expressions.texts[Min(i, count)]
+                                  : quote_identifier(columns[path->columns[Min(i, count)]].name);
         appendStringInfo(text, i == planned(plan, PLAN_LIST_POSITION) ? "%s%s %s ANY (%s)"
                                                                       : "%s%s %s %s",
-                         i ? " AND " : "",
-                         quote_identifier(columns[path->columns[Min(i, count)]].name),
-                         operators[strategy], value);
+                         i ? " AND " : "", element, operators[strategy], value);
     }
     if (text->len) ExplainPropertyText("Martlet Cond", text->data, es);
 }
@@ -263,7 +264,8 @@ static void explain_scan(ForeignScanState *node, ExplainState *es) {
     const MartletDescription *table = &((TableScan *)node->fdw_state)->table->description;
     int number = planned(plan, PLAN_PATH);
     const MartletPath *path = &table->paths[number];
-    bool is_lookup = path->is_unique && planned(plan, PLAN_EQUAL_COUNT) == path->column_count;
+    int width = Max(path->column_count, path->clauses.encodings.count);
+    bool is_lookup = path->is_unique && planned(plan, PLAN_EQUAL_COUNT) == width;
     bool is_bounded = path_value_count(plan) > 0;
     const char *extent = is_lookup ? "lookup" : is_bounded ? "range" : "scan";
     const char *method = number > 0   ? psprintf("index %s using %s", extent, path->name)

@@ -38,6 +38,7 @@ List *order_of(PlannerInfo *root, RelOptInfo *rel, Access *access) {
     for (int i = 0; i < path->column_count; i++) {
         const Column *column = &table->columns[path->columns[i]];
         if (i < list_length(access->values) && i != access->list_position) continue;
+        if (column->expression) break;
         if (i == list_length(access->values) && can_sort_text(root, rel, column))
             before_text = list_length(keys);
         else if (!is_ordered(column))

@@ -26,6 +26,7 @@
 
 bool is_column(Node *node, RelOptInfo *rel, const Column *column) {
     while (IsA(node, RelabelType)) node = (Node *)((RelabelType *)node)->arg;
+    if (column->expression) return equal(node, column->expression);
     return IsA(node, Var) && (Index)((Var *)node)->varno == rel->relid &&
            ((Var *)node)->varattno == column->number && ((Var *)node)->varlevelsup == 0;
 }

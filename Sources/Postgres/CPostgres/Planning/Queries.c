@@ -75,7 +75,23 @@ static PlannedStmt *plan_query(Query *query, const char *text, int options,
     return plan;
 }
 
-static bool has_columns(const Table *table, const MartletPath *path, List *elements) {
+static bool has_expressions(Oid relation, const MartletPath *path, List *elements, Index entry) {
+    List *wanted = NIL, *indexed = NIL;
+    ListCell *cell;
+    foreach (cell, elements) {
+        InferenceElem *element = lfirst(cell);
+        if (OidIsValid(element->infercollid) || OidIsValid(element->inferopclass)) return false;
+        wanted = lappend(wanted, element->expr);
+    }
+    for (int i = 0; i < path->clauses.expressions.count; i++)
+        indexed =
+            lappend(indexed, read_expression(relation, path->clauses.expressions.texts[i], entry));
+    return list_difference(wanted, indexed) == NIL && list_difference(indexed, wanted) == NIL;
+}
+
+static bool has_elements(const Table *table, const MartletPath *path, List *elements, Index entry) {
+    if (path->clauses.encodings.count > 0)
+        return has_expressions(table->oid, path, elements, entry);
     Bitmapset *wanted = NULL, *indexed = NULL;
     ListCell *cell;
     foreach (cell, elements) {
@@ -107,7 +123,8 @@ static void resolve_conflict_target(OnConflictExpr *clause, Oid oid, Index entry
                                   (List *)clause->arbiterWhere, false))
             continue;
         if (name ? strcmp(name, path->name) == 0
-                 : clause->arbiterElems == NIL || has_columns(table, path, clause->arbiterElems))
+                 : clause->arbiterElems == NIL ||
+                       has_elements(table, path, clause->arbiterElems, entry))
             arbiters = lappend_int(arbiters, number);
     }
     if (arbiters == NIL && (clause->arbiterElems != NIL || OidIsValid(clause->constraint)))

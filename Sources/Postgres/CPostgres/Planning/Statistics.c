@@ -35,6 +35,28 @@ static IndexOptInfo *unique_index(RelOptInfo *rel, const Table *table, const Mar
     return index;
 }
 
+// The position of the column that stands for an element of an index. An expression gets a further
+// column behind those of the table, so that the planner treats both alike.
+static int element_position(Table *table, Node *element, int *count) {
+    for (int i = 0; IsA(element, Var) && i < table->description.column_count; i++)
+        if (table->columns[i].number == ((Var *)element)->varattno) return i;
+    table->columns = repalloc(table->columns, sizeof(Column) * (*count + 1));
+    table->columns[*count] = column_for(element);
+    return (*count)++;
+}
+
+static void add_expressions(Table *table, MartletPath *path, Index entry, int *count) {
+    const MartletTexts texts = path->clauses.expressions;
+    int *positions = palloc(sizeof(int) * texts.count);
+    for (int i = 0; i < texts.count; i++) {
+        Node *element = read_expression(table->oid, texts.texts[i], entry);
+        positions[i] = element_position(table, element, count);
+    }
+    path->columns = positions;
+    path->column_count = texts.count;
+    path->is_ready = has_own_locale(&path->clauses);
+}
+
 static void describe_relation(PlannerInfo *root, Oid oid, bool is_parent, RelOptInfo *rel) {
     if (next_relation_info) next_relation_info(root, oid, is_parent, rel);
     // Redirects.c has missed this scan, which would read the exhausted local sequence.
@@ -46,11 +68,14 @@ static void describe_relation(PlannerInfo *root, Oid oid, bool is_parent, RelOpt
     Table *table = rel->fdw_private = open_table(relation);
     table_close(relation, NoLock);
     table->predicates = palloc0(sizeof(List *) * table->description.path_count);
+    int column_count = table->description.column_count;
     for (int i = 0; i < table->description.path_count; i++) {
-        const MartletPath *path = &table->description.paths[i];
+        MartletPath *path = &table->description.paths[i];
         if (!path->is_ready) continue;
         table->predicates[i] = read_predicate(oid, path->clauses.predicate, rel->relid);
-        if (path->is_unique && !path->clauses.predicate)
+        if (path->clauses.encodings.count > 0)
+            add_expressions(table, path, rel->relid, &column_count);
+        else if (path->is_unique && !path->clauses.predicate)
             rel->indexlist = lappend(rel->indexlist, unique_index(rel, table, path));
     }
 }

@@ -47,7 +47,8 @@ static void add_index_with_nulls(PlannerInfo *root, RelOptInfo *rel, int number)
     Table *table = rel->fdw_private;
     const MartletPath *path = &table->description.paths[number];
     if (root->limit_tuples <= 0 || !path->is_ready || path->column_count != 1 || !can_split(rel) ||
-        path->clauses.predicate || choose_access(root, rel, number, rel->baserestrictinfo))
+        path->clauses.predicate || path->clauses.encodings.count > 0 ||
+        path->clauses.has_equal_nulls || choose_access(root, rel, number, rel->baserestrictinfo))
         return;
     Access *access = partial_access(root, rel, number, NIL);
     List *order = order_of(root, rel, access);

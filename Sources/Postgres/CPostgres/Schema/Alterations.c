@@ -89,6 +89,8 @@ static void add_table_constraint(Alteration *alteration, AlterTableCmd *action) 
         validate_rows(alteration->relation);
         return;
     }
+    if (constraint->indexname)
+        constraint->keys = columns_of_adopted_index(alteration->relation, constraint->indexname);
     if (constraint->contype == CONSTR_PRIMARY) require_not_null(alteration, constraint->keys);
     add_key(alteration, constraint);
 }
@@ -141,11 +143,21 @@ static bool keeps_values(Oid relation, AttrNumber number, AlterTableCmd *action)
     Encoding encoding = encoding_of(type, GetColumnDefCollation(NULL, column, type));
     // A read adds the zeros or spaces that a modifier asks for. Without it, the rows need them.
     bool keeps_padding = modifier >= 0 || old_modifier < 0;
-    // A new collation or scale may move rows into a partial index, or out of it.
-    if (is_in_predicate(relation, action->name)) return false;
+    // A new collation or scale may change the result of a predicate or an expression.
+    if (is_in_index_clause(relation, action->name)) return false;
     return is_plain_cast(action) && encoding == encoding_of(old, collation) &&
            (encoding == AS_INTEGER || encoding == AS_TEXT ||
             ((encoding == AS_DECIMAL || encoding == AS_PADDED) && keeps_padding));
+}
+
+// Whether an expression that has not been analyzed may read a column that is converted or dropped.
+static bool reads_changed_column(Node *node, Alteration *alteration) {
+    if (!node) return false;
+    if (!IsA(node, ColumnRef))
+        return raw_expression_tree_walker(node, reads_changed_column, alteration);
+    Node *name = llast(((ColumnRef *)node)->fields);
+    AttrNumber number = IsA(name, String) ? get_attnum(alteration->relation, strVal(name)) : 0;
+    return number <= 0 || list_member_int(alteration->retyped, number);
 }
 
 static void change_type(Alteration *alteration, AlterTableCmd *action) {
@@ -155,8 +167,9 @@ static void change_type(Alteration *alteration, AlterTableCmd *action) {
     // PostgreSQL reports a column that does not exist.
     if (number > 0 && !keeps_values(relation, number, action)) {
         // In PostgreSQL, USING sees the row as it was before all actions of the statement.
-        if (!is_plain_cast(action) && (alteration->retyped || alteration->has_dropped_column))
-            refuse("an expression in USING after a column was converted or dropped",
+        if (!is_plain_cast(action) && (alteration->retyped || alteration->has_dropped_column) &&
+            reads_changed_column(castNode(ColumnDef, action->def)->raw_default, alteration))
+            refuse("an expression in USING that reads a converted or dropped column",
                    "Use two statements.");
         if (!is_plain_cast(action) && get_attgenerated(relation, number))
             refuse("USING for a generated column", "Omit USING.");

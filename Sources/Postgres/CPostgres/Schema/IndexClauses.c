@@ -1,11 +1,13 @@
 // The predicates and expressions of indexes, between their statements, the texts in a description
 // and the planner.
 //
-// All servers have to agree on the rows of a partial index. So its predicate may use only what is
-// built into PostgreSQL, and the types of its columns.
+// All servers have to agree on the entries of an index. So a predicate, and the expressions of a
+// unique index, may use only what is built into PostgreSQL, and the types of their columns.
 #include "extension.h"
 
 #include "access/sysattr.h"
+#include "catalog/pg_collation.h"
+#include "catalog/pg_database.h"
 #include "commands/defrem.h"
 #include "optimizer/optimizer.h"
 #include "parser/parse_coerce.h"
@@ -16,6 +18,7 @@
 #include "rewrite/rewriteManip.h"
 #include "utils/guc.h"
 #include "utils/ruleutils.h"
+#include "utils/syscache.h"
 
 typedef struct {
     Oid relation;
@@ -55,7 +58,8 @@ static bool has_user_object(Node *node, List *known) {
            expression_tree_walker(node, has_user_object, known);
 }
 
-static void check_expression(Node *node, bool is_predicate) {
+// Returns the types and collations of the columns.
+static List *check_columns(Node *node) {
     List *known = NIL;
     ListCell *cell;
     foreach (cell, pull_var_clause(node, 0)) {
@@ -66,9 +70,60 @@ static void check_expression(Node *node, bool is_predicate) {
         known = list_concat(known, list_make5_oid(column->vartype, column->varcollid, base,
                                                   get_array_type(base), get_element_type(base)));
     }
-    if (is_predicate && has_user_object(node, known))
-        refuse("a user-defined function, operator or type in the predicate of an index",
-               "Compute the condition in a generated column, and use that in the predicate.");
+    return known;
+}
+
+Column column_for(Node *expression) {
+    Column column = {.type = getBaseType(exprType(expression)),
+                     .collation = exprCollation(expression),
+                     .modifier = -1,
+                     .expression = expression};
+    column.encoding = encoding_of(column.type, column.collation);
+    while (IsA(column.expression, RelabelType))
+        column.expression = (Node *)((RelabelType *)column.expression)->arg;
+    return column;
+}
+
+// Returns the name of the encoding under which the values of an expression are keys.
+static char *check_key_expression(Node *node) {
+    if (has_user_object(node, check_columns(node)))
+        refuse("a user-defined function, operator or type in a unique index",
+               "Compute the value in a generated column, and index that.");
+    Column column = column_for(node);
+    // An enum value that no row has may get a new name, and the entries would keep the old one.
+    if (column.encoding == AS_JSON || column.encoding == AS_OTHER ||
+        (type_is_enum(column.type) && !IsA(column.expression, Var)))
+        refuse(psprintf("a unique index on an expression of type %s, or with its collation",
+                        format_type_be(column.type)),
+               "Let the expression return a number, text, time or uuid.");
+    return pstrdup(encoding_names[column.encoding]);
+}
+
+// Names such as en_US.UTF-8 and en_US.utf8 mean the same.
+static const char *database_locale(void) {
+    static const AttrNumber parts[] = {Anum_pg_database_datcollate, Anum_pg_database_datctype,
+                                       Anum_pg_database_daticulocale};
+    HeapTuple tuple = SearchSysCacheCopy1(DATABASEOID, ObjectIdGetDatum(MyDatabaseId));
+    if (!tuple) elog(ERROR, "cache lookup failed for database %u", MyDatabaseId);
+    StringInfo name = makeStringInfo();
+    for (size_t i = 0; i < lengthof(parts); i++) {
+        bool is_null;
+        Datum part = SysCacheGetAttr(DATABASEOID, tuple, parts[i], &is_null);
+        if (is_null) continue;
+        if (i > 0) appendStringInfoChar(name, '/');
+        for (const char *at = TextDatumGetCString(part); *at; at++)
+            if (*at != '-') appendStringInfoChar(name, pg_ascii_tolower(*at));
+    }
+    return name->data;
+}
+
+bool has_own_locale(const MartletClauses *clauses) {
+    return !clauses->locale || strcmp(clauses->locale, database_locale()) == 0;
+}
+
+static bool uses_locale(Node *node, void *context) {
+    return node && (exprInputCollation(node) == DEFAULT_COLLATION_OID ||
+                    expression_tree_walker(node, uses_locale, context));
 }
 
 static void require_immutable(Node *node) {
@@ -90,7 +145,10 @@ static Node *analyze(Oid oid, Node *raw, const char *source, bool is_predicate) 
         parser, raw, is_predicate ? EXPR_KIND_INDEX_PREDICATE : EXPR_KIND_INDEX_EXPRESSION);
     if (is_predicate) node = coerce_to_boolean(parser, node, "WHERE");
     assign_expr_collations(parser, node);
-    check_expression(node, is_predicate);
+    List *known = check_columns(node);
+    if (is_predicate && has_user_object(node, known))
+        refuse("a user-defined function, operator or type in the predicate of an index",
+               "Compute the condition in a generated column, and use that in the predicate.");
     if (is_predicate) require_immutable(node);
     return node;
 }
@@ -147,11 +205,16 @@ static MartletClauses deparse(const ParsedIndex *index) {
     List *context = deparse_context_for(get_rel_name(index->relation), index->relation);
     if (index->predicate)
         clauses.predicate = deparse_expression(index->predicate, context, false, false);
-    List *texts = NIL;
+    List *texts = NIL, *encodings = NIL;
     ListCell *cell;
-    foreach (cell, index->expressions)
+    foreach (cell, index->expressions) {
         texts = lappend(texts, element_text(lfirst(cell), index->relation));
+        if (clauses.method) continue;
+        encodings = lappend(encodings, check_key_expression(lfirst(cell)));
+        if (!clauses.locale && uses_locale(lfirst(cell), NULL)) clauses.locale = database_locale();
+    }
     clauses.expressions = texts_of(texts);
+    clauses.encodings = texts_of(encodings);
     clauses.used_columns = used_columns(index);
     AtEOXact_GUC(true, level);
     return clauses;
@@ -167,10 +230,15 @@ static char *check_operator_class(const IndexElem *element, Oid type, const char
     return name;
 }
 
-static bool can_have_entries(const IndexStmt *statement) {
+static bool has_expression(const IndexStmt *statement) {
     ListCell *cell;
     foreach (cell, statement->indexParams)
-        if (!lfirst_node(IndexElem, cell)->name) return false;
+        if (!lfirst_node(IndexElem, cell)->name) return true;
+    return false;
+}
+
+static bool can_have_entries(const IndexStmt *statement) {
+    if (has_expression(statement) && !statement->unique) return false;
     return strcmp(statement->accessMethod, "btree") == 0 ||
            strcmp(statement->accessMethod, "hash") == 0;
 }
@@ -181,19 +249,20 @@ MartletClauses clauses_of(Oid relation, IndexStmt *statement, const char *source
         index.predicate = analyze(relation, statement->whereClause, source, true);
     if (!can_have_entries(statement)) index.clauses.method = statement->accessMethod;
     if (index.clauses.method && statement->unique)
-        refuse("a unique index on expressions or with this method",
-               "Index a generated column instead, and omit USING.");
+        refuse("a unique index with this method", "Omit USING.");
+    index.clauses.has_equal_nulls = statement->unique && statement->nulls_not_distinct;
+    bool lists_elements = index.clauses.method || has_expression(statement);
     List *classes = NIL;
     ListCell *cell;
-    foreach (cell, index.clauses.method ? statement->indexParams : NIL) {
+    foreach (cell, lists_elements ? statement->indexParams : NIL) {
         IndexElem *element = lfirst(cell);
         ColumnRef column = {T_ColumnRef, list_make1(makeString(element->name)), -1};
         Node *raw = element->name ? (Node *)&column : element->expr;
         Node *node = analyze(relation, raw, source, false);
         require_immutable(node);
         index.expressions = lappend(index.expressions, node);
-        classes =
-            lappend(classes, check_operator_class(element, exprType(node), index.clauses.method));
+        const char *method = statement->accessMethod;
+        classes = lappend(classes, check_operator_class(element, exprType(node), method));
     }
     index.clauses.operator_classes = texts_of(classes);
     return deparse(&index);
@@ -209,7 +278,14 @@ List *read_predicate(Oid relation, const char *predicate, Index entry) {
     return conditions;
 }
 
-bool is_in_predicate(Oid relation, const char *column) {
+Node *read_expression(Oid relation, const char *text, Index entry) {
+    Node *node = eval_const_expressions(NULL, parse(relation, text, false));
+    fix_opfuncids(node);
+    ChangeVarNodes(node, 1, entry, 0);
+    return node;
+}
+
+bool is_in_index_clause(Oid relation, const char *column) {
     const MartletDescription *table = &read_table(relation)->description;
     for (int number = 1; number < table->path_count; number++) {
         const MartletClauses *clauses = &table->paths[number].clauses;
@@ -224,7 +300,7 @@ List *parse_indexes(Oid relation) {
     List *parsed = NIL;
     for (int number = 1; number < table->path_count; number++) {
         MartletClauses clauses = table->paths[number].clauses;
-        if (!clauses.predicate && !clauses.method) continue;
+        if (!clauses.predicate && clauses.expressions.count == 0) continue;
         ParsedIndex *index = palloc(sizeof(ParsedIndex));
         *index = (ParsedIndex){relation, table->paths[number].name,
                                parse(relation, clauses.predicate, true), NIL, clauses};

@@ -94,6 +94,7 @@ static void add_index(Oid relation, List *columns, MartletChange change) {
     const char *name = change.name;
     MartletConstraint constraint = change.constraint;
     if (name) require_new_name(relation, name);
+    if (change.clauses.has_equal_nulls || change.clauses.encodings.count > 0) require_version_1_3();
     if (list_length(columns) > INDEX_MAX_KEYS)
         ereport(ERROR, errcode(ERRCODE_TOO_MANY_COLUMNS),
                 errmsg("cannot use more than %d columns in an index", INDEX_MAX_KEYS));
@@ -108,7 +109,8 @@ static void add_index(Oid relation, List *columns, MartletChange change) {
     change_table(relation, change);
     if (change.clauses.method)
         ereport(WARNING, errmsg("index \"%s\" is only declared, and speeds up no query", name),
-                errhint("Martlet stores only B-tree and hash indexes on columns."));
+                errhint("Martlet stores only B-tree and hash indexes on columns, and unique ones "
+                        "on expressions."));
     else if (!path_named(read_table(relation), name)->is_ready)
         build_in_steps(relation, name, true);
 }
@@ -116,6 +118,45 @@ static void add_index(Oid relation, List *columns, MartletChange change) {
 static void ignore_storage(List *included, List *options, const char *tablespace) {
     if (included) ignore_clause("INCLUDE");
     if (options || tablespace) ignore_clause("the storage parameters and tablespace of an index");
+}
+
+List *columns_of_adopted_index(Oid relation, const char *name) {
+    Table *table = read_table(relation);
+    const MartletPath *path = path_named(table, name);
+    if (!path)
+        ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
+                errmsg("table \"%s\" has no index \"%s\"", get_rel_name(relation), name),
+                errhint("Create it with CREATE UNIQUE INDEX."));
+    if (path->constraint != FOR_NO_CONSTRAINT)
+        ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+                errmsg("index \"%s\" is already associated with a constraint", name),
+                errhint("Create another index."));
+    if (!path->is_unique || path->clauses.predicate || path->clauses.encodings.count > 0)
+        ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+                errmsg("index \"%s\" cannot become a constraint", name),
+                errhint("Use a unique index without expressions and without WHERE."));
+    if (!path->is_ready)
+        ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+                errmsg("index \"%s\" is not valid", name), errhint("Run REINDEX INDEX."));
+    List *columns = NIL;
+    for (int i = 0; i < path->column_count; i++) {
+        const char *column = table->description.columns[path->columns[i]].name;
+        columns = lappend(columns, makeString(pstrdup(column)));
+    }
+    return columns;
+}
+
+// The entries stay where they are, and so do the rows.
+static void adopt_index(Oid relation, const Constraint *constraint, MartletConstraint kind) {
+    const char *name = constraint->conname ? constraint->conname : constraint->indexname;
+    columns_of_adopted_index(relation, constraint->indexname);
+    if (strcmp(name, constraint->indexname) != 0) {
+        ereport(NOTICE, errmsg("ALTER TABLE / ADD CONSTRAINT USING INDEX will rename index \"%s\" "
+                               "to \"%s\"", constraint->indexname, name));
+        rename_key(relation, constraint->indexname, name);
+    }
+    change_table(relation,
+                 (MartletChange){.kind = CHANGE_ADOPT_INDEX, .name = name, .constraint = kind});
 }
 
 void add_constraint(Oid relation, Constraint *constraint) {
@@ -126,12 +167,17 @@ void add_constraint(Oid relation, Constraint *constraint) {
     if (constraint->contype == CONSTR_EXCLUSION)
         refuse("exclusion constraints", "Check the condition in a SERIALIZABLE transaction.");
     if (constraint->deferrable) refuse("deferrable unique constraints", "Omit DEFERRABLE.");
-    if (constraint->nulls_not_distinct) refuse("NULLS NOT DISTINCT", "Make the columns NOT NULL.");
-    if (constraint->indexname) refuse("USING INDEX", "List the columns of the constraint.");
     ignore_storage(constraint->including, constraint->options, constraint->indexspace);
     MartletConstraint kind = constraint->contype == CONSTR_PRIMARY ? FOR_PRIMARY_KEY : FOR_UNIQUE;
+    if (constraint->indexname) {
+        adopt_index(relation, constraint, kind);
+        return;
+    }
     add_index(relation, constraint->keys,
-              (MartletChange){.name = constraint->conname, .is_unique = true, .constraint = kind});
+              (MartletChange){.name = constraint->conname,
+                              .is_unique = true,
+                              .constraint = kind,
+                              .clauses.has_equal_nulls = constraint->nulls_not_distinct});
 }
 
 bool drop_constraint(Oid relation, const char *name, DropBehavior behavior) {
@@ -220,7 +266,6 @@ bool handle_create_index(const Command *command, IndexStmt *statement) {
     if (statement->concurrent && !may_commit)
         ereport(WARNING, errmsg("CONCURRENTLY has no effect inside a transaction block"),
                 errhint("Run the statement alone, so that other sessions can write the table."));
-    if (statement->nulls_not_distinct) refuse("NULLS NOT DISTINCT", "Make the columns NOT NULL.");
     ignore_storage(statement->indexIncludingParams, statement->options, statement->tableSpace);
     if (!may_commit) lock_on_all_servers(relation);
     if (statement->if_not_exists && is_taken(relation, statement->idxname)) {

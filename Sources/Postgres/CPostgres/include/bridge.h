@@ -26,9 +26,9 @@ bool martlet_host_lock(uint64_t hash, int strength, int milliseconds, int socket
 void martlet_host_unlock(uint64_t hash, int strength);
 bool martlet_host_is_excluded(uint64_t hash, int strength);
 int martlet_host_lock_capacity(void);
-// Evaluates the predicate of an index. It reports an error like martlet_host_lock.
-bool martlet_host_test_row(const char *schema, const char *table, const char *predicate,
-                           const MartletCell *cells, int count, bool *is_true);
+// The result is valid until the next call. It reports an error like martlet_host_lock.
+bool martlet_host_evaluate(const MartletFormula *formula, const MartletCell *cells, int count,
+                           MartletCell *result);
 // Shows a wait in the cluster in pg_stat_activity.
 void martlet_host_report_wait(bool is_waiting);
 

@@ -65,6 +65,8 @@ typedef struct {
     Oid type, collation;
     int32 modifier;
     bool is_not_null;
+    // Only for the planner: the expression of an index that this stands for. It has no number.
+    Node *expression;
 } Column;
 
 // Its columns are in the order of the description.
@@ -177,6 +179,7 @@ void install_query_hooks(void);
 void require_update(void);
 bool has_version_1_2(void);
 void require_version_1_2(void);
+void require_version_1_3(void);
 // A function in the schema martlet, or InvalidOid while the extension is created or dropped.
 Oid own_function(const char *name, const Oid *types, int count);
 // Makes an expression or a query use the sequences and constraints in Martlet.
@@ -225,6 +228,8 @@ void truncate_tables(List *relations, DropBehavior behavior, bool restarts_seque
 bool handle_alter_table(const Command *command, AlterTableStmt *statement);
 bool handle_rename(const Command *command, RenameStmt *statement);
 void add_constraint(Oid relation, Constraint *constraint);
+// Raises an error unless ADD ... USING INDEX may name this index.
+List *columns_of_adopted_index(Oid relation, const char *name);
 bool drop_constraint(Oid relation, const char *name, DropBehavior behavior);
 // Whether a relation or an index of this server has a name.
 bool is_name_in_use(Oid schema, const char *name);
@@ -244,15 +249,22 @@ const MartletPath *path_named(const Table *table, const char *name);
 MartletClauses clauses_of(Oid relation, IndexStmt *statement, const char *source);
 // The predicate as the planner's list of conditions on an entry of the range table.
 List *read_predicate(Oid relation, const char *predicate, Index entry);
-bool is_in_predicate(Oid relation, const char *column);
+// An element of a unique index on expressions, in the planner's form.
+Node *read_expression(Oid relation, const char *text, Index entry);
+// The base type and the encoding of its values.
+Column column_for(Node *expression);
+// Whether this database computes the expressions of an index like the one that has created it.
+bool has_own_locale(const MartletClauses *clauses);
+// Whether the predicate or an expression of an index with entries uses a column.
+bool is_in_index_clause(Oid relation, const char *column);
 // Parses the clauses of a table before a name in them changes. `reword_indexes` stores them again.
 List *parse_indexes(Oid relation);
 void reword_indexes(List *parsed);
 
 // Predicates.c
-// Drops the compiled predicates, because the catalog may change.
+// Drops the compiled predicates and expressions, because the catalog may change.
 void forget_predicates(void);
-// Returns the error with which martlet_host_test_row has failed, once, and otherwise NULL.
+// Returns the error with which martlet_host_evaluate has failed, once, and otherwise NULL.
 ErrorData *take_predicate_error(void);
 
 // TableLocks.c

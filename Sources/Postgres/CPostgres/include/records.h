@@ -48,10 +48,18 @@ typedef struct {
 typedef enum { FOR_NO_CONSTRAINT, FOR_UNIQUE, FOR_PRIMARY_KEY } MartletConstraint;
 
 // See IndexClauses. Only a partial index has a predicate, and only a declared one a method.
+// Only a unique index on expressions has encodings. Its path has no columns.
 typedef struct {
-    const char *NULLABLE predicate, *NULLABLE method;
-    MartletTexts expressions, operator_classes, used_columns;
+    const char *NULLABLE predicate, *NULLABLE method, *NULLABLE locale;
+    MartletTexts expressions, operator_classes, encodings, used_columns;
+    bool has_equal_nulls;
 } MartletClauses;
+
+// The predicate or an expression of an index, as it is stored.
+typedef struct {
+    const char *schema, *table, *index, *text;
+    bool is_predicate;
+} MartletFormula;
 
 // The row key, which may have no columns, or an index.
 typedef struct {
@@ -77,7 +85,7 @@ typedef struct {
     const char *identity;
     int column_count, path_count, foreign_key_count;
     const MartletColumn *columns;
-    const MartletPath *paths;
+    MartletPath *paths;
     MartletTexts unenforced_keys;
     // Whether the keys and members have the names of the table and its columns.
     bool is_plain;
@@ -178,6 +186,7 @@ typedef enum {
 typedef enum {
     CHANGE_COLUMNS,          // catalog, and for a renamed column name and new_name
     CHANGE_ADD_INDEX,        // name, columns, constraint, clauses, and the Booleans
+    CHANGE_ADOPT_INDEX,      // name, constraint
     CHANGE_FILL_INDEX,       // name
     CHANGE_FINISH_INDEX,     // name
     CHANGE_DROP_INDEX,       // name

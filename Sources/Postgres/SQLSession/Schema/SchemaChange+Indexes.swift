@@ -52,6 +52,18 @@ extension SchemaChange {
         return try build(new.indexes.count - 1, of: new, replacing: table)
     }
 
+    /// Lets a unique index implement a constraint. A primary key leaves the rows their old keys.
+    package func adopt(_ name: Bytes, for constraint: TableDescription.Constraint?, in table: Table)
+        throws(SQLError) -> Table
+    {
+        var new = table.description
+        for number in new.indexes.indices where new.indexes[number].name == name {
+            new.indexes[number].constraint = constraint
+            try check(new.indexes[number], for: table)
+        }
+        return try publish(new, replacing: table)
+    }
+
     package func dropIndex(_ name: Bytes, from table: Table) throws(SQLError) -> Table {
         try transaction.lock(table, at: stamp)
         var new = table.description
@@ -271,7 +283,7 @@ extension SchemaChange {
     /// Works on each page of a prefix in a transaction of its own, and repeats it after a conflict.
     /// - Parameter triesRanges: until the first conflict, the transactions are serializable. A page
     ///   is then checked as one range, which is cheaper, but also conflicts with new keys.
-    private func forEachBatch(
+    func forEachBatch(
         under prefix: Key, of table: Table, triesRanges: Bool = false,
         _ work: ([StoredRow], SQLTransaction) throws(SQLError) -> Void
     ) throws(SQLError) {
@@ -324,7 +336,7 @@ extension SchemaChange {
                             throw .conflict(on: row.key)
                         }
                     }
-                    throw table.duplicate(in: index, try table.decode(row, columns: index.columns))
+                    throw table.duplicate(in: index, try table.decode(row, columns: index.inputs))
                 }
                 try batch.buffer.append(.expect(key, .absent), at: stamp)
             }

@@ -61,7 +61,7 @@ package struct TableDescription: Sendable {
             guard let object = json.object, let name = object["name"]?.string,
                 let segment = object["segment"]?.string, let columns = object["columns"]?.strings,
                 let isUnique = object["unique"]?.bool, let clauses = IndexClauses(index: object),
-                clauses.isDeclared ? !isUnique : !columns.isEmpty
+                clauses.isDeclared ? !isUnique : clauses.isComputed ? isUnique : !columns.isEmpty
             else { return nil }
             self.init(
                 name: name, columns: columns, isUnique: isUnique,
@@ -114,8 +114,8 @@ package struct TableDescription: Sendable {
 
     /// Whether the keys and members have the names of the table and its columns.
     package var isPlain: Bool { layout.isPlain }
-    /// A reader that knows no layouts refuses the format 2, and one without `IndexClauses` 3.
-    private var format: Int64 { !indexes.allSatisfy(\.clauses.isEmpty) ? 3 : isPlain ? 1 : 2 }
+    /// A reader that knows no layouts refuses the format 2. Later ones stand for kinds of indexes.
+    private var format: Int64 { indexes.map(\.clauses.format).reduce(isPlain ? 1 : 2, max) }
 
     init(name: Bytes, generation: Bytes) {
         self.name = name

@@ -22,6 +22,8 @@ CREATE INDEX ON users (mood, ticket);
 CREATE UNIQUE INDEX ON users (ticket) WHERE mood = 'good';
 CREATE INDEX ON notes (lower(body) text_pattern_ops, id) WHERE body <> '\';
 CREATE INDEX ON notes USING brin (id);
+CREATE UNIQUE INDEX ON notes (id, md5(body)) NULLS NOT DISTINCT WHERE id > 0;
+ALTER TABLE notes ADD UNIQUE NULLS NOT DISTINCT (id, author);
 CREATE VIEW moods AS SELECT id, mood FROM users GROUP BY id;
 CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
 CREATE TRIGGER keep BEFORE INSERT ON users FOR EACH ROW EXECUTE FUNCTION keep();

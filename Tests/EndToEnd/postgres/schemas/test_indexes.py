@@ -1,8 +1,11 @@
-"""What local tables cannot show of partial and declared indexes, and of a new primary key."""
+"""What local tables cannot show of the kinds of indexes, and of a new primary key."""
+
+import os
 
 import pytest
 from migrating import checksum, count_keys, fill
-from sessions import REFRESH
+from servers import Server
+from sessions import REFRESH, Session, request
 
 
 def plan(session, query):
@@ -50,3 +53,40 @@ def test_replaced_primary_key_becomes_the_row_key(sql, other, rows):
     assert other.run(f"{REFRESH}; {checksum('t')}") == before
     assert "key lookup" in plan(other, "SELECT FROM t WHERE v = -3")
     assert sql.run("SELECT martlet.check('t')") == []
+
+
+@pytest.mark.parametrize("rows", [20, pytest.param(5100, marks=pytest.mark.long)])
+@pytest.mark.parametrize("form", ["{}", "BEGIN; {}; COMMIT"])
+def test_unique_expression_holds_on_all_servers(sql, other, schema, rows, form):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, email text)")
+    fill(sql.run, "t", "n, 'User' || n", rows)
+    other.run(REFRESH)
+    sql.run(form.format("CREATE UNIQUE INDEX i ON t (lower(email))"))
+    assert other.outcome("INSERT INTO t VALUES (0, 'USER7')") == "40001"
+    assert "Key (lower(email))=(user7)" in str(other.error("INSERT INTO t VALUES (0, 'USER7')"))
+    assert "lookup using i" in plan(other, "SELECT FROM t WHERE lower(email) = 'user7'")
+    assert (count_keys(f"{schema}/t."), sql.run("SELECT martlet.check('t')")) == (rows, [])
+
+
+@pytest.mark.parametrize("elements", ["(abs(v))", "(v) NULLS NOT DISTINCT"])
+def test_earlier_extensions_refuse_a_table_with_a_new_kind_of_index(sql, schema, elements):
+    """They read the formats 1 to 3."""
+    path = f"/v1/kv/{schema}/.tables/t"
+    sql.run(f"CREATE TABLE t (v int); CREATE UNIQUE INDEX i ON t {elements}")
+    assert request("GET", path).json()["format"] == 4
+    sql.run("DROP INDEX i")
+    assert request("GET", path).json()["format"] == 1
+
+
+def test_database_with_another_locale_does_not_write_an_expression(sql, schema):
+    sql.run("CREATE TABLE t (s text); CREATE UNIQUE INDEX ON t (lower(s))")
+    sql.run('CREATE TABLE u (s text); CREATE UNIQUE INDEX ON u (lower(s COLLATE "C"))')
+    sql.run("INSERT INTO t VALUES ('É')")
+    with Server() as server, Session(server.host) as first:
+        first.run("CREATE DATABASE unicode TEMPLATE template0 LOCALE 'C.utf8'")
+        with Session(server.host, database="unicode") as other:
+            other.run("CREATE EXTENSION martlet")
+            other.attach(schema, os.environ["MARTLET_URL"])
+            assert other.run("SELECT s FROM t WHERE lower(s) = 'é'") == [("É",)]
+            assert other.outcome("INSERT INTO t VALUES ('É')") == "55000"
+            other.run("INSERT INTO u VALUES ('É')")
