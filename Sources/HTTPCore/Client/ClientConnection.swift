@@ -104,9 +104,7 @@ package final class ClientConnection: ChannelInboundHandler {
         }
     }
 
-    package var isHTTP2: Bool {
-        if case .http2 = session { true } else { false }
-    }
+    package var isHTTP2: Bool { if case .http2 = session { true } else { false } }
 
     /// Collects the request; `flush` sends it. `exchange` is the caller's number for the request
     /// and is not negative.
@@ -158,10 +156,13 @@ package final class ClientConnection: ChannelInboundHandler {
         return context?.writeAndFlush(wrapOutboundOut(chunk))
     }
 
-    /// Bytes of a stream's body that wait for flow control.
+    /// Bytes of a body that wait for the flow control of HTTP/2.
     package func unsent(_ exchange: Int) -> Int {
         if case .http2(let session) = session { session.unsent(exchange) } else { 0 }
     }
+
+    /// Bytes of all exchanges that the socket has not taken.
+    var heldBytes: Int { context.map { SocketOutput.bytesHeld(by: $0.channel) } ?? 0 }
 
     package func ping() {
         if case .http2(let session) = session { session.ping() }

@@ -24,6 +24,9 @@ package struct ClientRequest: Sendable {
     package var body: Bytes?
     /// Maximum time from the call to the last byte of the response; nil uses the client's option.
     package var timeout: Duration?
+    /// Maximum time within `timeout` in which no byte is sent or received; nil for no such limit.
+    /// It tells a server that hangs from a slow link. Only `HTTPClient.send` applies it.
+    package var silence: Duration?
 
     package init(
         _ method: String, _ target: Bytes, headers: [ClientHeader] = [], body: Bytes? = nil,

@@ -35,7 +35,7 @@ extension HTTP2ClientSession {
 
     /// Bytes that nghttp2 has not yet taken.
     package func unsent(_ exchange: Int) -> Int {
-        index(of: exchange).flatMap { outboxes[$0]?.byteCount } ?? 0
+        index(of: exchange).flatMap { outboxes[$0]?.byteCount } ?? unsentBodyBytes(exchange)
     }
 
     package func ping() {

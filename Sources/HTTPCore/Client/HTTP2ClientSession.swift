@@ -156,6 +156,12 @@ package final class HTTP2ClientSession {
         receiver.failed(exchange, error)
     }
 
+    /// The bytes of a request's complete body that nghttp2 has not yet taken.
+    func unsentBodyBytes(_ exchange: Int) -> Int {
+        slots.firstIndex { $0.isOpen && $0.exchange == exchange }
+            .map { bodies[$0].count - slots[$0].bodyOffset } ?? 0
+    }
+
     package func goAway() {
         _ = nghttp2_session_terminate_session(handle, NGHTTP2_NO_ERROR.rawValue)
     }

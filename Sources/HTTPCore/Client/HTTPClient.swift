@@ -190,7 +190,8 @@ private final class PooledConnection: ClientReceiver {
     private struct Exchange {
         var promise: EventLoopPromise<ClientResponse>
         var response = ClientResponse(status: 0)
-        var timer: Scheduled<Void>
+        var timer: Scheduled<Void>?
+        var clock: ExchangeClock
     }
 
     private var exchanges: [Int: Exchange] = [:]
@@ -229,24 +230,35 @@ private final class PooledConnection: ClientReceiver {
         let number = nextExchange
         nextExchange += 1
         let promise = loop.makePromise(of: ClientResponse.self)
-        let timeout = request.timeout ?? options.responseTimeout
-        let bound = NIOLoopBound(self, eventLoop: loop)
-        let timer = loop.scheduleTask(in: TimeAmount(timeout)) {
-            bound.value.expire(number, timeout)
-        }
-        exchanges[number] = Exchange(promise: promise, timer: timer)
+        let clock = ExchangeClock(
+            timeout: request.timeout ?? options.responseTimeout, silence: request.silence, at: .now)
+        exchanges[number] = Exchange(promise: promise, clock: clock)
         guard let connection else {
             failed(number, .notProcessed(address: origin.authority))
             return promise.futureResult
         }
         connection.submit(request, number)
         connection.flush()
+        checkTime(number)
         return promise.futureResult
     }
 
-    private func expire(_ number: Int, _ timeout: Duration) {
-        let error = ClientError.responseTimedOut(address: origin.authority, after: timeout)
-        if exchanges[number] != nil { connection?.cancel(number, error) }
+    /// Ends an exchange whose time is over, or schedules its next check.
+    private func checkTime(_ number: Int) {
+        guard let connection else { return }
+        let verdict = exchanges[number]?.clock.check(at: .now) {
+            connection.heldBytes + connection.unsent(number)
+        }
+        switch verdict {
+        case .wait(let pause):
+            let bound = NIOLoopBound(self, eventLoop: loop)
+            exchanges[number]?.timer = loop.scheduleTask(in: TimeAmount(pause)) {
+                bound.value.checkTime(number)
+            }
+        case .expired(let limit):
+            connection.cancel(number, .responseTimedOut(address: origin.authority, after: limit))
+        case nil: break
+        }
     }
 
     func connected(_ connection: ClientConnection) {
@@ -255,6 +267,7 @@ private final class PooledConnection: ClientReceiver {
 
     func received(status: Int, _ exchange: Int) {
         exchanges[exchange]?.response.status = status
+        exchanges[exchange]?.clock.noteProgress(at: .now)
     }
 
     func received(
@@ -268,6 +281,7 @@ private final class PooledConnection: ClientReceiver {
 
     func received(body: UnsafeRawBufferPointer, _ exchange: Int) {
         exchanges[exchange]?.response.body.append(contentsOf: body)
+        exchanges[exchange]?.clock.noteProgress(at: .now)
         let count = exchanges[exchange]?.response.body.count ?? 0
         if count > options.responseBytesMax {
             connection?.cancel(exchange, .responseTooLarge(limit: options.responseBytesMax))
@@ -285,7 +299,7 @@ private final class PooledConnection: ClientReceiver {
 
     private func end(_ exchange: Int) -> Exchange? {
         let ended = exchanges.removeValue(forKey: exchange)
-        ended?.timer.cancel()
+        ended?.timer?.cancel()
         quietSince = .now
         return ended
     }
