@@ -15,64 +15,89 @@ extension Client {
     ///   - aggregates: as in `count,sum.likes`.
     ///   - orderBy: as in `likes.desc,title`. Without groups it needs a `limit`.
     ///   - invalidNull: reads a value of another type as null, instead of failing.
+    ///   - onMissingColumns: gets the used columns that no value has, which are probably misspelt.
+    ///     It is called when the last page has arrived, and its error ends the iteration.
     public func query(
         _ keys: Keys, columns: String = "", select: String? = nil,
         where conditions: [Condition] = [], whereAny: [Condition]? = nil, groupBy: String = "",
         aggregates: String = "", orderBy: String = "", limit: Int? = nil, invalidNull: Bool = false,
-        at version: Version? = nil
+        at version: Version? = nil, onMissingColumns: (@Sendable ([String]) throws -> Void)? = nil
     ) -> Pages<Document> {
-        Pages(limit: limit) { [pool] cursor, rest in
+        Pages(limit: limit, onMissingColumns: onMissingColumns) {
             guard whereAny?.isEmpty != true else {
                 throw MartletError(argument: "whereAny needs a condition. Pass nil for all rows.")
             }
-            var text = QueryText()
-            do throws(QueryMistake) { try text.add(columns: Bytes(columns.utf8)) } catch {
-                throw MartletError(argument: error.detail)
+            let keepsSpaces = try await hasNamesWithSpaces(columns, in: keys, at: version)
+            func list(_ text: String) -> Bytes {
+                keepsSpaces ? Bytes(text.utf8) : Self.withoutSpaces(Bytes(text.utf8))
             }
-            text.selection = select.map { QueryText.names(in: Bytes($0.utf8)) }
-            text.conditions = conditions.map(\.text)
-            text.alternatives = whereAny?.map(\.text) ?? []
-            text.groupColumns = QueryText.names(in: Bytes(groupBy.utf8))
-            text.add(aggregates: Bytes(aggregates.utf8))
-            text.add(order: Bytes(orderBy.utf8))
+            var text = try QueryText(columns: list(columns))
+            text.selection = select.map { QueryText.names(in: list($0)) }
+            text.conditions = try conditions.map { try $0.text.get() }
+            text.alternatives = try whereAny?.map { try $0.text.get() } ?? []
+            text.groupColumns = QueryText.names(in: list(groupBy))
+            text.add(aggregates: list(aggregates))
+            text.add(order: list(orderBy))
             text.isInvalidNull = invalidNull
-            let body = text.body(at: version?.description, rest: rest, cursor: cursor?.keyBytes) {
-                if let start = keys.start { $0.twin("start", "start_base64", start) }
-                if let end = keys.end { $0.twin("end", "end_base64", end) }
+            return { [text] in try await rows(of: text, in: keys, at: version, cursor: $0, rest: $1)
             }
-            let page = try await pool.read(ClientRequest(post: "/v1/query", [], body))
-            return (try page.elements("rows").map(Document.init), page.text("next_cursor"))
         }
     }
 
-    /// A condition of a query. Its constants are numbers, Booleans, or any text.
-    public struct Condition: Sendable {
-        public typealias Constant = LosslessStringConvertible
-
-        let text: QueryText.Condition
-
-        private init(_ column: String, _ operation: String, _ constants: [any Constant]) {
-            text = QueryText.Condition(
-                column: Bytes(column.utf8), operation: operation,
-                constants: constants.map { Bytes($0.description.utf8) })
+    private func rows(
+        of text: QueryText, in keys: Keys, at version: Version?, cursor: String?, rest: Int?
+    ) async throws -> Pages<Document>.Part {
+        let body = text.body(at: version?.description, rest: rest, cursor: cursor?.keyBytes) {
+            if let start = keys.start { $0.twin("start", "start_base64", start) }
+            if let end = keys.end { $0.twin("end", "end_base64", end) }
         }
+        let page = try await pool.read(ClientRequest(post: "/v1/query", [], body))
+        return Pages.Part(
+            elements: try page.elements("rows").map(Document.init),
+            cursor: page.text("next_cursor"),
+            missingColumns: page.number("scanned") == 0 ? nil : try page.texts("missing_columns"))
+    }
 
-        public static func column(_ name: String, _ relation: Relation, _ constant: any Constant)
-            -> Condition
-        {
-            Condition(name, relation.rawValue, [constant])
-        }
+    /// Whether the spaces after the commas of a list of columns belong to the names of members.
+    ///
+    /// Only the values can tell. The first page that has a member with either spelling decides.
+    private func hasNamesWithSpaces(_ columns: String, in keys: Keys, at version: Version?)
+        async throws -> Bool
+    {
+        let spaced = try QueryText(columns: Bytes(columns.utf8)).columns.map(\.name)
+            .filter { $0.first == Self.space }.prefix(Limits.columnsPerQuery / 2)
+        guard !spaced.isEmpty else { return false }
+        let names = Set(spaced + spaced.map(Self.withoutSpaces)).filter { !$0.isEmpty }
+        // With this type, nearly all values become null, and the responses stay small.
+        var probe = try QueryText(
+            columns: Bytes(names.map { $0 + ":bool".utf8 }.joined(separator: ",".utf8)))
+        probe.isInvalidNull = true
+        var cursor: String?
+        repeat {
+            let part = try await rows(
+                of: probe, in: keys, at: version, cursor: cursor, rest: Limits.entriesPerPageDefault
+            )
+            let found = names.subtracting(
+                part.missingColumns.map { Set($0.map(\.keyBytes)) } ?? names)
+            if !found.isEmpty { return !found.isDisjoint(with: spaced) }
+            cursor = part.cursor
+        } while cursor != nil
+        return false
+    }
 
-        public static func column(_ name: String, in constants: [any Constant]) -> Condition {
-            Condition(name, "in", constants)
-        }
+    private static let space = UInt8(ascii: " ")
 
-        public static func column(_ name: String, hasPrefix prefix: String) -> Condition {
-            Condition(name, "prefix", [prefix])
-        }
+    /// Removes the spaces that precede the items of a list.
+    private static func withoutSpaces(_ list: Bytes) -> Bytes {
+        Bytes(QueryText.names(in: list).map { $0.drop { $0 == space } }.joined(separator: ",".utf8))
+    }
+}
 
-        public static func column(_ name: String, isNull: Bool) -> Condition {
-            Condition(name, isNull ? "is_null" : "not_null", [])
+extension QueryText {
+    fileprivate init(columns: Bytes) throws {
+        self.init()
+        do throws(QueryMistake) { try add(columns: columns) } catch {
+            throw MartletError(argument: error.detail)
         }
     }
 }

@@ -48,23 +48,57 @@ extension Client {
         _ keys: Keys = .all, limit: Int? = nil, reverse: Bool = false, keysOnly: Bool = false,
         at version: Version? = nil
     ) -> Pages<Entry> {
-        let query =
-            keys.parameters + [
-                "reverse=\(reverse)", "keys_only=\(keysOnly)", parameter("at", version),
-            ]
-        return Pages(limit: limit) { [pool] cursor, rest in
-            let limit = min(rest ?? .max, Limits.entriesPerPageDefault)
-            let page = try await pool.read(
-                "/v1/scan", query + ["limit=\(limit)", parameter("cursor", cursor)])
-            return (try page.objects("entries").map { try Entry($0) }, page.text("next_cursor"))
+        let fetch: Pages<Entry>.Fetch = { cursor, rest in
+            let page = try await page(
+                keys, limit: min(rest ?? .max, Limits.entriesPerPageDefault), reverse: reverse,
+                keysOnly: keysOnly, at: version, cursor: cursor)
+            return Pages.Part(elements: page.entries, cursor: page.cursor)
         }
+        return Pages(limit: limit, begin: { fetch })
+    }
+
+    /// Returns up to `limit` entries of a range. The same call with their cursor continues.
+    ///
+    /// A cursor of another range is refused, so it may come from a user.
+    public func page(
+        _ keys: Keys = .all, limit: Int = 100, reverse: Bool = false, keysOnly: Bool = false,
+        at version: Version? = nil, cursor: String? = nil
+    ) async throws -> EntryPage {
+        let query = [
+            "reverse=\(reverse)", "keys_only=\(keysOnly)", "limit=\(limit)",
+            parameter("at", version), parameter("cursor", cursor),
+        ]
+        let page = try await pool.read("/v1/scan", keys.parameters + query)
+        return EntryPage(
+            entries: try page.objects("entries").map { try Entry($0) },
+            cursor: page.text("next_cursor"), version: try required(page.number("version")))
+    }
+
+    /// A part of a listing, whose pages all show one version.
+    public struct EntryPage: Sendable {
+        public let entries: [Entry]
+        /// Continues the listing, also in another process; nil on the last page.
+        public let cursor: String?
+        public let version: Version
     }
 
     /// The elements of a scan or a query. Each iteration requests them anew, one page at a time.
     public struct Pages<Element: Sendable>: AsyncSequence, Sendable {
+        struct Part {
+            let elements: [Element]
+            /// The cursor of the next part; nil for the last.
+            let cursor: String?
+            /// The columns that no value of this part has; nil if a query has read no value.
+            var missingColumns: [String]?
+        }
+
+        /// Returns at most `rest` elements.
+        typealias Fetch = @Sendable (_ cursor: String?, _ rest: Int?) async throws -> Part
+
         let limit: Int?
-        /// Returns a page of at most `rest` elements, and the cursor of the next one.
-        let fetch: @Sendable (_ cursor: String?, _ rest: Int?) async throws -> ([Element], String?)
+        var onMissingColumns: (@Sendable ([String]) throws -> Void)?
+        /// Prepares one iteration.
+        let begin: @Sendable () async throws -> Fetch
 
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(self) }
 
@@ -77,10 +111,13 @@ extension Client {
 
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let pages: Pages
+            private var fetch: Fetch?
             private var fetched: ArraySlice<Element> = []
             private var cursor: String?
             /// The number of elements that may still be fetched; nil for all.
             private var rest: Int?
+            /// The columns that all values so far lack; nil before the first value.
+            private var missingColumns: [String]?
 
             init(_ pages: Pages) {
                 self.pages = pages
@@ -90,9 +127,17 @@ extension Client {
             @concurrent public mutating func next() async throws -> Element? {
                 // Only a missing cursor marks the last page, and not an empty one.
                 while fetched.isEmpty, rest != 0 {
-                    let (elements, next) = try await pages.fetch(cursor, rest)
-                    (fetched, cursor) = (elements[...], next)
-                    rest = next == nil ? 0 : rest.map { $0 - elements.count }
+                    let fetch = if let fetch { fetch } else { try await pages.begin() }
+                    self.fetch = fetch
+                    let part = try await fetch(cursor, rest)
+                    (fetched, cursor) = (part.elements[...], part.cursor)
+                    rest = part.cursor == nil ? 0 : rest.map { $0 - part.elements.count }
+                    if let names = part.missingColumns {
+                        missingColumns = missingColumns?.filter(names.contains) ?? names
+                    }
+                    if rest == 0, let missingColumns, !missingColumns.isEmpty {
+                        try pages.onMissingColumns?(missingColumns)
+                    }
                 }
                 return fetched.popFirst()
             }

@@ -40,6 +40,18 @@ extension Client {
         return try await write(operation, if: Self.conditions(key, ifVersion)).version
     }
 
+    /// The same, and with `returnEntry` it also returns the new entry, of at most 64 KiB.
+    @discardableResult
+    public func merge(
+        _ key: any MartletKey, _ patch: any Encodable, create: Bool = false, ttl: Duration? = nil,
+        ifVersion: Version? = nil, returnEntry: Bool
+    ) async throws -> (version: Version, entry: Entry?) {
+        let outcome = try await write(
+            .merge(key, patch, create: create, ttl: ttl, returnEntry: returnEntry),
+            if: Self.conditions(key, ifVersion))
+        return (outcome.version, outcome.results.first?.entry)
+    }
+
     /// Applies all steps to a JSON value, or none; see `Operation.patch`.
     @discardableResult
     public func patch(
@@ -48,6 +60,18 @@ extension Client {
     ) async throws -> Version {
         let operation = Operation.patch(key, steps, create: create, ttl: ttl)
         return try await write(operation, if: Self.conditions(key, ifVersion)).version
+    }
+
+    /// The same, and with `returnEntry` it also returns the new entry, of at most 64 KiB.
+    @discardableResult
+    public func patch(
+        _ key: any MartletKey, _ steps: [Step], create: Bool = false, ttl: Duration? = nil,
+        ifVersion: Version? = nil, returnEntry: Bool
+    ) async throws -> (version: Version, entry: Entry?) {
+        let outcome = try await write(
+            .patch(key, steps, create: create, ttl: ttl, returnEntry: returnEntry),
+            if: Self.conditions(key, ifVersion))
+        return (outcome.version, outcome.results.first?.entry)
     }
 
     /// Adds to a number, and returns the sum. A missing key counts as 0, and gets the `ttl`.
@@ -69,7 +93,9 @@ extension Client {
         guard idempotencyKey?.isOneWord != false else {
             throw MartletError(argument: "An idempotencyKey is ASCII without spaces, like a UUID.")
         }
-        let request = Self.request(comparisons, then, otherwise)
+        // Equal calls with one name need the same bytes, whatever is stored meanwhile.
+        let request = try await request(
+            comparisons, then, otherwise, readsDates: idempotencyKey == nil)
         guard (then + otherwise).contains(where: \.isWrite) else {
             return try Outcome(try await pool.read(request))
         }
@@ -119,7 +145,7 @@ extension Client {
     private func write(_ operation: Operation, if conditions: [Comparison] = []) async throws
         -> Outcome
     {
-        let request = pool.withTimeout(Self.request(conditions, [operation], []))
+        let request = pool.withTimeout(try await request(conditions, [operation], []))
         return try await send(Write(request, mustSucceed: true))
     }
 
@@ -127,11 +153,21 @@ extension Client {
         version.map { [.version(key, $0)] } ?? []
     }
 
-    private static func request(
-        _ comparisons: [Comparison], _ then: [Operation], _ otherwise: [Operation]
-    ) -> ClientRequest {
-        let body = SentObject().with("compare", list: comparisons.map(\.fields))
-            .with("then", list: then.map(\.fields)).with("otherwise", list: otherwise.map(\.fields))
+    private func request(
+        _ comparisons: [Comparison], _ then: [Operation], _ otherwise: [Operation],
+        readsDates: Bool = true
+    ) async throws -> ClientRequest {
+        let lists = [
+            ("compare", comparisons.map(\.part)), ("then", then.map(\.part)),
+            ("otherwise", otherwise.map(\.part)),
+        ]
+        let keys = readsDates ? Set(lists.flatMap { $1.compactMap(\.datedKey) }) : []
+        var stored: [Bytes: Bytes] = [:]
+        for case let entry? in try await getMany(Array(keys)) { stored[entry.key] = entry.value }
+        var body = SentObject()
+        for (name, parts) in lists {
+            body = body.with(name, list: parts.map { $0.fields(with: stored) })
+        }
         return ClientRequest(post: "/v1/txn", [], body.json)
     }
 }

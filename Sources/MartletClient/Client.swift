@@ -76,7 +76,7 @@ public struct Client: Sendable {
             method, requestTarget(path, query.map { parameter($0, $1) }),
             headers: body == nil ? [] : [ClientHeader("content-type", "application/json")],
             body: try body.map(ValueCoding.stored))
-        let kind: NodePool.Kind = ["GET", "HEAD"].contains(method) ? .read : .plainWrite
+        let kind: NodePool.Kind = ["GET", "HEAD"].contains(method) ? .plainRead : .plainWrite
         return Document(bytes: try await pool.send(pool.withTimeout(request), kind).body)
     }
 }

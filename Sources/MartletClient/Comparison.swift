@@ -8,10 +8,10 @@ extension Client {
     }
 
     public struct Comparison: Sendable {
-        let fields: SentObject
+        private(set) var part: TransactionPart
 
         private init(_ key: any MartletKey, _ condition: SentObject) {
-            fields = condition.with("key", bytes: key.keyBytes)
+            part = .fixed(condition.with("key", bytes: key.keyBytes))
         }
 
         public static func exists(_ key: any MartletKey) -> Comparison {
@@ -42,11 +42,20 @@ extension Client {
         }
 
         /// Compares the member at a JSON Pointer, such as `/left`. It is false for a missing one.
+        /// With `eq` and `ne`, a `Date` may have any spelling.
         public static func member(
             _ key: any MartletKey, _ path: String, _ relation: Relation, _ value: any Encodable
         ) throws -> Comparison {
             let test = SentObject().with("path", text: path).with("op", text: relation.rawValue)
-            return Comparison(key, test.with("value", bytes: try ValueCoding.json(value)))
+            let json = try ValueCoding.json(value)
+            var comparison = Comparison(key, test.with("value", bytes: json))
+            if relation == .eq || relation == .ne, let date = try ExpectedDate(value, at: path) {
+                let key = key.keyBytes
+                comparison.part = .withDates(key: key) {
+                    test.with("value", bytes: date.spelling(in: $0) ?? json).with("key", bytes: key)
+                }
+            }
+            return comparison
         }
 
         /// A missing member or key counts as null.

@@ -21,9 +21,10 @@ extension Client {
         /// The value as text, in which invalid UTF-8 is replaced.
         public var text: String { String(decoding: value, as: UTF8.self) }
 
-        /// Reads the value as JSON.
+        /// Reads the value as JSON. If that fails for `String`, `Data` or `[UInt8]`, it returns the
+        /// value unchanged, as `put` has stored it.
         public func decode<Value: Decodable>(_ type: Value.Type = Value.self) throws -> Value {
-            try ValueCoding.decode(type, from: value)
+            try ValueCoding.decode(type, fromStored: value)
         }
     }
 

@@ -1,9 +1,10 @@
 /// The one error of the library's calls, and what it means for further attempts.
 internal import Base
+public import FoundationEssentials
 internal import HTTPCore
 
 /// A failed call. A write had no effect, unless the code is `outcome_unknown`.
-public struct MartletError: Error, CustomStringConvertible {
+public struct MartletError: Error, CustomStringConvertible, LocalizedError {
     /// What a failure applies to.
     enum Scope {
         /// No node would accept the request.
@@ -27,7 +28,7 @@ public struct MartletError: Error, CustomStringConvertible {
     public private(set) var step: Int?
     /// The write that `Client.repeat` sends again.
     var pending: Client.Write?
-    private(set) var scope = Scope.request
+    private(set) var scope: Scope
     private(set) var mayHaveHappened = false
     private(set) var retryAfter = Duration.zero
 
@@ -35,9 +36,18 @@ public struct MartletError: Error, CustomStringConvertible {
         "not_martlet",
         "The response is not that of a node. Check the address, and the proxy if there is one.")
 
+    static let busyClient = MartletError(
+        "overloaded",
+        "The request was not sent, because the earlier ones of this client have not ended. Check "
+            + "the nodes, and start fewer requests at a time.", scope: .moment)
+
     public var description: String { "\(code): \(detail)" }
 
-    init(_ code: String, _ detail: String, status: Int? = nil) {
+    /// The text of `localizedDescription`.
+    public var errorDescription: String? { description }
+
+    init(_ code: String, _ detail: String, status: Int? = nil, scope: Scope = .request) {
+        self.scope = scope
         self.code = code
         self.detail = detail
         self.status = status
@@ -75,12 +85,13 @@ public struct MartletError: Error, CustomStringConvertible {
         key = problem?.bytes("key")
         step = problem?.number("step")
         retryAfter = .seconds(problem?.number("retry_after") ?? UInt16(0))
-        mayHaveHappened = status == 500 || code == "outcome_unknown"
+        mayHaveHappened = status == 500 || code == "outcome_unknown" || response.isSuccess
         switch status {
         // Waiting helps neither a removed store nor an outdated one.
         case 503 where problem?.text("retry") == "no": scope = .node
         case 408, 429, 502, 503, 504: scope = .moment
         case _ where code == "change_in_progress": scope = .moment
+        case _ where code == "disk_full": scope = .node
         // A new token may not have reached every node.
         case 401, 403, 421, 500: scope = .node
         default: scope = problem == nil ? .node : .request

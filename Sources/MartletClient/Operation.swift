@@ -5,6 +5,10 @@ extension Client {
     public struct Operation: Sendable {
         let fields: SentObject
         let isWrite: Bool
+        /// Replaces `fields` in a patch that tests a date.
+        private var datedPart: TransactionPart?
+
+        var part: TransactionPart { datedPart ?? .fixed(fields) }
 
         private init(_ name: String, _ fields: SentObject, isWrite: Bool = true) {
             self.fields = fields.with("op", text: name)
@@ -57,13 +61,16 @@ extension Client {
         }
 
         /// Sets the members of the patch, and removes those that are null in it (RFC 7396). A
-        /// string is the JSON text of a patch.
+        /// string is the JSON text of a patch. nil and a list of steps are refused, because they
+        /// would replace the whole value.
         /// - Parameter create: a missing key starts as `{}`, and gets the `ttl`.
         public static func merge(
             _ key: any MartletKey, _ patch: any Encodable, create: Bool = false,
             ttl: Duration? = nil, returnEntry: Bool = false
         ) throws -> Operation {
-            change("merge", key, try ValueCoding.stored(patch), create, ttl, returnEntry)
+            let patch = try ValueCoding.stored(patch)
+            try MergeShape.check(patch)
+            return change("merge", key, patch, create, ttl, returnEntry)
         }
 
         /// Applies the steps of a JSON Patch (RFC 6902).
@@ -72,7 +79,16 @@ extension Client {
             _ key: any MartletKey, _ steps: [Step], create: Bool = false, ttl: Duration? = nil,
             returnEntry: Bool = false
         ) -> Operation {
-            change("patch", key, SentObject.array(steps.map(\.fields)), create, ttl, returnEntry)
+            let key = key.keyBytes
+            @Sendable func operation(for stored: Bytes?) -> Operation {
+                let patch = SentObject.array(steps.map { $0.fields(for: stored) })
+                return change("patch", key, patch, create, ttl, returnEntry)
+            }
+            var patch = operation(for: nil)
+            if steps.contains(where: { $0.date != nil }) {
+                patch.datedPart = .withDates(key: key) { operation(for: $0).fields }
+            }
+            return patch
         }
 
         private static func change(

@@ -4,11 +4,20 @@ internal import Base
 extension Client {
     /// A path is a JSON Pointer, such as `/tags/0`. A value always becomes JSON, also a string.
     public struct Step: Sendable {
-        let fields: SentObject
+        private let head: SentObject
+        private let value: Bytes?
+        /// The date that a `test` expects.
+        private(set) var date: ExpectedDate?
 
         private init(_ name: String, _ path: String, value: Bytes? = nil, from: String? = nil) {
-            fields = SentObject().with("op", text: name).with("path", text: path)
-                .with("from", text: from).with("value", json: value)
+            head = SentObject().with("op", text: name).with("path", text: path)
+                .with("from", text: from)
+            self.value = value
+        }
+
+        /// - Parameter stored: the present value of the key, if a date needs it.
+        func fields(for stored: Bytes?) -> SentObject {
+            head.with("value", json: date?.spelling(in: stored) ?? value)
         }
 
         public static func remove(_ path: String) -> Step { Step("remove", path) }
@@ -31,9 +40,11 @@ extension Client {
             Step("replace", path, value: try ValueCoding.json(value))
         }
 
-        /// Lets the patch fail unless the member has this value.
+        /// Lets the patch fail unless the member has this value. A `Date` may have any spelling.
         public static func test(_ path: String, _ value: any Encodable) throws -> Step {
-            Step("test", path, value: try ValueCoding.json(value))
+            var step = Step("test", path, value: try ValueCoding.json(value))
+            step.date = try ExpectedDate(value, at: path)
+            return step
         }
 
         /// Adds to a number exactly. A missing one becomes the value.

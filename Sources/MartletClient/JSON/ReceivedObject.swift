@@ -53,6 +53,14 @@ struct ReceivedObject {
         try elements(name).map { try required(ReceivedObject($0)) }
     }
 
+    /// The strings of an array, which may be absent.
+    func texts(_ name: String) throws -> [String] {
+        try (json(name) == nil ? [] : elements(name)).map {
+            let content = $0.withUnsafeBytes(JSONScanner.content(ofString:))
+            return String(decoding: try required(content), as: UTF8.self)
+        }
+    }
+
     private func string(_ name: String) -> Bytes? {
         json(name)?.withUnsafeBytes(JSONScanner.content(ofString:))
     }

@@ -1,9 +1,9 @@
 /// A write of versioned keys with an `Idempotency-Key`. It takes effect once, whichever nodes
 /// receive it, so it can be repeated until its outcome is known.
 ///
-/// A refused repetition proves nothing. History: (1) a write committed and its response was lost,
-/// (2) the repetition got 503 during the election, (3) the client reported "try again", and the
-/// user's second increment counted twice.
+/// A refused repetition proves nothing, unless every node refuses these bytes at any time. History:
+/// (1) a write committed and its response was lost, (2) the repetition got 503 during the election,
+/// (3) the client reported "try again", and the user's second increment counted twice.
 internal import Base
 package import HTTPCore
 
@@ -14,7 +14,13 @@ package struct KeyedWrite: Sendable {
     /// The refusals that a node records as the outcome of a write.
     private static let recordedCodes = [
         "precondition_failed", "key_not_found", "not_a_number", "number_overflow", "txn_conflict",
-        "not_json", "patch_failed",
+        "not_json", "patch_failed", "patch_too_large",
+    ]
+    /// The refusals that depend only on the bytes of a request. An unknown field or parameter is
+    /// none of them, because the node of an earlier attempt may run a later release.
+    private static let malformedCodes = [
+        "malformed_json", "invalid_base64", "invalid_range", "body_required", "key_empty",
+        "key_too_large", "value_too_large", "target_too_long",
     ]
 
     /// - Parameter name: the `Idempotency-Key`; nil for a new one.
@@ -25,22 +31,28 @@ package struct KeyedWrite: Sendable {
     }
 
     /// Repeats the write at the following nodes.
-    /// - Parameter attemptLimit: the time of one attempt. A node that hangs must leave time for the
-    ///   others.
+    /// - Parameters:
+    ///   - attemptLimit: the longest silence of one attempt. A node that hangs must leave time for
+    ///     the others.
+    ///   - isGenuine: is asked for each response, and returns false for one to be ignored.
     /// - Returns: the outcome; otherwise the last `outcome_unknown` of a node, which contains the
     ///   id of the transaction; otherwise nil.
     package func settle(
-        at nodes: NodeAddresses, within limit: Duration, attemptLimit: Duration
+        at nodes: NodeAddresses, within limit: Duration, attemptLimit: Duration,
+        isGenuine: (ClientResponse) -> Bool = { _ in true }
     ) async -> ClientResponse? {
         var pauses = RetryPauses(within: limit)
         var repetition = request
+        repetition.silence = attemptLimit
         var unknown: ClientResponse?
         while await pauses.wait() {
             nodes.moveOn()
-            repetition.timeout = min(pauses.remaining, attemptLimit)
+            repetition.timeout = pauses.remaining
             // The caller reports the failure of the first attempt.
-            guard let response = try? await nodes.send(repetition, isWrite: true) else { continue }
-            if Self.isOutcome(response) { return response }
+            guard let response = try? await nodes.send(repetition, isWrite: true),
+                isGenuine(response)
+            else { continue }
+            if Self.isOutcome(response) || Self.isAlwaysRefused(response) { return response }
             if response.isOutcomeUnknown { unknown = response }
         }
         return unknown
@@ -50,5 +62,19 @@ package struct KeyedWrite: Sendable {
     private static func isOutcome(_ response: ClientResponse) -> Bool {
         response.isSuccess || response["martlet-replayed"] != nil
             || recordedCodes.contains(response.problem?.text("code") ?? "")
+    }
+
+    /// Whether all earlier attempts, which had the same bytes, were refused too.
+    private static func isAlwaysRefused(_ response: ClientResponse) -> Bool {
+        guard let problem = response.problem, let code = problem.text("code") else { return false }
+        switch code {
+        // Without this field, the node has counted the keys of a range, which may have changed.
+        case "request_too_large": return problem.json("actual") != nil
+        case "invalid_argument":
+            // A later release may have the operation. The list is optional.
+            let mistakes = (try? problem.objects("errors")) ?? []
+            return !mistakes.contains { $0.text("pointer")?.hasSuffix("/op") == true }
+        default: return malformedCodes.contains(code)
+        }
     }
 }

@@ -33,6 +33,9 @@ extension ClientResponse {
 
     var isSuccess: Bool { (200..<300).contains(status) }
 
+    /// False for a page that a proxy or another service sends with a status of success.
+    var isJSON: Bool { self["content-type"] == "application/json" || ReceivedObject(body) != nil }
+
     /// The problem document of a node. A proxy's own error has none.
     var problem: ReceivedObject? {
         self["content-type"] == Self.problemType ? ReceivedObject(body) : nil

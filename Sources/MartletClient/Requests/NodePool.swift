@@ -9,9 +9,25 @@ private import Synchronization
 final class NodePool: Sendable {
     enum Kind {
         case read
+        /// A read of any route, whose response need not be JSON.
+        case plainRead
         /// A write without an `Idempotency-Key`, which must not be sent twice.
         case plainWrite
         case keyed(KeyedWrite, wasSent: Bool)
+
+        var isWrite: Bool {
+            switch self {
+            case .read, .plainRead: false
+            case .plainWrite, .keyed: true
+            }
+        }
+
+        func isSuccess(_ response: ClientResponse) -> Bool {
+            switch self {
+            case .read, .keyed: response.isSuccess && response.isJSON
+            case .plainRead, .plainWrite: response.isSuccess
+            }
+        }
     }
 
     let timeout: Duration
@@ -19,14 +35,15 @@ final class NodePool: Sendable {
     /// The index of the node that the next call asks first.
     private let preferred = Atomic(0)
     private let turns = RequestTurns()
-    /// The time of one attempt. A node that hangs must leave time for the others.
-    private let attemptLimit: Duration
+    /// The longest silence of one attempt. A node that hangs must leave time for the others, but a
+    /// slow transfer would be no faster with them.
+    private let silence: Duration
 
     init(_ origins: [Origin], options: ClientOptions, timeout: Duration) {
         self.timeout = timeout
-        attemptLimit = origins.count > 1 ? timeout / 3 : timeout
+        silence = origins.count > 1 ? timeout / 3 : timeout
         var options = options
-        options.connectTimeout = min(options.connectTimeout, attemptLimit)
+        options.connectTimeout = min(options.connectTimeout, silence)
         options.idleConnections = RequestTurns.count
         options.isCancellable = true
         clients = origins.map { HTTPClient($0, options: options) }
@@ -39,7 +56,7 @@ final class NodePool: Sendable {
     /// Lets the node give up a little before the client does, so that its response arrives in time.
     func withTimeout(_ request: ClientRequest) -> ClientRequest {
         var request = request
-        let milliseconds = max((attemptLimit * 0.9).wholeNanoseconds / 1_000_000, 1)
+        let milliseconds = max((silence * 0.9).wholeNanoseconds / 1_000_000, 1)
         request.headers.append(ClientHeader("request-timeout", "\(Double(milliseconds) / 1_000)"))
         return request
     }
@@ -71,26 +88,22 @@ final class NodePool: Sendable {
             return try await settle(write, at: nodes, within: pauses.remaining, cause: nil)
         }
         // An attempt with little time could only make the outcome of a write uncertain.
-        guard pauses.remaining > timeout / 3 else {
-            throw MartletError(
-                "overloaded",
-                "The request was not sent, because the earlier ones of this client have not ended. "
-                    + "Check the nodes, and start fewer requests at a time.")
-        }
+        guard pauses.remaining > timeout / 3 else { throw MartletError.busyClient }
         return try await attempt(request, kind, at: nodes, pauses)
     }
 
     private func attempt(
         _ request: ClientRequest, _ kind: Kind, at nodes: NodeAddresses, _ pauses: RetryPauses
     ) async throws -> ClientResponse {
-        var (request, pauses, round) = (request, pauses, FailureRound(nodes: nodes.count))
-        let isWrite = if case .read = kind { false } else { true }
+        var (request, pauses) = (request, pauses)
+        var round = FailureRound(nodes: nodes.count, timeout: timeout)
+        request.silence = silence
         while true {
-            request.timeout = min(attemptLimit, pauses.remaining)
+            request.timeout = pauses.remaining
             let failure: MartletError
             do throws(ClientError) {
-                let response = try await nodes.sendOnce(request, isWrite: isWrite)
-                if response.isSuccess { return response }
+                let response = try await nodes.sendOnce(request, isWrite: kind.isWrite)
+                if kind.isSuccess(response) { return response }
                 failure = MartletError(response, from: nodes.current.origin)
             } catch {
                 failure = MartletError(error)
@@ -101,7 +114,7 @@ final class NodePool: Sendable {
             // This includes a cancelled call. History otherwise: (1) a node hangs, (2) the caller's
             // own timeout cancels each first attempt, (3) no call ever reaches another node.
             if failure.scope != .request { nodes.moveOn() }
-            if isWrite, failure.mayHaveHappened {
+            if kind.isWrite, failure.mayHaveHappened {
                 throw MartletError.unknownOutcome(after: failure, isRepeatable: false)
             }
             try await round.wait(after: failure, &pauses)
@@ -111,47 +124,17 @@ final class NodePool: Sendable {
     private func settle(
         _ write: KeyedWrite, at nodes: NodeAddresses, within limit: Duration, cause: MartletError?
     ) async throws -> ClientResponse {
-        let response = await write.settle(at: nodes, within: limit, attemptLimit: attemptLimit)
+        var cause = cause
+        let response = await write.settle(at: nodes, within: limit, attemptLimit: silence) {
+            // The last response tells the user more than the lost one, for example after a 401.
+            if !$0.isOutcomeUnknown { cause = MartletError($0, from: nodes.current.origin) }
+            return !$0.isSuccess || $0.isJSON
+        }
         guard let response, !response.isOutcomeUnknown else {
             nodes.moveOn()
             throw MartletError.unknownOutcome(after: cause, isRepeatable: true)
         }
         guard response.isSuccess else { throw MartletError(response, from: nodes.current.origin) }
         return response
-    }
-}
-
-/// Decides whether another attempt follows a failure. Each node gets one before there is a pause.
-struct FailureRound {
-    private let nodes: Int
-    private var failures = 0
-    /// Whether a failure of this round may pass.
-    private var mayPass = false
-    /// A refusal of the token in this round. A node that is down must not hide it.
-    private var denial: MartletError?
-
-    /// The least time that is worth an attempt.
-    private static let attemptMin = Duration.milliseconds(10)
-
-    init(nodes: Int) { self.nodes = nodes }
-
-    /// Notes that a node has accepted the token. The failures still count, because a watch that
-    /// breaks after each first event needs pauses too.
-    mutating func forgetDenial() { denial = nil }
-
-    /// Returns when the next attempt may begin, or throws.
-    mutating func wait(after failure: MartletError, _ pauses: inout RetryPauses) async throws {
-        try Task.checkCancellation()
-        guard failure.scope != .request, pauses.remaining > Self.attemptMin else { throw failure }
-        mayPass = mayPass || failure.scope == .moment
-        failures += 1
-        if failure.status == 401 || failure.status == 403 { denial = failure }
-        guard failures == nodes else { return }
-        if let denial { throw denial }
-        guard mayPass, await pauses.wait(atLeast: failure.retryAfter) else {
-            try Task.checkCancellation()
-            throw failure
-        }
-        (failures, mayPass) = (0, false)
     }
 }
