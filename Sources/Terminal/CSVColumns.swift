@@ -8,7 +8,8 @@ package struct CSVMistake: Error, Hashable, Sendable {
     package enum Remedy: Hashable, Sendable {
         /// The fact says what to change in the file.
         case edit
-        case convertEncoding
+        /// The file may have this encoding. Nil if its lines have different ones.
+        case convertEncoding(from: String?)
         /// The header lacks the wanted columns. These ones may have been meant.
         case nameKeyColumns([String])
         /// Not every row has a key.
@@ -39,7 +40,7 @@ struct CSVColumns {
     private let value: Source?
     private var timeToLive: Int?
     private var expiresAt: Int?
-    /// The number of cells up to the last named column. Further cells have to be empty.
+    /// The number of cells up to the last named column.
     private let width: Int
     /// The number of cells up to the last column that is required.
     let widthMin: Int
@@ -65,7 +66,7 @@ struct CSVColumns {
             return Source(column: found[0], isBase64: header.names[found[0]].lowercased() != name)
         }
         width = (header.names.lastIndex { !$0.isEmpty } ?? 0) + 1
-        members = zip(1...width, header.names).map {
+        members = zip(1..., header.names.prefix(keys == nil ? width : .max)).map {
             ($1.isEmpty ? "column_\($0)" : $1, !$1.isEmpty)
         }
         self.keys = keys ?? RowKeys(columns: ["key"])
@@ -79,7 +80,9 @@ struct CSVColumns {
         keySources = keys.columns.compactMap(header.column).map { Source(column: $0) }
         (value, names, widthMin) = (nil, header.names, width)
         var (seen, taken) = (Set<String>(), Set(members.map(\.name)))
-        for index in members.indices where members[index].isNamed {
+        // A column without a name yields to one that is called like its number.
+        let named = members.indices.filter { members[$0].isNamed }
+        for index in named + members.indices.filter({ !members[$0].isNamed }) {
             guard !seen.insert(members[index].name).inserted else { continue }
             repeat {
                 members[index].name += "_\(index + 1)"
@@ -88,8 +91,36 @@ struct CSVColumns {
         }
     }
 
+    /// Checks the number of cells, and returns at least one for each of `members`.
+    func fitted(_ cells: [Bytes], line: Int) throws(CSVMistake) -> [Bytes] {
+        guard cells.count >= widthMin else {
+            throw CSVMistake(
+                line: line, fact: "it has only \(cells.count) of the table's \(width) cells",
+                remedy: .allowShortRows)
+        }
+        guard cells.count > width || cells.count < members.count else { return cells }
+        var cells = cells
+        for index in cells.indices.dropFirst(width) where CSVRow.Cell(bytes: cells[index]).isBlank {
+            cells[index] = []
+        }
+        // A longer row than the header has a separator within a cell, which shifts the next cells.
+        if let index = cells.dropFirst(width).firstIndex(where: { !$0.isEmpty }),
+            value != nil || cells.count > names.count
+        {
+            let fact =
+                cells.count > names.count
+                ? "it has more cells than the header's \(names.count)"
+                : "it has text in column \(index + 1), which has no name"
+            throw CSVMistake(
+                line: line,
+                fact: fact + "; put quotes around a cell that contains the separator, or name the "
+                    + "column")
+        }
+        return cells + repeatElement([], count: max(0, members.count - cells.count))
+    }
+
     /// Returns nil for a row without a key.
-    /// - Parameter cells: UTF-8 text.
+    /// - Parameter cells: UTF-8 text that `fitted` has returned.
     mutating func entry(_ cells: [Bytes], line: Int, withObject: Bool) throws(CSVMistake)
         -> ImportEntry?
     {
@@ -101,16 +132,6 @@ struct CSVColumns {
             } catch {
                 throw refused("its \"\(names[source.column])\" is not base64")
             }
-        }
-        guard cells.count >= widthMin else {
-            throw CSVMistake(
-                line: line, fact: "it has only \(cells.count) of the table's \(width) cells",
-                remedy: .allowShortRows)
-        }
-        guard cells.dropFirst(width).allSatisfy({ CSVRow.Cell(bytes: $0).isBlank }) else {
-            throw refused(
-                "it has more cells than the header's \(width); put quotes around a cell that "
-                    + "contains the separator, or name the column")
         }
         var keyCells: [Bytes] = []
         for source in keySources { keyCells.append(try bytes(source)) }

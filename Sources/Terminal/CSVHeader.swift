@@ -14,8 +14,8 @@ struct CSVHeader {
     let isPadded: Bool
     /// The number of rows above the header that contain text, without a `sep=` line.
     let titleRows: Int
-    /// Whether this row was chosen by its place, although it resembles the rows below.
-    private(set) var resemblesData = false
+    /// Whether this row was chosen by its place, although it may be a row of data.
+    private(set) var isDoubtful = false
 
     static func find(in start: Bytes, _ layout: CSVLayout) -> CSVHeader? {
         if layout.names != nil || layout.keys?.columns.isEmpty == true {
@@ -39,7 +39,7 @@ struct CSVHeader {
         let index = layout.names == nil ? sample.body.startIndex : 0
         var header = CSVHeader(sample.rows[index], separator: sample.separator, titleRows: index)
         guard let names = layout.names else {
-            header.resemblesData = sample.hasHeader == false
+            header.isDoubtful = sample.hasHeader != true
             return header
         }
         let widths = sample.rows.map { names.isEmpty ? $0.cells.count : $0.width }

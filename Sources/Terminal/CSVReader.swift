@@ -39,6 +39,8 @@ package struct CSVReader {
     private var columns: CSVColumns
     private var splitter: CSVSplitter
     private var encoding: Encoding
+    /// The encoding that the input may have instead, if it is read as Windows-1252.
+    package private(set) var otherEncoding: String?
     /// The row of the last entry, with at least a cell for each of `members`.
     package private(set) var cells: [Bytes] = []
     /// If false, the values of whole rows stay empty, for a caller that makes them from `cells`.
@@ -77,8 +79,8 @@ package struct CSVReader {
             warn(
                 .bareQuotes, "a quote in line \(bareLine) encloses no cell, so all quotes are text")
         }
-        if header.resemblesData {
-            warn(.doubtfulHeader, "line \(header.line) is taken as the header, but resembles a row")
+        if header.isDoubtful {
+            warn(.doubtfulHeader, "line \(header.line) is taken as the header, but may be a row")
         }
         let renamed = columns.renamed
         if !renamed.isEmpty {
@@ -89,10 +91,7 @@ package struct CSVReader {
         }
         let ignored = columns.ignored
         if !ignored.isEmpty {
-            warn(
-                .columns,
-                "these columns are not imported: \(Self.shown(ignored)); --key-column key stores "
-                    + "whole rows")
+            warn(.columns, "only keys and values are imported, and not \(Self.shown(ignored))")
         }
     }
 
@@ -146,6 +145,7 @@ package struct CSVReader {
             return nil
         }
         while layout.hasShortRows, cells.count < columns.members.count { cells.append([]) }
+        cells = try columns.fitted(cells, line: row.line)
         guard let entry = try columns.entry(cells, line: row.line, withObject: shouldMakeObjects)
         else {
             guard layout.shouldSkipKeyless else {
@@ -198,16 +198,18 @@ package struct CSVReader {
         guard encoding == .undecided || encoding == found else {
             throw CSVMistake(
                 line: line,
-                fact: "it has another encoding than the lines before; save the file as UTF-8")
+                fact: "it has another encoding than the lines before; save the file as UTF-8",
+                remedy: .convertEncoding(from: nil))
         }
         defer { encoding = found }
         guard found == .windows1252 else { return cells }
         guard cells.allSatisfy(Windows1252.isPlausible) else {
             throw CSVMistake(
                 line: line, fact: "its encoding is neither UTF-8 nor Windows-1252",
-                remedy: .convertEncoding)
+                remedy: .convertEncoding(from: Windows1252.alternative(for: cells)))
         }
         if encoding == .undecided {
+            otherEncoding = Windows1252.alternative(for: cells)
             let text = Self.shown([Windows1252.text(example)])
             warn(.encoding, "the input is read as Windows-1252, in which line \(line) has \(text)")
         }

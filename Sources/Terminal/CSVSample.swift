@@ -16,11 +16,6 @@ package struct CSVSample {
     private static let separatorsByRarity = Bytes("\t;|,".utf8)
     /// The number of rows that are examined.
     private static let rowsMax = 100
-    /// Words that are frequent in the names of columns, and rare as whole cells.
-    private static let columnWords: Set<Substring> = [
-        "id", "key", "value", "name", "title", "type", "kind", "category", "code", "date", "email",
-        "city", "country", "status", "text", "label", "description", "url",
-    ]
 
     /// Returns a sample for each possible separator.
     static func all(in start: Bytes, _ layout: CSVLayout) -> [CSVSample] {
@@ -64,27 +59,17 @@ package struct CSVSample {
 
     /// Whether the first row of the body names the columns; nil if nothing tells.
     package var hasHeader: Bool? {
-        guard let first = body.first else { return nil }
-        let later = body.dropFirst().filter { $0.cells != first.cells }
-        let wordCount = first.cells.count { Self.columnWords.contains($0.lastWord) }
-        var verdict: Bool?
-        for (index, cell) in first.cells.enumerated() where !cell.isBlank {
-            let below = later.compactMap { $0.cells.dropFirst(index).first }.filter { !$0.isBlank }
-            if cell.isNumeric {
-                // Statistics have a column for each year.
-                let years = first.cells.count(where: \.isYear)
-                guard cell.isYear, years > 1, !below.contains(where: \.isYear) else { return false }
-                verdict = true
-            } else if Self.columnWords.contains(cell.lastWord), index == 0 || wordCount > 1 {
-                // A single such word in a later column may be a value, as in `Paris,city`.
-                verdict = true
-            } else if below.contains(cell) {
-                return false
-            } else if 2 * below.count(where: \.isNumeric) > below.count, !cell.isNullWord {
-                verdict = true
-            }
+        body.first.flatMap { CSVFirstRow($0, above: body.dropFirst()).isHeader }
+    }
+
+    /// Whether the text is evidently a table, with only one reading. Any text has one column, and
+    /// the lines of prose or code have varying numbers of separators.
+    package var isOrdinary: Bool {
+        guard body.count > 1, let width = body.first?.cells.count, !hasQuotedRows else {
+            return false
         }
-        return verdict
+        let alike = body.dropFirst().count { $0.cells.count == width }
+        return 2 * alike >= body.count && (width > 1 || (hasHeader == true && body == rows[...]))
     }
 
     /// Whether it is TSV in which quotes may swallow rows.
@@ -117,21 +102,4 @@ extension CSVRow {
 
     fileprivate var isWide: Bool { cells.count > 1 && fault == nil }
     fileprivate var isComment: Bool { cells[0].bytes.starts(with: "# ".utf8) }
-}
-
-extension CSVRow.Cell {
-    private var text: String { String(decoding: trimmed, as: UTF8.self).lowercased() }
-
-    /// Whether it resembles a number, an amount or a time.
-    fileprivate var isNumeric: Bool {
-        let digits = bytes.count { (0x30...0x39).contains($0) }
-        let letters = bytes.count { (0x61...0x7A).contains($0 | 0x20) || $0 >= 0xC0 }
-        return digits > 4 * letters
-    }
-
-    fileprivate var isYear: Bool { Int(text).map { (1800...2200).contains($0) } ?? false }
-    fileprivate var isNullWord: Bool {
-        ["null", "\\n", "na", "n/a", "nan", "?", "-"].contains(text)
-    }
-    fileprivate var lastWord: Substring { text.split(separator: "_").last ?? "" }
 }

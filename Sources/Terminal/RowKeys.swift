@@ -26,7 +26,7 @@ package struct RowKeys: Hashable, Sendable {
     /// - Parameter cells: one for each of `columns`.
     package mutating func next(_ cells: [Bytes]) -> Bytes? {
         rowCount += 1
-        guard !columns.isEmpty else { return padded(Bytes("\(rowCount)".utf8)) }
+        guard !columns.isEmpty else { return key(ofRow: rowCount) }
         guard cells.contains(where: { !$0.isEmpty }) else { return nil }
         var key = Bytes()
         for (index, cell) in cells.enumerated() {
@@ -42,6 +42,9 @@ package struct RowKeys: Hashable, Sendable {
         }
         return key
     }
+
+    /// The key of a row that has no columns for one, counted from 1.
+    package func key(ofRow number: Int) -> Bytes { padded(Bytes("\(number)".utf8)) }
 
     /// The names that the user may have meant, or else one that suggests a key; possibly none.
     package static func likelyColumns(for wanted: [String], among names: [String]) -> [String] {

@@ -18,6 +18,19 @@ enum Windows1252 {
         return text
     }
 
+    /// The name that `iconv` has for the next most likely encoding of a row. A few such bytes among
+    /// Latin letters are accents or punctuation, and only whole words of them are another script.
+    static func alternative(for cells: [Bytes]) -> String {
+        let words = cells.flatMap { $0.split { $0 < 0x40 } }.filter { word in
+            word.count > runMax && 2 * word.count { $0 >= 0x80 } > word.count
+        }
+        let foreign = Bytes(words.joined())
+        guard 2 * foreign.count > cells.joined().count(where: { $0 >= 0x80 }),
+            4 * foreign.count > cells.joined().count(where: { $0 >= 0x40 })
+        else { return "MACINTOSH" }
+        return 10 * foreign.count { $0 >= 0xC0 } >= 9 * foreign.count ? "WINDOWS-1251" : "GB18030"
+    }
+
     /// False for bytes that are more likely Cyrillic, Greek, Chinese or Japanese in a code page of
     /// their own, where whole words consist of bytes above ASCII.
     static func isPlausible(_ bytes: Bytes) -> Bool {

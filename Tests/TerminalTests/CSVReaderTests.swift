@@ -118,11 +118,48 @@ import Testing
         func sample(_ text: String) throws -> CSVSample {
             try #require(CSVReader.sample(Bytes(text.utf8), layout: CSVLayout()))
         }
-        #expect(try sample("Paris,city\nKent,county\n").hasHeader == nil)
-        #expect(try sample("user,name,city\nada,Ada,Paris\n").hasHeader == true)
+        #expect(try sample("a,b\n1,2\n").isOrdinary && sample("email\nada@a.org\n").isOrdinary)
+        for text in ["a,b\n", "Dear Ada,\nthank you.\nYours\n", "one\ntwo\n"] {
+            #expect(try !sample(text).isOrdinary, "\(text)")
+        }
         let rows = String(repeating: "a\tb\n", count: 200)
         #expect(try !sample(rows).hasQuotedRows)
         #expect(try sample(rows + "c\t\"d\ne\tf\"\n").hasQuotedRows)
+    }
+
+    @Test(
+        arguments: [
+            ("user,name,city\nada,Ada,Paris", true),
+            ("product,in_stock,on_sale\nHat,TRUE,no\nCap,FALSE,yes", true),
+            ("state,2018\nOhio,12\nUtah,2000\nIowa,7\nMaine,31", true),
+            ("state,party,page\nOhio,R,https://a.org/\nUtah,D,https://b.org/x", true),
+            ("animal,sound\nCow,Moo\nCat,Purr\nDog,Bark\nOwl,Hoot", true),
+            ("who,1,share,count,mean\nAda,7,0.5,3,1.5\nBob,8,0.25,4,2.5", true),
+            ("team,0,1,2\nHawks,0.5,0.6,0.7", true), ("place,1/22/20,1/23/20\nRome,0,3", true),
+            ("1,2,3\n4,5,6", false), ("0,5,9\n0.5,0.1,0.2", false),
+            ("Paris,city\nKent,county", nil), ("Ohio,2018\nUtah,12", nil),
+            ("Hat,TRUE\nCap,FALSE", false), ("Ada,1815\nAlan,1912", false),
+            ("ada@a.org,Ada\nbob@b.org,Bob", false), ("unknown,1,2.5\n3,4,5.5\n6,7,8.5", false),
+        ] as [(String, Bool?)]) func allColumnsDecideOnTheHeader(_ text: String, _ verdict: Bool?)
+        throws
+    {
+        #expect(CSVReader.sample(Bytes(text.utf8), layout: CSVLayout())?.hasHeader == verdict)
+        let layout = CSVLayout(keys: RowKeys(columns: []))
+        let warnings = try CSVReader(start: Bytes(text.utf8), layout: layout).warnings
+        #expect(warnings.map(\.kind) == (verdict == true ? [] : [.doubtfulHeader]))
+    }
+
+    @Test func lastColumnsNeedNoName() throws {
+        let outcome = try read("a,column_4,,\n1,x,y,z\n2,x, ,\n3,x".utf8, keyColumn: "a")
+        #expect(
+            outcome.pairs == [
+                #"1={"a":"1","column_4":"x","column_3":"y","column_4_4":"z"}"#,
+                #"2={"a":"2","column_4":"x"}"#, #"3={"a":"3","column_4":"x"}"#,
+            ])
+        let shifted = #expect(throws: CSVMistake.self) {
+            try read("a,b,\n1,Lovelace, Ada,\n".utf8, keyColumn: "a")
+        }
+        #expect(shifted?.fact.contains("more cells than the header's 3") == true)
     }
 
     @Test func encodings() throws {
@@ -134,7 +171,10 @@ import Testing
         #expect(named.pairs == [#"1={"Nº":"1"}"#])
         let cyrillic: Bytes = [0x61, 0x2C, 0xCF, 0xF0, 0xE8, 0xE2, 0xE5, 0xF2]
         let other = #expect(throws: CSVMistake.self) { try read(header + cyrillic) }
-        #expect(other?.remedy == .convertEncoding)
+        #expect(other?.remedy == .convertEncoding(from: "WINDOWS-1251"))
+        let french = Bytes("a,Fran".utf8) + [0x8D] + Bytes("ois".utf8)
+        let latin = #expect(throws: CSVMistake.self) { try read(header + french) }
+        #expect(latin?.remedy == .convertEncoding(from: "MACINTOSH"))
         let utf8 = Bytes("b,ü\n".utf8)
         for mixed in [western + utf8, utf8 + western] {
             #expect(#expect(throws: CSVMistake.self) { try read(header + mixed) }?.line == 3)
@@ -142,7 +182,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("key,value\na,Lovelace, Ada\n", 2, "more cells"), ("key,value,\na,1,5\n", 2, "more cells"),
+        ("key,value\na,Lovelace, Ada\n", 2, "more cells"), ("key,value,\na,1,5\n", 2, "no name"),
         ("key,value\na,1\n2 rows\n", 3, "only 1 of"), ("key,value\n,1\n", 2, "\"key\" is empty"),
         ("key,value\na,\"1\nb,2\n", 2, "not closed"), ("key,value\na,\"\\\"x\"\n", 2, "follows"),
         ("key\tvalue\na\t1\nb\t\"cut o", 3, "not closed"),

@@ -13,9 +13,10 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             commandName: "import",
             abstract: "Store the entries of an export, or the rows of CSV or JSON.",
             discussion: """
-                Replaces the values of keys that exist, and leaves other keys as they are. It
-                can be repeated: an entry that is stored twice is the same as one stored once.
+                Replaces the values of keys that exist, leaves other keys as they are, and
+                reports both. An entry that is stored twice is the same as one stored once.
 
+                  martlet \(group)import staff.csv   # a table, into the empty prefix staff/
                   martlet \(group)import all.ndjson
                   martlet \(group)import users.ndjson.gz
                   martlet \(group)import staff.csv --prefix staff/ --key-column id --types
@@ -28,10 +29,10 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
                 the file may be UTF-8 or UTF-16, as it is or packed by gzip. A value
                 that is JSON may be in "value_json".
 
-                A CSV or TSV file has a header with the columns key and value, unless
-                --key-column, --key-columns or --row-numbers gives each row a key. With
-                these, JSON is read as records with any members, and their numbers keep
-                all digits. Of several rows with the same key, only the last remains.
+                A CSV or TSV file with the columns key and value has entries too. In other
+                tables, and in JSON records, --key-column, --key-columns or --row-numbers
+                gives each row a key. For a file without options, the command chooses them.
+                Numbers keep all digits. Of rows with the same key, only the last remains.
                 """)
     }
 

@@ -3,6 +3,8 @@
 /// So a column is suggested as the key only after a trial with the whole input, and row numbers
 /// otherwise. History: (1) the advice named the first column, (2) it had three different values,
 /// (3) the user pasted the command, and three of 344 rows remained.
+///
+/// Each command has a prefix, because the ids of two tables would otherwise be the same keys.
 internal import Base
 internal import Settings
 internal import Terminal
@@ -36,7 +38,7 @@ struct ImportAdvice {
         if !columns.isEmpty {
             if canTry, let keys = ImportEntries.trial(of: sample, from: source, changed) {
                 if keys.hasUnevenNumbers, options.keys == nil {
-                    changed.padKeys = RowKeys.digitsDefault
+                    changed.padKeys = options.padKeys ?? RowKeys.digitsDefault
                 }
             } else {
                 let option = columns.count > 1 ? "--key-columns" : "--key-column"
@@ -45,24 +47,25 @@ struct ImportAdvice {
                 changed.useKey([])
             }
         }
-        if hasStored || (changed.rowNumbers && changed.keyPrefix == nil) {
-            changed.keyPrefix = ownPrefix
-        }
+        if hasStored || changed.keyPrefix == nil { changed.keyPrefix = ownPrefix }
         if hasStored { notes[0] += " below a new prefix, and leaves the keys of this run" }
         if let other { notes.append("or \(other)") }
         return command(because: notes.joined(separator: "; ")) { $0 = changed }
     }
 
-    /// A folder below the prefix, named after the file.
+    /// A folder below the prefix, named after the file: `sales.2026/` for `sales.2026.csv.gz`.
     var ownPrefix: String {
-        let file = source.file?.split(separator: "/").last
-        return "\(options.keyPrefix ?? "")\(file?.split(separator: ".").first ?? "rows")/"
+        var parts = source.file?.split(separator: "/").last?.split(separator: ".") ?? []
+        if parts.count > 1, parts.last == "gz" { parts.removeLast() }
+        if parts.count > 1 { parts.removeLast() }
+        return "\(options.keyPrefix ?? "")\(parts.isEmpty ? "rows" : parts.joined(separator: "."))/"
     }
 
     func remedy(_ remedy: CSVMistake.Remedy) -> String {
         switch remedy {
-        case .edit: return "correct the line and repeat the command"
-        case .convertEncoding: return conversion(because: "with the encoding of the file")
+        case .edit, .convertEncoding(from: nil): return "correct the line and repeat the command"
+        case .convertEncoding(let name?):
+            return conversion(from: name, because: "a guess; iconv -l lists the encodings")
         case .numberRows: return keys(or: "--skip-keyless")
         case .ignoreQuotes:
             return command(because: "if the quotes in this file are text") { $0.noQuotes = true }
@@ -72,19 +75,21 @@ struct ImportAdvice {
             let table = CSVReader.sample(sample, layout: options.layout)
             var advice = self
             if table?.hasQuotedRows == true { advice.options.noQuotes = true }
-            if options.layout.names != nil || table?.hasHeader ?? !columns.isEmpty {
+            if options.layout.names != nil || table?.hasHeader != false {
                 return advice.keys(trying: columns, or: columns.isEmpty ? "--key-columns A,B" : nil)
             }
-            // A header that is stored as a row does less harm than a row that becomes the header.
             advice.options.noHeader = true
             return advice.keys(or: "without --no-header, if that line names the columns")
         }
     }
 
-    func diagnosis(_ warning: CSVReader.Warning) -> Diagnosis {
+    /// - Parameter otherEncoding: the one that the input has if it is not Windows-1252.
+    func diagnosis(_ warning: CSVReader.Warning, otherEncoding: String?) -> Diagnosis {
         let advice: String? =
             switch warning.kind {
-            case .encoding: conversion(because: "if that is wrong")
+            case .encoding:
+                otherEncoding.map { conversion(from: $0, because: "if that is wrong; a guess") }
+            case .columns: keys(trying: ["key"])
             case .quotedRows: remedy(.ignoreQuotes)
             case .doubtfulHeader: command(because: "stores it too") { $0.noHeader = true }
             default: nil
@@ -93,9 +98,19 @@ struct ImportAdvice {
         return Diagnosis(.warning, warning.kind.rawValue, warning.fact + more, advice: advice)
     }
 
-    private func conversion(because reason: String) -> String {
+    /// Returns the command that stores the elements of a JSON array as records.
+    var wrappedElements: String {
+        var changed = options
+        changed.useKey([])
+        changed.keyPrefix = options.keyPrefix ?? ownPrefix
+        var source = source
+        source.inputOptions = changed.words
+        return source.command(after: "jq -c '.[] | {value: .}'", because: "may round long numbers")
+    }
+
+    private func conversion(from encoding: String, because reason: String) -> String {
         var source = source
         source.inputOptions = options.words
-        return source.command(after: "iconv -t UTF-8 -f WINDOWS-1251", because: reason)
+        return source.command(after: "iconv -t UTF-8 -f \(encoding)", because: reason)
     }
 }

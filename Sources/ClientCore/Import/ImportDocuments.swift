@@ -155,6 +155,12 @@ extension DocumentSplitter {
                     "the input is cut off: what begins in line \(line) has no end",
                     advice: "copy or export the file again, and import that"), .dataWrong)
         }
+        if document.text.first != UInt8(ascii: "{"), unfinished != nil {
+            let isList = ImportStart(advice.sample).isArray && !advice.hasStored
+            throw ImportMistake(document: document, advice: advice).refused(
+                "it is not a JSON object, as each element of an array has to be",
+                isList ? advice.wrappedElements : "correct the line and repeat the command")
+        }
         guard document.text.count > ImportEntry.textBytesMax else { return document }
         throw ImportMistake(document: document, advice: advice).refused(
             "it is longer than \(ByteSize(bytes: ImportEntry.textBytesMax))",

@@ -18,27 +18,31 @@ struct ImportEntries {
     private var survey: TableTypes?
     private var types: TableTypes?
 
-    /// White space and the bytes of a byte-order mark.
-    private static let blanks: Set<UInt8> = [0x20, 0x09, 0x0A, 0x0D, 0xEF, 0xBB, 0xBF]
-
     /// The lines that decide whether `--types` is advised.
     private static let sampleLines = 1_000
 
-    /// With `--types`, this reads and checks the whole input.
-    init(_ source: ImportInput.Source, options: ImportOptions) throws(CommandFailure) {
+    /// With `--types`, this reads and checks the whole input. It does the same with a file that is
+    /// not UTF-8, whose last line may show that the assumed encoding is wrong.
+    /// - Parameter shouldCheck: checks the whole input in any case.
+    init(
+        _ source: ImportInput.Source, options: ImportOptions, shouldCheck: Bool
+    ) throws(CommandFailure) {
         var types: TableTypes?
-        if options.types {
+        let isFile = source.isFile
+        let isUTF8 = isFile ? try ImportInput.isUTF8(source) : true
+        if options.types || shouldCheck || !isUTF8 {
             types = try source.rewinding { () throws(CommandFailure) in
-                var entries = Self(try ImportInput(source), options)
+                let input = isFile ? ImportInput(trusting: source) : try ImportInput(source)
+                var entries = Self(input, options)
                 var progress = ProgressLine()
                 defer { progress.clear() }
                 while let entry = try entries.next() {
                     if entry.line % 10_000 == 0 { progress.show("\(entry.line) lines checked") }
                 }
-                return entries.survey
+                return options.types ? entries.survey : nil
             }
         }
-        self.init(try ImportInput(source), options)
+        self.init(ImportInput(trusting: source), options)
         self.types = types
     }
 
@@ -54,17 +58,31 @@ struct ImportEntries {
         of text: Bytes, from source: ImportInput.Source, _ options: ImportOptions
     ) -> RowKeys? {
         var entries = Self(ImportInput(exhausted: source), options)
+        return entries.uniqueKeys(after: text)
+    }
+
+    /// The same for a file of any size.
+    static func trial(
+        of source: ImportInput.Source, _ options: ImportOptions
+    ) throws(CommandFailure) -> RowKeys? {
+        try source.rewinding { () throws(CommandFailure) in
+            var entries = Self(ImportInput(trusting: source), options)
+            return entries.uniqueKeys(after: try entries.input.sample())
+        }
+    }
+
+    private mutating func uniqueKeys(after start: Bytes) -> RowKeys? {
         var seen = SeenKeys()
         do throws(CommandFailure) {
-            try entries.chooseReader(text)
-            while let entry = try entries.next() {
-                guard seen.insert(entry.key) else { return nil }
+            try chooseReader(start)
+            while let entry = try next() {
+                guard seen.insert(entry.key), seen.isExact else { return nil }
             }
         } catch {
             // If the mistake has another cause than the keys, the next import reports it.
             return nil
         }
-        return entries.keys
+        return keys
     }
 
     /// Whether the values are rows whose members have types.
@@ -95,7 +113,9 @@ struct ImportEntries {
         readerWarnings.contains { [.quotedRows, .doubtfulHeader].contains($0.kind) }
     }
 
-    var warnings: [Diagnosis] { readerWarnings.map(advice.diagnosis) }
+    var warnings: [Diagnosis] {
+        readerWarnings.map { advice.diagnosis($0, otherEncoding: table?.otherEncoding) }
+    }
 
     /// The warnings about how a complete table was stored.
     var refinements: [Diagnosis] {
@@ -119,7 +139,10 @@ struct ImportEntries {
     /// Returns nil at the end of complete input.
     mutating func next() throws(CommandFailure) -> ImportEntry? {
         if documents == nil, records == nil, table == nil { try begin() }
-        guard var entry = try read() else { return nil }
+        let found = try read()
+        // Rows and records without keys have been refused by now, with advice for their columns.
+        guard !options.lacksKeys else { throw unusedOptionsRefusal }
+        guard var entry = found else { return nil }
         if !entry.key.isEmpty { entry.key.insert(contentsOf: keyPrefix, at: 0) }
         guard 1...Limits.keyBytes ~= entry.key.count else {
             let fact = "a key has 1 to \(Limits.keyBytes) bytes, and not \(entry.key.count)"
@@ -148,28 +171,33 @@ struct ImportEntries {
     }
 
     private mutating func begin() throws(CommandFailure) {
-        var start = Bytes()
-        var first: UInt8?
-        while start.count < CSVReader.startBytes, let more = try input.next() {
-            start += more
-            first = first ?? more.first { !Self.blanks.contains($0) }
-            // Entries need no sample, and a pipe may deliver them slowly.
-            if Self.isBracket(first), options.keys == nil, !options.isForTable, !input.source.isFile
-            {
-                break
-            }
-        }
+        // Entries need no sample, and a pipe may deliver them slowly.
+        let isStream = options.keys == nil && !options.isForTable && !input.source.isFile
+        let start = try input.sample { isStream && ImportStart($0).isBracketed }
         if let (fact, advice) = input.source.wrapping(of: start) { throw refused(1, fact, advice) }
         (advice.sample, advice.canTry) = (
             start, input.isAtEnd && start.count < CSVReader.startBytes
         )
         try chooseReader(start)
+        if !input.source.isFile, !TextScan.isUTF8(start) { try checkEncodingOfStart() }
+    }
+
+    /// A pipe cannot be read twice, but the part that has arrived can.
+    private func checkEncodingOfStart() throws(CommandFailure) {
+        guard var copy = table else { return }
+        do throws(CSVMistake) {
+            while try copy.next() != nil {}
+            if input.isAtEnd { _ = try copy.last() }
+        } catch {
+            // Any other mistake is reported when the rows before it are written.
+            if case .convertEncoding = error.remedy { throw refused(error) }
+        }
     }
 
     private mutating func chooseReader(_ start: Bytes) throws(CommandFailure) {
-        let first = start.first { !Self.blanks.contains($0) }
-        let mayBeJSON = Self.isBracket(first) && !options.isForTable
-        guard first != nil, !options.namesAsKeys, options.records == nil,
+        let kind = ImportStart(start)
+        let mayBeJSON = kind.isBracketed && !options.isForTable
+        guard !kind.isBlank, !options.namesAsKeys, options.records == nil,
             !mayBeJSON || (options.keys != nil && !ImportRecords.areFirst(in: start, options))
         else { return beginJSON(start) }
         // Any text is a table if no column is required.
@@ -178,7 +206,7 @@ struct ImportEntries {
             table = try CSVReader(start: start, layout: options.layout)
         } catch {
             guard !mayBeJSON else { return beginJSON(start) }
-            if options.keys == nil, Self.isAssignments(start) { throw assignmentsRefusal }
+            if options.keys == nil, kind.isAssignments { throw assignmentsRefusal }
             try refuseLaterJSON(start)
             throw refused(error)
         }
@@ -196,25 +224,11 @@ struct ImportEntries {
         }
     }
 
-    private static func isBracket(_ byte: UInt8?) -> Bool { byte.map("{[".utf8.contains) ?? false }
-
     private func refuseLaterJSON(_ start: Bytes) throws(CommandFailure) {
-        guard !options.isForTable, Self.hasLaterJSON(start) else { return }
+        guard !options.isForTable, ImportStart(start).hasLaterJSON else { return }
         throw refused(
             1, "text precedes the JSON, such as a comment or a Markdown fence",
             "remove that text, and repeat the command; if the input is a table, add --separator")
-    }
-
-    private static func hasLaterJSON(_ start: Bytes) -> Bool {
-        String(decoding: start.prefix(1 << 10), as: UTF8.self).contains(/\R\[?\s*\{\s*"[^"]+"\s*:/)
-    }
-
-    /// Whether the first line that is not a comment is `NAME=value`.
-    private static func isAssignments(_ start: Bytes) -> Bool {
-        let lines = String(decoding: start, as: UTF8.self).split(whereSeparator: \.isNewline)
-        let first = lines.first { !$0.contains(/^\u{FEFF}?\s*(#|$)/) }
-        return first?.contains(/^\u{FEFF}?(?!(?i:sep)=)(export +)?[A-Za-z_][A-Za-z0-9_.]*=/)
-            ?? false
     }
 
     private mutating func nextRow() throws(CommandFailure) -> ImportEntry? {
@@ -230,6 +244,14 @@ struct ImportEntries {
 
     private func refused(_ mistake: CSVMistake) -> CommandFailure {
         refused(mistake.line, mistake.fact, advice.remedy(mistake.remedy))
+    }
+
+    private var unusedOptionsRefusal: CommandFailure {
+        CommandFailure(
+            Diagnosis(
+                .error, "usage",
+                "--types, --records and --pad-keys need --key-column, --key-columns or "
+                    + "--row-numbers", advice: advice.keys(trying: ["key"])), .usage)
     }
 
     /// The rules for quotes and variables differ between the programs that read such files. The
@@ -248,20 +270,5 @@ struct ImportEntries {
     private func refused(_ line: Int, _ fact: String, _ advice: String) -> CommandFailure {
         CommandFailure(
             Diagnosis(.error, "invalid_line", "line \(line): \(fact)", advice: advice), .dataWrong)
-    }
-}
-
-extension ImportInput.Source {
-    /// Recognizes text inside of an archive or an HTTP response.
-    fileprivate func wrapping(of start: Bytes) -> (fact: String, advice: String)? {
-        // The header of a tar archive has this at its end.
-        if start.dropFirst(257).starts(with: "ustar".utf8), start.prefix(257).contains(0) {
-            return ("the input is a tar archive", command(after: "tar -xOf"))
-        }
-        guard start.starts(with: "HTTP/".utf8) else { return nil }
-        return (
-            "the input begins with the header of an HTTP response",
-            command(after: "sed '1,/^\\r*$/d'", because: "or curl without -i")
-        )
     }
 }

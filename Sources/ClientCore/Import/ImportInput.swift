@@ -60,7 +60,7 @@ package struct ImportInput {
             let copy = mkstemp(&path)
             try require(copy >= 0 && unlink(path) == 0)
             defer { close(copy) }
-            var input = try ImportInput(self)
+            var input = ImportInput(trusting: self)
             while let piece = try input.read() { try require(writeAll(piece, to: copy)) }
             try require(lseek(copy, 0, SEEK_SET) == 0 && dup2(copy, descriptor) >= 0)
         }
@@ -131,12 +131,31 @@ package struct ImportInput {
         guard source.isFile, pread(source.descriptor, &start, start.count, offset) > 0,
             start == Self.gzipFormat.start
         else { return }
-        var check = self
-        check.gzip = GzipDecoder()
-        try source.rewinding { () throws(CommandFailure) in
-            while try check.unpacked() != nil {}
-        }
+        _ = try Self.isUTF8(source)
         isChecked = true
+    }
+
+    /// Omits the check of a gzip file, for a caller that has made it or writes nothing.
+    init(trusting source: Source) {
+        self.source = source
+        isChecked = source.isFile
+    }
+
+    /// Reads a whole file, which checks gzip and UTF-16, and returns whether its text is UTF-8.
+    static func isUTF8(_ source: Source) throws(CommandFailure) -> Bool {
+        try source.rewinding { () throws(CommandFailure) in
+            var (input, text, isValid) = (Self(trusting: source), Bytes(), true)
+            while let piece = try input.next() {
+                guard isValid else { continue }
+                // The last character may continue in the next piece. It has at most four bytes.
+                text += piece
+                let end = text.suffix(4).lastIndex { $0 & 0xC0 != 0x80 } ?? text.count
+                let rest = Bytes(text[end...])
+                text.removeLast(rest.count)
+                (isValid, text) = (TextScan.isUTF8(text), rest)
+            }
+            return isValid && TextScan.isUTF8(text)
+        }
     }
 
     /// An input that has been read to its end.
@@ -161,6 +180,18 @@ package struct ImportInput {
             throw failed("the input ends in the middle of a character", "input_incomplete")
         }
         return nil
+    }
+
+    /// Reads the start, in which the header of a table is searched.
+    /// - Parameter isEnough: ends the reading earlier.
+    mutating func sample(
+        until isEnough: (Bytes) -> Bool = { _ in false }
+    ) throws(CommandFailure) -> Bytes {
+        var start = Bytes()
+        while start.count < CSVReader.startBytes, !isEnough(start), let more = try next() {
+            start += more
+        }
+        return start
     }
 
     /// Reads the first piece and detects its format.

@@ -5,7 +5,6 @@
 /// of this machine does not move the expiry.
 internal import Base
 internal import HTTPCore
-internal import MartletClient
 internal import Settings
 internal import Terminal
 
@@ -16,7 +15,9 @@ struct ImportLoad {
     /// The first entry that has replaced an earlier one of this import.
     private(set) var repeated: ImportEntry?
     var importedText: String { counted(imported, "entry", "entries") + " imported" }
-    private let server: NodeClient
+    private(set) var replaced: ReplacedValues
+    let stored: StoredKeys
+    private var server: NodeClient { stored.server }
     private let numbered: NumberedRows?
     private var entries: [ImportEntry] = []
     private var entryBytes = 0
@@ -28,9 +29,11 @@ struct ImportLoad {
     private static let batchBytes = 512 << 10
     private static let batchOperations = 1_000
 
-    init(_ server: NodeClient, protecting numbered: NumberedRows?) {
-        self.server = server
-        self.numbered = numbered
+    init(into stored: StoredKeys, _ advice: ImportAdvice) {
+        self.stored = stored
+        let options = advice.options
+        numbered = options.rowNumbers && !options.replace ? NumberedRows(advice, in: stored) : nil
+        replaced = ReplacedValues(below: options.keyPrefix, in: stored)
     }
 
     /// Returns true if the batch is full and has to be flushed.
@@ -41,45 +44,49 @@ struct ImportLoad {
     }
 
     mutating func flush() async throws(CommandFailure) {
-        var pauses = RetryPauses(within: server.timeout)
-        while let failure = await send() {
-            guard failure.isWorthRepeating, await pauses.wait() else { throw failure }
+        guard !entries.isEmpty else { return }
+        let stored = stored
+        try await stored.repeating { () async throws(CommandFailure) in
+            // Protected rows replace nothing.
+            try await replaced.read(numbered == nil ? entries : [])
         }
+        try await stored.repeating { () async throws(CommandFailure) in try await send() }
         entries.removeAll(keepingCapacity: true)
         entryBytes = 0
     }
 
-    /// Returns nil if every entry was written or has expired.
-    private mutating func send() async -> CommandFailure? {
-        do throws(CommandFailure) {
-            try await numbered?.check(entries, at: server)
-            let hasTime = entries.contains { if case .at = $0.expiry { true } else { false } }
-            if hasTime, clock == nil { clock = try await ClusterClock(of: server) }
-            let (body, sent) = batch(at: clock?.now ?? .current)
-            if !sent.isEmpty {
-                let response = try await server.call(
-                    "POST", server.target("batch"),
-                    headers: [ClientHeader("content-type", "application/json")], body: body,
-                    changes: .unnamed)
-                let answer = try AnswerObject(response.body, of: server.origin)
-                var existing: [ImportEntry] = []
-                for (entry, result) in zip(sent, answer.objects("results")) {
-                    guard let problem = result.object("error") else { continue }
-                    guard problem.text("code") == "precondition_failed" else {
-                        return Self.failure(problem, entry.line)
-                    }
+    /// Writes each entry that has not expired. A second attempt changes nothing.
+    private mutating func send() async throws(CommandFailure) {
+        try await numbered?.check(entries)
+        let hasTime = entries.contains { if case .at = $0.expiry { true } else { false } }
+        if hasTime, clock == nil { clock = try await ClusterClock(of: server) }
+        let (body, sent) = batch(at: clock?.now ?? .current)
+        if !sent.isEmpty {
+            let response = try await server.call(
+                "POST", server.target("batch"),
+                headers: [ClientHeader("content-type", "application/json")], body: body,
+                changes: .unnamed)
+            let answer = try AnswerObject(response.body, of: server.origin)
+            var existing: [ImportEntry] = []
+            for (entry, result) in zip(sent, answer.objects("results")) {
+                if result.object("error")?.text("code") == "precondition_failed" {
                     existing.append(entry)
+                } else {
+                    try result.check(line: entry.line)
                 }
-                // Another import may have written these rows since the first check.
-                try await numbered?.check(existing, at: server)
             }
-            for entry in sent where !keys.insert(entry.key) { repeated = repeated ?? entry }
-            imported += sent.count
-            expired += entries.count - sent.count
-            return nil
-        } catch {
-            return error
+            // Another import may have written these rows since the first check.
+            try await numbered?.check(existing)
         }
+        for entry in sent {
+            if keys.insert(entry.key) {
+                replaced.noteWritten(entry.key)
+            } else {
+                repeated = repeated ?? entry
+            }
+        }
+        imported += sent.count
+        expired += entries.count - sent.count
     }
 
     /// The request for the entries that have not expired, and these entries.
@@ -104,17 +111,6 @@ struct ImportLoad {
         json.endArray()
         json.endObject()
         return (json.bytes, sent)
-    }
-
-    static func failure(_ problem: AnswerObject, _ line: Int) -> CommandFailure {
-        let code = problem.text("code") ?? ""
-        let status = ServerProblem.exitStatus(
-            of: code, status: Int(problem.number("status") ?? 500))
-        return CommandFailure(
-            Diagnosis(
-                .error, TextTable.printable(code),
-                "line \(line): " + TextTable.printable(problem.text("detail") ?? "no detail given"),
-                advice: "repeat the command: importing an entry twice does no harm"), status)
     }
 }
 
@@ -141,14 +137,5 @@ private struct ClusterClock {
     var now: WallTime {
         let elapsed = (ContinuousClock.now - askedAt).wholeNanoseconds / 1_000_000
         return WallTime(milliseconds: time.milliseconds + elapsed)
-    }
-}
-
-extension CommandFailure {
-    /// The node may accept the batch in a moment. If it has written it already, writing it again
-    /// changes nothing.
-    fileprivate var isWorthRepeating: Bool {
-        [.tryAgain, .outcomeUnknown, .unreachable].contains(status)
-            && diagnosis?.code != "not_martlet"
     }
 }

@@ -25,6 +25,9 @@ package struct ImportOptions: ParsableArguments {
     @Flag(help: "With --row-numbers, overwrite other rows that have these numbers.")
     var replace = false
 
+    @Flag(help: "With --row-numbers, delete the rows after the last one of the input.")
+    var prune = false
+
     @Option(
         help: ArgumentHelp(
             "Fill the whole numbers in keys with zeros, so that they sort.", valueName: "digits"))
@@ -88,9 +91,8 @@ package struct ImportOptions: ParsableArguments {
             types || (decimalMark == nil && textColumn.isEmpty),
             "--decimal-mark and --text-column need --types.")
         try require(
-            keys != nil || (!types && records == nil && padKeys == nil),
-            "--types, --records and --pad-keys need \(ways).")
-        try require(rowNumbers || !replace, "--replace needs --row-numbers.")
+            !namesAsKeys || !lacksKeys, "--types, --records and --pad-keys need \(ways).")
+        try require(rowNumbers || !(replace || prune), "--replace and --prune need --row-numbers.")
         try require(!skipKeyless || !keyNames.isEmpty, "--skip-keyless needs --key-column.")
         try require(
             (1...Self.digitsMax).contains(padKeys ?? 1),
@@ -110,6 +112,9 @@ package struct ImportOptions: ParsableArguments {
     var keys: RowKeys? {
         rowNumbers || !keyNames.isEmpty ? RowKeys(columns: keyNames, digits: padKeys) : nil
     }
+
+    /// Whether an option is for rows or records, but none gives them keys.
+    var lacksKeys: Bool { keys == nil && (types || records != nil || padKeys != nil) }
 
     /// Whether an option says that the input is no JSON.
     var isForTable: Bool { noHeader || noQuotes || shortRows || columns != nil || separator != nil }
@@ -139,6 +144,7 @@ package struct ImportOptions: ParsableArguments {
         keyColumns = names.count > 1 ? [names.joined(separator: ",")] : []
         rowNumbers = names.isEmpty
         if rowNumbers { (skipKeyless, padKeys) = (false, nil) }
+        if !rowNumbers { (replace, prune) = (false, false) }
     }
 
     /// The options as they are typed, with a space before each.
@@ -151,15 +157,17 @@ package struct ImportOptions: ParsableArguments {
         ]
         valued += textColumn.map { ("text-column", $0) }
         let flags = [
-            ("row-numbers", rowNumbers), ("replace", replace), ("skip-keyless", skipKeyless),
-            ("no-header", noHeader), ("no-quotes", noQuotes), ("short-rows", shortRows),
-            ("types", types), ("names-as-keys", namesAsKeys),
+            ("row-numbers", rowNumbers), ("replace", replace), ("prune", prune),
+            ("skip-keyless", skipKeyless), ("no-header", noHeader), ("no-quotes", noQuotes),
+            ("short-rows", shortRows), ("types", types), ("names-as-keys", namesAsKeys),
         ]
-        var words = ""
-        for case (let name, let value?) in valued {
-            words += " --\(name)\(value.hasPrefix("-") ? "=" : " ")\(shellQuoted(value))"
-        }
+        var words = valued.map(Self.word).joined()
         for (name, isSet) in flags where isSet { words += " --\(name)" }
         return words
+    }
+
+    /// One option as it is typed, with a space before it; empty without a value.
+    static func word(_ name: String, _ value: String?) -> String {
+        value.map { " --\(name)\($0.hasPrefix("-") ? "=" : " ")\(shellQuoted($0))" } ?? ""
     }
 }

@@ -8,30 +8,67 @@ internal import Terminal
 
 package struct ImportRun {
     private let file: String?
-    private let options: ImportOptions
+    private var options: ImportOptions
+    /// Whether `ImportChoice` has chosen the options.
+    private var isChosen = false
     private let json: Bool
-    private let server: NodeClient
+    private let stored: StoredKeys
+    private var server: NodeClient { stored.server }
 
     package init(of file: String?, options: ImportOptions, json: Bool, at server: NodeClient) {
         self.file = file
         self.options = options
         self.json = json
-        self.server = server
+        stored = StoredKeys(server: server)
     }
 
-    package func run() async throws {
-        var entries = try ImportEntries(source(), options: options)
+    package func run() async throws(CommandFailure) {
+        var source = try source()
+        var run = self
+        do throws(CommandFailure) {
+            if let chosen = try await ImportChoice(for: source, given: options)?.options(at: stored)
+            {
+                (run.options, run.isChosen, source.inputOptions) = (chosen, true, chosen.words)
+            }
+            try await run.run(source)
+        } catch var failure {
+            if let diagnosis = failure.diagnosis {
+                let advice = ImportAdvice(source: source, options: run.options)
+                failure.diagnosis = await withEmptyPrefix(diagnosis, advice)
+            }
+            throw failure
+        }
+    }
+
+    /// Changes the prefix that advice has derived from the file's name, if it has keys.
+    private func withEmptyPrefix(_ diagnosis: Diagnosis, _ advice: ImportAdvice) async -> Diagnosis
+    {
+        let word = ImportOptions.word("prefix", advice.ownPrefix)
+        guard let range = diagnosis.advice?.firstRange(of: word),
+            // If the node does not answer, the advised import still reports what it replaces.
+            let empty = try? await stored.emptyPrefix(like: advice.ownPrefix)
+        else { return diagnosis }
+        var changed = diagnosis
+        changed.advice?.replaceSubrange(range, with: ImportOptions.word("prefix", empty))
+        return changed
+    }
+
+    private func run(_ source: ImportInput.Source) async throws(CommandFailure) {
+        var entries = try ImportEntries(source, options: options, shouldCheck: isChosen)
+        if isChosen, !json { printLine("chosen options:\(options.words)") }
         var columns = ImportedColumns()
-        let isProtected = options.rowNumbers && !options.replace
-        var load = ImportLoad(server, protecting: isProtected ? NumberedRows(entries.advice) : nil)
+        var load = ImportLoad(into: stored, entries.advice)
+        let remaining: RemainingKeys
         do throws(CommandFailure) {
             try await copy(&entries, to: &load, &columns)
+            remaining = try await RemainingKeys(after: load, entries.advice)
         } catch {
-            // Only the error has advice, because the others would meet the same error.
+            // Only the error advises an import, because the others would meet the same error.
             for var warning in repetition(load, entries.advice) + entries.warnings {
                 warning.advice = nil
                 report(warning, format: .text)
             }
+            for warning in load.replaced.warnings { report(warning, format: .text) }
             guard load.imported > 0 else { throw error }
             var failure = error
             let fact = "\(load.importedText), then: \(error.diagnosis?.fact ?? "")"
@@ -50,28 +87,44 @@ package struct ImportRun {
                     advice: entries.advice.keys()), .dataWrong)
         }
         entries.noteComplete()
-        for warning in warnings(entries, load) { report(warning, format: .text) }
+        for warning in warnings(entries, load) + load.replaced.warnings + remaining.warnings {
+            report(await withEmptyPrefix(warning, entries.advice), format: .text)
+        }
         guard !json else {
-            var object = JSONObject()
-            object.add("imported", load.imported)
-            object.add("expired", load.expired)
-            object.add(load.keys.isExact ? "keys" : "keys_at_most", load.keys.count)
-            if options.skipKeyless { object.add("skipped", entries.skipped) }
+            var object = counts(load, skipped: entries.skipped, remaining)
             if entries.hasTypes { object.add("columns", columns.json) }
             return printLine(object.text)
         }
-        printLine(summary(load, skipped: entries.skipped))
+        printLine(summary(load, skipped: entries.skipped, deleted: remaining.deleted))
         for line in columns.lines(prefix: options.keyPrefix, at: server) { printLine(line) }
     }
 
+    private func counts(_ load: ImportLoad, skipped: Int, _ remaining: RemainingKeys) -> JSONObject
+    {
+        var object = JSONObject()
+        object.add("imported", load.imported)
+        object.add("expired", load.expired)
+        object.add(load.keys.isExact ? "keys" : "keys_at_most", load.keys.count)
+        if options.skipKeyless { object.add("skipped", skipped) }
+        if load.replaced.isKnown { object.add("replaced", load.replaced.count) }
+        if let count = remaining.count { object.add("other_keys", count) }
+        if options.prune { object.add("deleted", remaining.deleted) }
+        if isChosen {
+            object.add("prefix", options.keyPrefix ?? "")
+            object.add("chosen_options", String(options.words.dropFirst()))
+        }
+        return object
+    }
+
     /// Scripts compare this line, so it names the number of keys only if that is another one.
-    private func summary(_ load: ImportLoad, skipped: Int) -> String {
+    private func summary(_ load: ImportLoad, skipped: Int, deleted: Int) -> String {
         var parts = [load.importedText]
         if load.keys.count < load.imported || !load.keys.isExact {
             parts.append("\(load.keys.isExact ? "" : "at most ")\(counted(load.keys.count)) stored")
         }
         if load.expired > 0 { parts.append("\(load.expired) had expired") }
         if skipped > 0 { parts.append("\(skipped) had no key") }
+        if deleted > 0 { parts.append("\(counted(deleted, "later row", "later rows")) deleted") }
         return parts.joined(separator: "; ")
     }
 

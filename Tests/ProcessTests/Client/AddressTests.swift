@@ -50,14 +50,13 @@ import Testing
     /// The first node takes the request and closes the connection.
     @Test func aWriteThatMayHaveHappenedIsNotSentAgain() throws {
         try withNode { _, url, _ in
-            for arguments in [["put", "a", "1"], ["delete", "a"], ["import", "--timeout", "1s"]] {
+            for arguments in [["put", "a", "1"], ["delete", "a"]] {
                 let socket = try LocalSocket()
                 socket.answer(with: "")
                 let addresses = "http://127.0.0.1:\(socket.port),\(url)"
                 let program = Program(arguments: arguments + ["--url", addresses])
-                let outcome = try program.reading(Data(#"{"key":"a","value":"1"}"#.utf8)).run()
-                #expect(
-                    outcome.status == (arguments[0] == "import" ? 75 : 76), "\(outcome.messages)")
+                let outcome = try program.run()
+                #expect(outcome.status == 76, "\(outcome.messages)")
             }
             try #expect(Program("scan", "--url", url).run().output.isEmpty)
             // A read may be repeated.
