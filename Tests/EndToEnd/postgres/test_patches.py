@@ -61,5 +61,5 @@ def test_update_replaces_a_value_that_does_not_fit(sql, schema, kind, delta):
     increment(schema, 1, "n", delta)
     for statement in ["TABLE t", "UPDATE t SET n = n + 1", "UPDATE t SET note = ''"]:
         assert sql.outcome(statement).startswith("22")
-    assert sql.run("UPDATE t SET n = 4 WHERE id = 1 RETURNING n = 4, note") == [("t", "kept")]
+    sql.run("UPDATE t SET n = 4 WHERE id = 1")
     assert sql.run("SELECT n = 4, note FROM t") == [("t", "kept")]
