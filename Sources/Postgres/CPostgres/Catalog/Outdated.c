@@ -46,11 +46,31 @@ static void load_new_relation(RangeVar *name, bool may_skip) {
         load_new_name(RangeVarGetCreationNamespace(name), name->relname, may_skip);
 }
 
-// A change of a sequence compares no description, so it would not notice a drop.
+// Asks the cluster even about a name that this server knows. Returns the schema that has it.
+static Oid load_existing(RangeVar *name) {
+    Oid holder = RangeVarGetRelid(name, NoLock, true);
+    if (OidIsValid(holder) && !schema_cluster(get_rel_namespace(holder))) return InvalidOid;
+    ListCell *cell;
+    foreach (cell, schemas_for(name)) {
+        load_name(lfirst_oid(cell), name->relname);
+        if (is_name_in_use(lfirst_oid(cell), name->relname)) return lfirst_oid(cell);
+    }
+    return InvalidOid;
+}
+
+// ALTER SEQUENCE keeps the local parameters that it does not name. The description of the owning
+// table has them too, so that table is loaded with them.
 static void load_sequence(RangeVar *name) {
-    Oid sequence = RangeVarGetRelid(name, NoLock, true);
-    if (is_martlet_sequence(sequence)) load_name(get_rel_namespace(sequence), name->relname);
-    load_if_unknown(name);
+    Oid schema = load_existing(name), sequence = RangeVarGetRelid(name, NoLock, true);
+    ListCell *cell;
+    foreach (cell, is_martlet_sequence(sequence) ? match_objects(schema) : NIL) {
+        const SharedObject *object = lfirst(cell);
+        if (!object->sequence || strcmp(object->name, name->relname) != 0 || is_current(object))
+            continue;
+        Oid table = table_of_sequence(sequence);
+        if (is_martlet_table(table)) refresh(schema, table);
+        refresh_name(schema, name->relname);
+    }
 }
 
 // Loads a table whose column exists only in the local catalog.
@@ -85,7 +105,7 @@ static void load_for_drop(const DropStmt *drop) {
     ListCell *cell;
     foreach (cell, drop->objects)
         if (drop->removeType == OBJECT_SEQUENCE)
-            load_sequence(makeRangeVarFromNameList(lfirst(cell)));
+            load_existing(makeRangeVarFromNameList(lfirst(cell)));
         else if (is_shared_kind(drop->removeType))
             load_if_unknown(makeRangeVarFromNameList(lfirst(cell)));
         else if (drop->removeType == OBJECT_TYPE || drop->removeType == OBJECT_DOMAIN)
@@ -104,17 +124,13 @@ static void load_for_alteration(const AlterTableStmt *alter) {
     }
 }
 
-static Oid schema_of(RangeVar *name) {
-    return get_rel_namespace(RangeVarGetRelid(name, NoLock, true));
-}
-
 static void load_for_rename(const RenameStmt *rename) {
     ObjectType kind = rename->renameType;
-    if (!is_shared_kind(kind) && kind != OBJECT_TABCONSTRAINT &&
-        !(kind == OBJECT_COLUMN && is_shared_kind(rename->relationType)))
-        return;
-    load_if_unknown(rename->relation);
-    if (is_shared_kind(kind)) load_new_name(schema_of(rename->relation), rename->newname, false);
+    if (is_shared_kind(kind))
+        load_new_name(load_existing(rename->relation), rename->newname, false);
+    else if (kind == OBJECT_TABCONSTRAINT ||
+             (kind == OBJECT_COLUMN && is_shared_kind(rename->relationType)))
+        load_if_unknown(rename->relation);
 }
 
 void load_named_objects(Node *statement) {
@@ -139,7 +155,8 @@ void load_named_objects(Node *statement) {
     case T_IndexStmt: {
         const IndexStmt *index = (IndexStmt *)statement;
         load_if_unknown(index->relation);
-        load_new_name(schema_of(index->relation), index->idxname, index->if_not_exists);
+        Oid schema = get_rel_namespace(RangeVarGetRelid(index->relation, NoLock, true));
+        load_new_name(schema, index->idxname, index->if_not_exists);
         break;
     }
     case T_AlterSeqStmt: load_sequence(((AlterSeqStmt *)statement)->sequence); break;

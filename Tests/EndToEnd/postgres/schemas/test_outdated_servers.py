@@ -34,6 +34,23 @@ def test_skipped_creation_loads_the_table_for_its_role(sql, other, schema):
     assert other.outcome("TABLE unrelated") == "42P01"
 
 
+def test_change_of_a_sequence_keeps_that_of_another_server(sql, other):
+    sql.run("CREATE TABLE t (id serial)")
+    other.run(REFRESH)
+    sql.run("ALTER SEQUENCE t_id_seq INCREMENT 5 MAXVALUE 99")
+    other.run("ALTER SEQUENCE t_id_seq INCREMENT 1")
+    listed = "SELECT increment_by, max_value FROM pg_sequences WHERE schemaname = current_schema"
+    assert sql.run(f"{REFRESH}; {listed}") == other.run(listed) == [("1", "99")]
+
+
+def test_renamed_index_takes_a_name_that_another_server_has_freed(sql, other):
+    sql.run("CREATE TABLE t (v int); CREATE INDEX i ON t (v); CREATE INDEX j ON t (v)")
+    other.run(REFRESH)
+    sql.run("DROP INDEX j")
+    other.run("ALTER INDEX i RENAME TO j")
+    assert sorted(sql.run(f"{REFRESH}; {RELATIONS}")) == [("j",), ("t",)]
+
+
 def test_column_that_another_server_has_dropped_is_added(sql, other):
     sql.run("CREATE TABLE t (id int, v int)")
     other.run(REFRESH)

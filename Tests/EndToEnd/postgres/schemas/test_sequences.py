@@ -3,6 +3,7 @@
 import os
 
 from harness import until
+from migrating import expire_leases
 from sessions import request
 
 NEXT, REFRESH = "SELECT nextval('s')", "CALL martlet.refresh(current_schema)"
@@ -14,11 +15,12 @@ def test_server_with_an_old_catalog_repeats_no_number(sql, other):
     assert other.error("CREATE SEQUENCE s").state == "42P07"
     other.run(REFRESH)
     sql.run("BEGIN; ALTER SEQUENCE s INCREMENT 10")
+    expire_leases(other)
     assert other.value(NEXT) == "1"
     assert sql.error("COMMIT").state == "40001"
     sql.run("ALTER SEQUENCE s INCREMENT 10")
     assert [each.value(NEXT) for each in (sql, other, other)] == ["11", "21", "31"]
-    assert other.error("ALTER SEQUENCE s MAXVALUE 99").state == "55000"
+    assert other.value(f"ALTER SEQUENCE s MAXVALUE 99; {NEXT}") == "41"
     sql.run("DROP SEQUENCE s")
     assert "refresh" in other.error(NEXT).hint
     assert other.error(f"{REFRESH}; {NEXT}").state == "42P01"
