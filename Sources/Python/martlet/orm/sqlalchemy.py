@@ -104,7 +104,9 @@ class _Reflection(PGDialect):
         for table, row in _indexes(connection, schema, keys):
             if row.constraint == "unique" and row.state == "ready":
                 key = {"name": row.name, "column_names": row.columns, "comment": row.comment}
-                settings = {"postgresql_include": [], "postgresql_nulls_not_distinct": False}
+                # Before version 1.3 of the extension, the view has no such column.
+                is_equal = getattr(row, "nulls_not_distinct", False)
+                settings = {"postgresql_include": [], "postgresql_nulls_not_distinct": is_equal}
                 keys[table].append({**key, "dialect_options": settings})
         return keys.items()
 
@@ -122,7 +124,9 @@ class _Reflection(PGDialect):
             # Before version 1.2 of the extension, the view has no such column.
             if predicate := getattr(row, "predicate", None):
                 index["dialect_options"]["postgresql_where"] = predicate
-            if row.state == "declared":
+            if getattr(row, "nulls_not_distinct", False):
+                index["dialect_options"]["postgresql_nulls_not_distinct"] = True
+            if row.state == "declared" or getattr(row, "operator_classes", None):
                 _add_declaration(index, row)
             if row.state == "building":
                 index["dialect_options"]["postgresql_invalid"] = True

@@ -25,6 +25,8 @@ TABLES = f"""
     CREATE TABLE pairs (a int, b uuid, c jsonb, d date, PRIMARY KEY (b, a), UNIQUE (d, a));
     CREATE UNIQUE INDEX ON users (age) WHERE email IS NULL;
     CREATE INDEX ON pairs (lower(b::text), (a + 1), d);
+    CREATE UNIQUE INDEX ON users (age, lower(email)) NULLS NOT DISTINCT WHERE age > 200;
+    ALTER TABLE pairs ADD UNIQUE NULLS NOT DISTINCT (a, b, d);
     CREATE INDEX ON pairs USING gin (c jsonb_path_ops);
     CREATE TABLE keyless (a int GENERATED ALWAYS AS IDENTITY, b int[]);
     CREATE TABLE late (a int);
