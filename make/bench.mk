@@ -1,7 +1,7 @@
 # The benchmarks. They need a machine that does nothing else. Tests/EndToEnd/bench/run.py lists the
 # parts and the variables.
 
-.PHONY: bench bench-fill bench-docs bench-commits bench-regions setup-mongodb
+.PHONY: bench bench-fill bench-docs bench-commits bench-regions bench-storage setup-mongodb
 
 # Debian has no MongoDB, so it comes from conda-forge unless MONGOD has the path of another.
 CONDA_MONGOD := $(CURDIR)/.build/mongodb/bin/mongod
@@ -37,3 +37,7 @@ bench-commits: $(BUILT_PROGRAM) ## examine large transactions and lost coordinat
 bench-regions: $(BUILT_PROGRAM) ## examine splits, and up to 10,000 regions
 	@make/packages python3 wrk
 	$(SCRIPT)/bench/regions.py
+
+bench-storage: $(BUILT_PROGRAM) ## examine loads, long scans and history, beside EARLIER programs
+	@make/packages python3
+	$(SCRIPT)/bench/storage.py $(EARLIER)

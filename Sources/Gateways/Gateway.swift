@@ -187,6 +187,7 @@ package struct Gateway {
         case .drained(let isDrained): health.note(.drained(isDrained))
         case .time(let told): follow(told, at: now)
         case .hungDisk(let isHung): health.note(.hungDisk(isHung))
+        case .writesStopped(let areStopped): health.note(.writesStopped(areStopped))
         case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
         case .located(let locations): follow(locations, at: now, into: &effects)
         case .asyncOutcomes: routing.allowsAsyncOutcomes = true

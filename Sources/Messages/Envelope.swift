@@ -62,6 +62,8 @@ package struct Envelope: Sendable {
         case slowDisk(Bool)
         /// To gateways: whether a sync of the log does not end.
         case hungDisk(Bool)
+        /// To gateways: whether writes of the data have waited long for the storage engine.
+        case writesStopped(Bool)
         /// To gateways: the time of region 1, whenever it differs from what they were told.
         case time(ToldTime)
         /// Tells the shards of other cores whether they may read the shared engine directly (the

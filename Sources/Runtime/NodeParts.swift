@@ -74,7 +74,9 @@ struct NodeParts {
         stores = StoreDirectory(
             identity: directory.identity, applied: applied, peers: peers, switchboard: switchboard,
             meter: SizeMeter(engine: engine, thread: threads.sizes, peers: peers),
-            restart: RestartCheck(store, tls: tls, thread: threads.files, peers: peers),
+            restart: RestartCheck(
+                store, in: directory, keyFile: settings.encryptionKeyFile, tls: tls,
+                thread: threads.files, peers: peers),
             scraper: scraper)
         splits = SplitChecker(
             regionBytes: settings.regionBytes, isFounder: beginning.placement.founding != nil,

@@ -53,6 +53,8 @@ package struct NodeSettings: Sendable {
     package var labels: [String: String] = [:]
     /// The most that the data directory may occupy; nil for the whole file system.
     package var capacityBytes: UInt64?
+    /// The file from which the next start reads the master keys.
+    package var encryptionKeyFile: String?
     /// The voters of a region. It counts only if this start founds a cluster.
     package var replicas = NodeSettings.defaultReplicas
     package var log = LogControl(level: .info, slowMilliseconds: 300)

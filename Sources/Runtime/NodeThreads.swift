@@ -63,11 +63,7 @@ struct SnapshotThreads: Sendable {
 
     init(cores: Int) {
         all = (0..<min(cores, Self.countMax)).map { _ in NIOThreadPool(numberOfThreads: 1) }
-        for thread in all {
-            thread.start()
-            // A refusal was already logged for the threads of the compactions.
-            thread.submit { _ in _ = BackgroundPriority.lowerThisThread() }
-        }
+        for thread in all { thread.start() }
     }
 
     subscript(group: GroupID) -> NIOThreadPool { all[Int(group.number % UInt64(all.count))] }

@@ -64,7 +64,7 @@ package final class RunningNode: Sendable {
         options.quota = settings.capacityBytes.map { DirectoryQuota($0, of: directory) }
         if !BackgroundPriority.startCompactionThreads(for: options) {
             logger.warning(
-                "compactions may delay requests; allow the system call setpriority",
+                "the node ignores the nice value of its process; allow the system call setpriority",
                 metadata: ["event": "priority_refused"])
         }
         let (store, recovered) = try Store.open(directory, options, replicas: settings.replicas)

@@ -16,6 +16,12 @@ import Testing
         #expect(kept("leader_elected", 1, second: 60) == 1)
     }
 
+    @Test func aLongStopOfTheWritesIsReportedOnceWithItsEnd() {
+        var events = DiskEvents()
+        let changes = [0, 4, 0, 5, 60, 0, 0].map { events.observe(waited: .seconds($0)) }
+        #expect(changes == [nil, nil, nil, .writesStopped, nil, .writesResumed, nil])
+    }
+
     @Test func aDiskThatStaysBadCausesFewEvents() {
         var (events, syncs) = (DiskEvents(), Histogram(.syncDuration))
         let changes = (0..<200).flatMap { second in

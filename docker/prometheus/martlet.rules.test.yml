@@ -95,6 +95,19 @@ tests:
             exp_annotations:
               summary: "2 stores of martlet would not return from a restart"
               runbook: "Keep them running. martlet stores names the file and the next step."
+  # A short stop passes, and a later one lasts.
+  - interval: 30s
+    input_series:
+      - {series: 'martlet_engine_writes_stopped{job="martlet",instance="a"}', values: "0x3 1 0x4 1x10"}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: MartletWritesStopped, exp_alerts: []}
+      - eval_time: 8m
+        alertname: MartletWritesStopped
+        exp_alerts:
+          - exp_labels: {severity: critical, job: martlet, instance: a}
+            exp_annotations:
+              summary: "Writes at a wait for flushes and compactions"
+              runbook: "Reduce the load, or give the node more processor time or a faster disk."
   # Moves finish for 70 minutes. Then a zone fails, and nothing proceeds.
   - interval: 1m
     input_series:

@@ -98,6 +98,14 @@ groups:
           summary: "{{ $value }} stores of {{ $labels.job }} would not return from a restart"
           runbook: "Keep them running. martlet stores names the file and the next step."
 
+      - alert: MartletWritesStopped
+        expr: martlet_engine_writes_stopped == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Writes at {{ $labels.instance }} wait for flushes and compactions"
+          runbook: "Reduce the load, or give the node more processor time or a faster disk."
+
       - alert: MartletRepairPaused
         expr: max by (job) (martlet_placement_repair_paused) == 1
         for: 5m

@@ -224,6 +224,7 @@ extension CopyCount {
     fileprivate func write(about store: StoreID, to json: inout JSONWriter) {
         if let count = behind[store] { json.member("regions_behind", count) }
         if let problem = restartProblems[store] { json.member("restart_problem", problem.text) }
+        if stopped.contains(store) { json.member("writes_stopped", true) }
         if let report = links[store] { json.write(report) }
         let others = brokenLinks.compactMap { $0.end(opposite: store) }
         guard !others.isEmpty else { return }

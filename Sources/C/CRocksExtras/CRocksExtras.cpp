@@ -10,26 +10,26 @@
 // key range first flushes memtables, but selects the families to flush before it stops the writers.
 // A write in between reaches the disk in one family and not in another. DB::Flush and the automatic
 // flushes select the families while no write is in progress. The compaction here never flushes.
+#include "Blocks.h"
 #include "CRocksExtras.h"
 #include "TableSample.h"
 
 #include <rocksdb/c.h>
 #include <rocksdb/db.h>
-#include <rocksdb/flush_block_policy.h>
 #include <rocksdb/options.h>
 #include <rocksdb/sst_partitioner.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
-#include <unistd.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include <map>
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace {
@@ -86,40 +86,6 @@ public:
     }
 };
 
-/// Starts a new block before a value that is larger than a block. RocksDB would append it to the
-/// small records before it, and each read of those would then read the large value too.
-class LargeValuesApart : public rocksdb::FlushBlockPolicy {
-public:
-    LargeValuesApart(rocksdb::FlushBlockPolicy *by_size, uint64_t block_bytes)
-        : by_size_(by_size), block_bytes_(block_bytes) {}
-
-    bool Update(const rocksdb::Slice &key, const rocksdb::Slice &value) override {
-        // Only the first record of a table finds an empty block, which must not be written.
-        if (std::exchange(is_first_, false)) return false;
-        return value.size() > block_bytes_ || by_size_->Update(key, value);
-    }
-
-private:
-    std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
-    uint64_t block_bytes_;
-    bool is_first_ = true;
-};
-
-class LargeValuesApartFactory : public rocksdb::FlushBlockPolicyFactory {
-public:
-    const char *Name() const override { return "martlet.blocks"; }
-
-    rocksdb::FlushBlockPolicy *NewFlushBlockPolicy(
-        const rocksdb::BlockBasedTableOptions &options,
-        const rocksdb::BlockBuilder &block) const override {
-        return new LargeValuesApart(by_size_.NewFlushBlockPolicy(options, block),
-                                    options.block_size);
-    }
-
-private:
-    rocksdb::FlushBlockBySizePolicyFactory by_size_;
-};
-
 } // namespace
 
 char *crocks_mismatch(rocksdb_t *database, const char *path,
@@ -155,7 +121,7 @@ bool crocks_set_family_options(rocksdb_options_t *options) {
     }
     auto *table = object->table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
     if (!table) return false;
-    table->flush_block_policy_factory = std::make_shared<LargeValuesApartFactory>();
+    table->flush_block_policy_factory = martlet::make_block_policy();
     // By default every table is rewritten after 30 days, and so all of an import at once. The
     // census of garbage finds the tables that are worth it.
     object->ttl = 0;
@@ -249,25 +215,45 @@ crocks_sample_source crocks_sample(rocksdb_t *database, rocksdb_column_family_ha
     return source;
 }
 
-char *crocks_missing_file(rocksdb_t *database, char **error) {
-    rocksdb::DB *object = object_of(database);
-    auto list = [&] {
-        std::vector<std::string> names;
-        uint64_t manifest_bytes = 0;
-        rocksdb::Status status = object->GetLiveFiles(names, &manifest_bytes, false);
-        if (!status.ok() && !*error) *error = copy(status.ToString());
-        return names;
-    };
-    std::vector<std::string> missing;
-    for (const std::string &name : list()) {
-        // A start does not read the file of options.
-        if (name.find("OPTIONS") != std::string::npos) continue;
-        std::string path = object->GetName() + name;
-        if (access(path.c_str(), F_OK) != 0 && errno == ENOENT) missing.push_back(name);
+namespace {
+
+/// The paths of the files that a start reads, each with the size that it has at least.
+std::map<std::string, uint64_t> needed_files(rocksdb::DB *database, char **error) {
+    std::vector<std::string> names;
+    uint64_t manifest_bytes = 0;
+    rocksdb::Status status = database->GetLiveFiles(names, &manifest_bytes, false);
+    if (!status.ok() && !*error) *error = copy(status.ToString());
+    std::map<std::string, uint64_t> files;
+    for (const std::string &name : names) {
+        if (name.find("MANIFEST") == std::string::npos) continue;
+        files[database->GetName() + name] = manifest_bytes;
+        // It has the name without its slash, and the end of a line.
+        files[database->GetName() + "/CURRENT"] = name.size();
     }
-    if (missing.empty()) return nullptr;
+    std::vector<rocksdb::LiveFileMetaData> tables;
+    database->GetLiveFilesMetaData(&tables);
+    for (const auto &table : tables) files[database->GetName() + table.name] = table.size;
+    return files;
+}
+
+bool is_harmed(const std::string &path, uint64_t byte_count) {
+    struct stat status;
+    if (stat(path.c_str(), &status) != 0) return errno == ENOENT;
+    return uint64_t(status.st_size) < byte_count;
+}
+
+} // namespace
+
+char *crocks_harmed_file(rocksdb_t *database, size_t header_bytes, char **error) {
+    std::vector<std::string> harmed;
+    for (const auto &[path, byte_count] : needed_files(object_of(database), error)) {
+        if (is_harmed(path, header_bytes + byte_count)) harmed.push_back(path);
+    }
+    if (harmed.empty()) return nullptr;
     // A compaction may have deleted them since the first list.
-    std::vector<std::string> live = list();
-    auto found = std::find_first_of(live.begin(), live.end(), missing.begin(), missing.end());
-    return found == live.end() || *error ? nullptr : copy(object->GetName() + *found);
+    std::map<std::string, uint64_t> needed = needed_files(object_of(database), error);
+    for (const std::string &path : harmed) {
+        if (needed.count(path) && !*error) return copy(path);
+    }
+    return nullptr;
 }

@@ -1,8 +1,5 @@
-// Threads that yield the processor to those that serve requests.
-//
-// RocksDB can lower its own threads only to the least priority, at which a busy machine would
-// starve them. A new thread inherits the priority of its creator, so they are started from one that
-// has the wanted value.
+// The priorities of threads. On Linux each has its own nice value, which it inherits from its
+// creator and can only raise without a privilege.
 #include "CRocksExtras.h"
 
 #include <rocksdb/env.h>
@@ -10,11 +7,10 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <thread>
 
 int crocks_lower_priority(int steps) {
     static thread_local const int failure = [steps] {
-        // On Linux the value belongs to the thread. -1 is also a legal result.
+        // -1 is also a legal result.
         errno = 0;
         return nice(steps) == -1 ? errno : 0;
     }();
@@ -23,15 +19,11 @@ int crocks_lower_priority(int steps) {
 
 static const int nice_at_start = getpriority(PRIO_PROCESS, 0);
 
-int crocks_start_compaction_threads(int count, int steps) {
-    int failure = 0;
-    if (getpriority(PRIO_PROCESS, 0) != nice_at_start &&
-        setpriority(PRIO_PROCESS, 0, nice_at_start) != 0) {
-        failure = errno;
-    }
-    std::thread([&] {
-        if (int refusal = crocks_lower_priority(steps)) failure = refusal;
-        rocksdb::Env::Default()->IncBackgroundThreadsIfNeeded(count, rocksdb::Env::LOW);
-    }).join();
-    return failure;
+int crocks_restore_priority(void) {
+    if (getpriority(PRIO_PROCESS, 0) == nice_at_start) return 0;
+    return setpriority(PRIO_PROCESS, 0, nice_at_start) == 0 ? 0 : errno;
+}
+
+void crocks_start_compaction_threads(int count) {
+    rocksdb::Env::Default()->IncBackgroundThreadsIfNeeded(count, rocksdb::Env::LOW);
 }

@@ -4,6 +4,7 @@
 // A table records the name of its extractor. RocksDB does not ask the filter of a table without
 // this name for a group, and a program without the extractor asks only for whole keys, which the
 // filters still contain. So tables of earlier programs remain valid, and so does the way back.
+#include "Blocks.h"
 #include "CRocksExtras.h"
 
 #include <rocksdb/c.h>
@@ -34,6 +35,11 @@ private:
 };
 
 } // namespace
+
+rocksdb::Slice martlet::group_of(const rocksdb::Slice &key) {
+    static const VersionGroups &groups = *new VersionGroups;
+    return groups.Transform(key);
+}
 
 void crocks_filter_groups(rocksdb_options_t *options) {
     reinterpret_cast<rocksdb::Options *>(options)->prefix_extractor =

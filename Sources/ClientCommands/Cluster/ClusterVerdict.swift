@@ -64,6 +64,13 @@ struct ClusterVerdict {
         guard full.isEmpty else { return disksFull(full, missing, tolerated) }
         let ofRegions = problemOfRegions(missing, tolerated)
         if ofRegions?.severity == .error || !missing.isEmpty { return ofRegions }
+        let stopped = view.stores.filter(\.areWritesStopped)
+        guard stopped.isEmpty else {
+            return Diagnosis(
+                .warning, "writes_stopped",
+                "writes wait for flushes and compactions at \(Self.list(stopped))",
+                advice: command("top --callers", "reduce the load, or check the disk there"))
+        }
         return risk(tolerated) ?? ofRegions
     }
 

@@ -27,6 +27,7 @@ package struct ClusterView {
         /// The running stores to which it has no link.
         var cutOffFrom: [String]
         var restartProblem: String?
+        var areWritesStopped: Bool
         var links: StoreLinks
         /// nil while every store has every region.
         var placement: PlacedStore?
@@ -95,6 +96,7 @@ package struct ClusterView {
                     ? $0.flag("system_voter") ?? false : $0.text("role") != "learner",
                 regionsBehind: $0.count("regions_behind") ?? 0,
                 cutOffFrom: $0.texts("cut_off_from"), restartProblem: $0.text("restart_problem"),
+                areWritesStopped: $0.flag("writes_stopped") ?? false,
                 links: StoreLinks($0), placement: PlacedStore($0))
         }
     }

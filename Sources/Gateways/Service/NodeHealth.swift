@@ -14,6 +14,7 @@ package struct NodeHealth: Sendable {
         case disk(DiskSpace)
         case slowDisk(Bool)
         case hungDisk(Bool)
+        case writesStopped(Bool)
         case storeFailed(StorageError)
         case removed(reason: String)
         case claimed(OutsideClaim?)
@@ -27,6 +28,7 @@ package struct NodeHealth: Sendable {
     private var disk: DiskSpace?
     private var hasSlowDisk = false
     private var hasHungDisk = false
+    private var areWritesStopped = false
     /// Set permanently when the store has failed.
     private var storeFailure: StorageError?
     /// Why this store is no longer a member; nil unless it was removed.
@@ -50,6 +52,7 @@ package struct NodeHealth: Sendable {
         case .disk(let space): disk = space
         case .slowDisk(let isSlow): hasSlowDisk = isSlow
         case .hungDisk(let isHung): hasHungDisk = isHung
+        case .writesStopped(let areStopped): areWritesStopped = areStopped
         case .storeFailed(let error): storeFailure = error
         case .removed(let reason): removal = reason
         case .claimed(let claim): self.claim = claim
@@ -101,6 +104,8 @@ package struct NodeHealth: Sendable {
                 ? "; writes need \(disk.lacksFiles ? disk.neededFiles : disk.neededBytes)" : nil
         }
         let pace = hasSlowDisk ? "; its syncs are slow, so other stores lead if they can" : ""
+        let stop = "writes wait for flushes and compactions; reduce the load, or check the disk"
+        let obstacle = failure ?? (areWritesStopped ? stop : nil)
         let progress =
             switch (hasCaughtUp, leader) {
             case (true, _): areTokensConfirmed ? "yes" : "region 1 has not confirmed the tokens yet"
@@ -123,8 +128,8 @@ package struct NodeHealth: Sendable {
                 detail: outsiderReason ?? "yes"),
             HealthCheck(
                 name: "store_writable",
-                isPassing: failure == nil && disk?.isFull != true,
-                detail: failure ?? (space ?? "free space is not known yet") + (need ?? "") + pace),
+                isPassing: obstacle == nil && disk?.isFull != true,
+                detail: obstacle ?? (space ?? "free space is not known yet") + (need ?? "") + pace),
         ]
     }
 

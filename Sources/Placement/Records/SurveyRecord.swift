@@ -215,6 +215,7 @@ extension CopyCount {
                 report.append(20, of: store, to: &bytes)
             }
             bytes.appendField(21, count: leadersOutsideZone)
+            for store in stopped.sorted() { bytes.appendField(22, store: store) }
         }
     }
 
@@ -238,6 +239,7 @@ extension CopyCount {
             case 9: try readProblem(reader.message(field))
             case 20: try LinkReport.read(reader.message(field), into: &links)
             case 21: leadersOutsideZone = try reader.count(field)
+            case 22: stopped.insert(try reader.store(field))
             default: try reader.skip(field)
             }
         }

@@ -38,6 +38,8 @@ package struct CopyCount: Hashable, Sendable {
     /// The links that have failed between stores with a common region.
     package var brokenLinks: Set<StoreLink> = []
     package var restartProblems: [StoreID: RestartProblem] = [:]
+    /// The stores whose writes have waited long for their storage engine.
+    package var stopped: Set<StoreID> = []
     package var links: [StoreID: LinkReport] = [:]
     package var leadersOutsideZone = 0
 
@@ -106,6 +108,7 @@ package struct CopyCount: Hashable, Sendable {
         behind.merge(other.behind, uniquingKeysWith: +)
         brokenLinks.formUnion(other.brokenLinks)
         restartProblems.merge(other.restartProblems) { $1 }
+        stopped.formUnion(other.stopped)
         links.merge(other.links) { $1 }
         leadersOutsideZone += other.leadersOutsideZone
         if leaderZone.isEmpty { leaderZone = other.leaderZone }
@@ -143,7 +146,9 @@ package struct ClusterHealth: Hashable, Sendable {
             if copies.outdated.isEmpty { spare = min(spare, 0) }
         }
         toleratedFailures = spare
-        let isAtRisk = !copies.brokenLinks.isEmpty || !copies.restartProblems.isEmpty
+        let isAtRisk =
+            !copies.brokenLinks.isEmpty || !copies.restartProblems.isEmpty
+            || !copies.stopped.isEmpty
         let known: State = regionsLackingReplicas > 0 || isAtRisk ? .degraded : .ok
         state = spare < 0 ? .unavailable : copies.isComplete ? known : .unknown
     }

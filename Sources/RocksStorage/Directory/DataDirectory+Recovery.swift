@@ -98,7 +98,12 @@ extension DataDirectory {
         for name in [Self.logName, Self.databaseName] {
             try OwnerMark.write(identity, in: folder + "/" + name)
         }
-        for name in [Self.storesName, Self.clusterName] {
+        // Without its lineage, the other stores would take the copy for an outdated one.
+        let names = [
+            Self.storesName, Self.clusterName, Self.lineageName, Self.peerSecretName,
+            Self.tokensName,
+        ]
+        for name in names {
             guard let bytes = try read(name) else { continue }
             try naming { () throws(SystemFailure) in
                 try SystemFiles.replace(name, in: folder, with: bytes)

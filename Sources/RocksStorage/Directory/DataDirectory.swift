@@ -312,7 +312,7 @@ package final class DataDirectory: Sendable {
     private var logPath: String { path + "/" + Self.logName }
     private var dataPath: String { path + "/" + Self.databaseName }
 
-    private func checkOwner() throws(StorageError) {
+    func checkOwner() throws(StorageError) {
         try OwnerMark.check("the Raft log", of: identity, or: next, in: logPath)
         try OwnerMark.check("the database", of: identity, or: next, in: dataPath)
     }

@@ -5,7 +5,8 @@
 /// none of them.
 ///
 /// The write-ahead log has one file for each memtable that is not flushed, and RocksDB writes to
-/// the last of them. It only appends to these files, and reuses none (`RocksTuning`).
+/// the last of them. It only appends to these files, and reuses none (`RocksTuning`). A start does
+/// not flush what it replays, so the files of earlier starts are needed until the first flush.
 private import CRocksDB
 private import CRocksExtras
 private import Glibc
@@ -33,8 +34,10 @@ package final class DirectoryPresence: Sendable {
         /// It is weak, because a node that has stopped must close its log.
         weak var log: LogDatabase?
         var dataFolder: Inode?
-        /// The number of the log file that this start has created. Older ones are not needed.
+        /// The number of the log file that this start has created.
         var firstNumber: UInt64?
+        /// The older files that have records.
+        var replayed: [UInt64] = []
         /// The needed files by their numbers.
         var logFiles: [UInt64: LogFile] = [:]
     }
@@ -50,7 +53,7 @@ package final class DirectoryPresence: Sendable {
     }
 
     private static let folders = [DataDirectory.logName, DataDirectory.databaseName]
-    private static let rescue = "put it back, or run martlet backup now and then replace this store"
+    package static let rescue = "put it back, or run martlet backup now and then replace this store"
     /// Size of a block of the log. Each begins with the header of a record.
     private static let blockBytes = 32 << 10
     /// Offset of the type in such a header, which is never zero. Nor is this byte in the header of
@@ -58,12 +61,15 @@ package final class DirectoryPresence: Sendable {
     private static let typeOffset = 6
 
     private let path: String
+    /// What each of RocksDB's files has beyond its contents.
+    private let headerBytes: Int
     private let state: Mutex<State>
     /// It has its own lock, which is never held while the disk is used.
     private let found = Mutex<String?>(nil)
 
     package init(of directory: DataDirectory, log: RocksLog) {
         path = directory.path
+        headerBytes = directory.keys == nil ? 0 : Int(CROCKS_HEADER_BYTES)
         state = Mutex(State(log: log.database))
     }
 
@@ -96,18 +102,34 @@ package final class DirectoryPresence: Sendable {
             let reason = SystemFailure("access", folder).reason
             return "\(folder) cannot be written (\(reason)); correct its owner, mode or mount"
         }
-        var marks: [String] = Self.folders.map { "\(path)/\($0)/\(OwnerMark.name)" }
-        if engine.dataKeys != nil { marks.append("\(path)/\(DataKeys.name)") }
-        var missing: String? = marks.first { access($0, F_OK) != 0 && errno == ENOENT }
-        for database in [log.database.pointer, engine.database.pointer] where missing == nil {
-            guard let name = try calling({ crocks_missing_file(database, $0) }) else { continue }
-            missing = String(cString: name)
+        if let loss = try findLoss() { return "\(loss); \(Self.rescue)" }
+        var harmed = harmedMark(isEncrypted: engine.dataKeys != nil)
+        for database in [log.database.pointer, engine.database.pointer] where harmed == nil {
+            guard let name = try calling({ crocks_harmed_file(database, headerBytes, $0) }) else {
+                continue
+            }
+            harmed = String(cString: name)
             rocksdb_free(name)
         }
-        if let missing { return "\(missing) is missing; \(Self.rescue)" }
+        if let harmed {
+            let harm = access(harmed, F_OK) == 0 ? Harm.truncated.rawValue : "is missing"
+            return "\(harmed) \(harm); \(Self.rescue)"
+        }
         return try state.withLock { state throws(StorageError) in
             try naming { () throws(SystemFailure) in try obstacleInLog(&state) }
         }
+    }
+
+    private func harmedMark(isEncrypted: Bool) -> String? {
+        var marks: [String] = Self.folders.map { "\(path)/\($0)/\(OwnerMark.name)" }
+        if isEncrypted { marks.append("\(path)/\(DataKeys.name)") }
+        if let missing = marks.first(where: { access($0, F_OK) != 0 && errno == ENOENT }) {
+            return missing
+        }
+        // A start creates this file if it is missing. Its contents change with every sync.
+        let synced = "\(path)/\(DataDirectory.logName)/\(SyncedMark.name)"
+        var status = stat()
+        return stat(synced, &status) == 0 && status.st_size < SyncedMark.byteCount ? synced : nil
     }
 
     private func lostPart(_ state: inout State) throws(SystemFailure) -> String? {
@@ -155,13 +177,19 @@ package final class DirectoryPresence: Sendable {
             .sorted().prefix(Int(olderCount) + 1)
         var survey = LogSurvey(openNumber: needed.last ?? oldest)
         if needed.isEmpty { survey.harms[oldest] = .displaced }
-        var files = state.logFiles.filter { needed.contains($0.key) }
-        for number in needed {
+        var replayed = state.replayed
+        for number in listed where state.firstNumber == nil && number < first {
+            let byteCount = try status(of: Self.name(ofLog: number))?.st_size ?? 0
+            if byteCount > headerBytes { replayed.append(number) }
+        }
+        let watched = replayed.filter { $0 >= oldest } + needed
+        var files = state.logFiles.filter { watched.contains($0.key) }
+        for number in watched {
             survey.harms[number] = try examine(
                 Self.name(ofLog: number), &files[number], isOpen: number == survey.openNumber)
         }
         guard property(oldestProperty, of: log) == oldest else { return nil }
-        (state.firstNumber, state.logFiles) = (first, files)
+        (state.firstNumber, state.replayed, state.logFiles) = (first, replayed, files)
         return survey
     }
 

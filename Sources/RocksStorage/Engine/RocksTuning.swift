@@ -159,6 +159,10 @@ struct RocksTuning: ~Copyable {
         // last level contains nine tenths of the data and is rewritten rarely, so it uses ZSTD.
         rocksdb_options_set_compression(made, Int32(rocksdb_lz4_compression))
         rocksdb_options_set_bottommost_compression(made, Int32(rocksdb_zstd_compression))
+        // In blocks this small, level 1 of ZSTD is as dense as its default and takes less time. A
+        // dictionary would double the time of flushes, and end the read-ahead of long scans.
+        let (defaultWindow, level, noDictionary): (Int32, Int32, Int32) = (-14, 1, 0)
+        rocksdb_options_set_compression_options(made, defaultWindow, level, 0, noDictionary)
         // The level sizes depend on the last level, which limits space amplification to about 1.1.
         rocksdb_options_set_level_compaction_dynamic_level_bytes(made, 1)
         // Memtables are small for the sake of scans. Where tables are larger, compactions begin
@@ -184,20 +188,8 @@ struct RocksTuning: ~Copyable {
         if family == .raw {
             crocks_filter_groups(made)
             crocks_speed_up_memtables(made)
-            setDictionary(of: made, tableBytes: options.tableBytes)
         }
         return made
-    }
-
-    /// Each small block would repeat the names of JSON members, and take up to a third more disk.
-    /// So a table keeps 8 KiB from its first 2 MiB as a dictionary. That is not trained, because
-    /// RocksDB would load the tables of a trained one for each block that it reads.
-    private static func setDictionary(of made: OpaquePointer, tableBytes: Int) {
-        let (defaultWindow, defaultLevel): (Int32, Int32) = (-14, 32767)
-        rocksdb_options_set_compression_options(made, defaultWindow, defaultLevel, 0, 8 << 10)
-        // The samples count towards the cache meanwhile, and not towards the size of the table.
-        rocksdb_options_set_compression_options_max_dict_buffer_bytes(
-            made, UInt64(min(2 << 20, tableBytes / 4)))
     }
 
     private static func setTableOptions(of made: OpaquePointer, cache: OpaquePointer) {
@@ -215,9 +207,7 @@ struct RocksTuning: ~Copyable {
         rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(table, 1)
         rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(table, 1)
         rocksdb_block_based_options_set_pin_top_level_index_and_filter(table, 1)
-        // A read beyond the cache spends most of its time on unpacking its block. Blocks of 16 KiB
-        // would take half as much work again for such a read.
-        rocksdb_block_based_options_set_block_size(table, 4 << 10)
+        // Blocks.cpp decides about the size of blocks.
         // Small blocks have many entries in the index. Those between two restarts are stored as
         // differences, so that the index stays small enough for the cache.
         rocksdb_block_based_options_set_index_block_restart_interval(table, 8)

@@ -24,6 +24,7 @@ private import Synchronization
 
 final class SyncedMark: Sendable {
     static let name = "SYNCED"
+    static let byteCount = 16
     /// A value in place of a number: the log is known to lack entries.
     private static let lost = UInt64.max
 
@@ -142,7 +143,7 @@ final class SyncedMark: Sendable {
     /// The number and its complement, 8 bytes each, big-endian.
     private static func encode(_ sequence: UInt64) -> Bytes {
         var bytes = Bytes()
-        bytes.reserveCapacity(16)
+        bytes.reserveCapacity(byteCount)
         bytes.appendUInt64(sequence)
         bytes.appendUInt64(~sequence)
         return bytes

@@ -1,13 +1,12 @@
-/// Lets compactions, snapshots and queries yield the processor to the threads that serve requests.
+/// Lets queries, and the counts of limited tokens, yield the processor to other requests.
 ///
-/// They compute for seconds without a pause. Threads that can make a write wait keep the usual
-/// priority: those of flushes, and the one that installs snapshots. Lowering them as well made the
-/// p99 during moves worse than lowering none.
+/// No thread for which a write can wait is lowered, because it could not raise its priority again.
+/// History: (1) compactions had the lower priority, (2) four clients counted keys and left them 4 %
+/// of a core, (3) RocksDB stopped all writes. A region can wait for a snapshot in the same way.
 private import CRocksExtras
 
 package enum BackgroundPriority {
-    /// The increase of the nice value. Such a thread gets a tenth of a contended core, so it is
-    /// never starved.
+    /// The increase of the nice value. Such a thread gets a tenth of the time of a usual one.
     private static let steps: Int32 = 10
 
     /// Further calls on the same thread change nothing.
@@ -16,11 +15,13 @@ package enum BackgroundPriority {
 
     /// Precedes the opening of the databases and the start of the node's threads, on the same
     /// thread. That thread gets the nice value of the process back, which libdispatch has reset.
-    /// - Returns: false if the system has refused the lower priority.
+    /// - Returns: false if the system refuses to change priorities.
     package static func startCompactionThreads(for options: RocksOptions) -> Bool {
+        let isRestored = crocks_restore_priority() == 0
         // RocksDB gives a quarter of the jobs to flushes.
         let count = max(1, options.backgroundJobs - max(1, options.backgroundJobs / 4))
         // One more is always free for the Raft log, whose writes would stall behind the data.
-        return crocks_start_compaction_threads(Int32(count + 1), steps) == 0
+        crocks_start_compaction_threads(Int32(count + 1))
+        return isRestored
     }
 }

@@ -1,8 +1,10 @@
-/// Examines what the next start of this store needs: its data directory and its certificates.
+/// Examines what the next start of this store needs: its data directory, its key and its
+/// certificates.
 ///
 /// History: (1) a renewal writes a wrong key, and the nodes keep the old one, (2) the cluster is
 /// called healthy for weeks, (3) a rolling restart stops a node that cannot start.
 internal import Base
+private import Glibc
 internal import HTTP
 internal import Logging
 internal import NIOCore
@@ -10,6 +12,7 @@ internal import NIOPosix
 internal import Node
 internal import Placement
 internal import RocksStorage
+internal import Sealing
 internal import Storage
 
 /// `@unchecked Sendable`: all variables are used only on the event loop of `peers`.
@@ -17,6 +20,9 @@ final class RestartCheck: @unchecked Sendable {
     typealias Caller = @Sendable () -> Void
 
     private let store: Store
+    private let directory: DataDirectory
+    /// nil for a plain store, and for a pipe, which cannot be read again.
+    private let keyFile: String?
     private let tls: TLSAcceptor?
     private let peers: PeerHub
     private let thread: NIOThreadPool
@@ -25,8 +31,16 @@ final class RestartCheck: @unchecked Sendable {
     /// Those that wait for the next examination; nil while none runs.
     private var waiting: [Caller]?
 
-    init(_ store: Store, tls: TLSAcceptor?, thread: NIOThreadPool, peers: PeerHub) {
-        (self.store, self.tls, self.thread, self.peers) = (store, tls, thread, peers)
+    init(
+        _ store: Store, in directory: DataDirectory, keyFile: String?, tls: TLSAcceptor?,
+        thread: NIOThreadPool, peers: PeerHub
+    ) {
+        (self.store, self.directory, self.tls) = (store, directory, tls)
+        (self.thread, self.peers) = (thread, peers)
+        self.keyFile = keyFile.flatMap { path in
+            var status = stat()
+            return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? path : nil
+        }
     }
 
     /// Why clients refuse this node.
@@ -49,7 +63,7 @@ final class RestartCheck: @unchecked Sendable {
         let host = isAlone ? nil : peers.ownAddress.flatMap { try? Origin.parse($0).origin.host }
         thread.submit { [self] state in
             guard state == .active else { return }
-            let found = problemOfCertificates(as: host) ?? problemOfDirectory()
+            let found = problemOfCertificates(as: host) ?? problemOfDirectory() ?? problemOfKey()
             peers.later { [self] _ in
                 note(found)
                 for done in callers { done() }
@@ -68,10 +82,33 @@ final class RestartCheck: @unchecked Sendable {
 
     private func problemOfDirectory() -> RestartProblem? {
         do throws(StorageError) {
-            return try store.presence.obstacleToStart(store.log, store.engine)
-                .map { RestartProblem($0) }
+            if let obstacle = try store.presence.obstacleToStart(store.log, store.engine) {
+                return RestartProblem(obstacle)
+            }
+            try directory.checkSmallFiles()
+            _ = try directory.savedAddresses()
+            _ = try KeptCluster.read(in: directory)
+            return nil
+        } catch .corrupt(let damage) {
+            return RestartProblem("\(damage); \(DirectoryPresence.rescue)")
         } catch {
             return RestartProblem("its files cannot be listed (\(error.reason)); see dmesg")
+        }
+    }
+
+    private func problemOfKey() -> RestartProblem? {
+        guard let keyFile else { return nil }
+        let master: KeyRing
+        do throws(KeyFileError) {
+            master = try KeyRing(file: keyFile)
+        } catch {
+            return RestartProblem("its key file \(error.reason); put it back")
+        }
+        do throws(StorageError) {
+            try directory.checkKeys(master)
+            return nil
+        } catch {
+            return RestartProblem("\(error.reason); \(DirectoryPresence.rescue)")
         }
     }
 

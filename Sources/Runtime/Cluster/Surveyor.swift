@@ -9,6 +9,7 @@ internal import Peers
 internal import Placement
 internal import Raft
 internal import Replication
+internal import Telemetry
 
 /// `@unchecked Sendable`: all variables are used only on the event loop of `peers`.
 final class Surveyor: @unchecked Sendable {
@@ -166,6 +167,9 @@ final class Surveyor: @unchecked Sendable {
     private func condition(on first: Core) -> Survey.Answer {
         var answer = Survey.Answer()
         answer.copies.restartProblems[reader.own] = restart.problem
+        if scraper.workers.writeWait >= DiskEvents.stopNotice {
+            answer.copies.stopped = [reader.own]
+        }
         answer.copies.links[reader.own] = first.inspect {
             $0.linkReport(with: peers.shownRoundTrips)
         }

@@ -1,9 +1,9 @@
 /// Threads that may wait for the disk: reads of uncached data, long scans and counts.
 ///
 /// The shard limits the number of concurrent reads, and the pool runs them in order. Long reads get
-/// half of the threads (`LongReads`). The steps of queries take such places too, but run on threads
-/// of lower priority, as do the counts of tokens with a limit of work. A cancelled read stops at
-/// its next check.
+/// half of the threads (`LongReads`). The steps of queries, and the counts of tokens with a limit
+/// of work, run on threads of lower priority. They have places of their own, so that no write waits
+/// for them. A cancelled read stops at its next check.
 internal import Base
 internal import Commands
 internal import Failpoints
@@ -22,6 +22,23 @@ final class ReaderPool: Sendable {
         let time: ReadTime
         let ticket: ReadTicket
         let done: @Sendable (Result<Outcome, StorageError>) -> Void
+
+        var yields: Bool { read.isQueryStep || ticket.payer.isLimited && read.isCount }
+    }
+
+    /// The places of long reads on both kinds of threads.
+    private struct Places {
+        var usual: LongReads<Job>
+        var yielding: LongReads<Job>
+
+        subscript(job: Job) -> LongReads<Job> {
+            _read { yield job.yields ? yielding : usual }
+            _modify { if job.yields { yield &yielding } else { yield &usual } }
+        }
+
+        mutating func withdraw(_ ticket: ReadTicket) -> Job? {
+            usual.withdraw { $0.ticket === ticket } ?? yielding.withdraw { $0.ticket === ticket }
+        }
     }
 
     /// The number of concurrent long reads. At least two, so that one client does not stop them.
@@ -32,14 +49,17 @@ final class ReaderPool: Sendable {
     private let queries: NIOThreadPool
     private let engine: any KeyValueEngine
     private let failpoints: FailpointRegistry
-    private let long: Mutex<LongReads<Job>>
+    private let long: Mutex<Places>
 
     init(threads: NodeThreads, engine: any KeyValueEngine, failpoints: FailpointRegistry) {
         readers = threads.readers
         queries = threads.queries
         self.engine = engine
         self.failpoints = failpoints
-        long = Mutex(LongReads(limit: readers.numberOfThreads / 2))
+        long = Mutex(
+            Places(
+                usual: LongReads(limit: readers.numberOfThreads / 2),
+                yielding: LongReads(limit: queries.numberOfThreads)))
     }
 
     func run(
@@ -55,13 +75,13 @@ final class ReaderPool: Sendable {
     /// Cancels a read. One that waits for a place ends at once.
     func cancel(_ ticket: ReadTicket) {
         ticket.stop()
-        while let waiting = long.withLock({ $0.withdraw { $0.ticket === ticket } }) {
+        while let waiting = long.withLock({ $0.withdraw(ticket) }) {
             waiting.done(.success(.refused(.deadlineExceeded)))
         }
     }
 
     private func wait(_ job: Job) -> Job? {
-        long.withLock { $0.wait(job, of: job.ticket.payer.number) }
+        long.withLock { $0[job].wait(job, of: job.ticket.payer.number) }
     }
 
     /// Runs the pieces of a large count as reads of their own, on one view.
@@ -97,10 +117,9 @@ final class ReaderPool: Sendable {
     }
 
     private func submit(_ job: Job, isLong: Bool) {
-        let yields = job.read.isQueryStep || job.ticket.payer.isLimited && job.read.isCount
-        (yields ? queries : readers).submit { [self] state in
-            // A refusal was already logged for the threads of the compactions.
-            if yields, state == .active { _ = BackgroundPriority.lowerThisThread() }
+        (job.yields ? queries : readers).submit { [self] state in
+            // After a refusal the read only has the usual priority.
+            if job.yields, state == .active { _ = BackgroundPriority.lowerThisThread() }
             var isLong = isLong
             let stopping = Result<Outcome, StorageError>.failure(
                 .unreadable("the node is stopping"))
@@ -111,7 +130,7 @@ final class ReaderPool: Sendable {
                 return
             }
             job.done(result)
-            if isLong, let next = long.withLock({ $0.end() }) { submit(next, isLong: true) }
+            if isLong, let next = long.withLock({ $0[job].end() }) { submit(next, isLong: true) }
         }
     }
 
@@ -127,7 +146,7 @@ final class ReaderPool: Sendable {
             let outcome = try job.read.run(on: engine, job.view, at: job.time, tier: .disk) {
                 looks += 1
                 if looks == Limits.looksOfShortRead, !isLong {
-                    isLong = long.withLock { $0.begin() }
+                    isLong = long.withLock { $0[job].begin() }
                     hasYielded = !isLong
                 }
                 return !hasYielded && !job.ticket.isStopped

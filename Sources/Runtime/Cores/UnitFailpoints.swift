@@ -51,7 +51,7 @@ extension FailpointRegistry {
         case .request:
             return reached(.forwardSend).map { $0 == .overloaded ? .full : .unreachable }
         case .run, .replies, .reply, .expire, .leader, .region, .caughtUp, .drained, .slowDisk,
-            .hungDisk, .time,
+            .hungDisk, .writesStopped, .time,
             .oracle,
             .serving,
             .servingSeen, .overdueLock, .overdueIntent, .shard:

@@ -21,6 +21,15 @@ extension Logger {
                     "event": "disk_slow", "count": .stringConvertible(Int(clamping: count)),
                     "try": "iostat -x 1   # is the disk busy or failing?",
                 ])
+        case .writesStopped:
+            warning(
+                "writes wait for flushes and compactions, which lack disk or processor time",
+                metadata: [
+                    "event": "writes_stopped",
+                    "try": "martlet top --callers; iostat -x 1   # reduce the load, or drain",
+                ])
+        case .writesResumed:
+            notice("the store takes writes again", metadata: ["event": "writes_resumed"])
         }
     }
 

@@ -117,6 +117,7 @@ final class DiskWatch: Sendable {
     /// - Returns: the interval until the next check.
     private func look() -> DispatchTimeInterval {
         guard isDirectoryPresent() else { return Self.interval }
+        noteStoppedWrites()
         var mayFlush = true
         var interval = Self.interval
         do {
@@ -160,6 +161,18 @@ final class DiskWatch: Sendable {
         let (syncs, now) = (workers.statistics.syncDuration, Clocks.monotonic())
         let changes = state.withLock { $0.events.observe(isFull: isFull, syncs: syncs, at: now) }
         for change in changes { logger.log(change) }
+    }
+
+    private func noteStoppedWrites() {
+        let waited = workers.writeWait
+        guard let change = state.withLock({ $0.events.observe(waited: waited) }) else { return }
+        for (index, core) in cores.enumerated() {
+            let gateway = UnitAddress(core: index, unit: .gateway)
+            let body = Envelope.Body.writesStopped(change == .writesStopped)
+            let notice = Envelope(from: gateway, to: gateway, body: body)
+            core.post([Delivery(to: .gateway, .received(notice))])
+        }
+        logger.log(change)
     }
 
     /// Ends all writes if the next start would not find them.

@@ -93,7 +93,7 @@ package struct StoppedStore {
         try survivor.readReplicas(
             log: store.log, data: store.engine,
             saved: KeptCluster.read(in: directory),
-            addresses: savedAddresses())
+            addresses: directory.savedAddresses())
         if directory.allowsPlacement { survivor.isActive = true }
         return survivor
     }
@@ -124,13 +124,15 @@ package struct StoppedStore {
     }
 
     private var id: StoreID { StoreID(UInt32(clamping: directory.identity.store)) }
+}
 
-    private func savedAddresses() throws(StorageError) -> StoreTable? {
-        guard let bytes = try directory.readStores() else { return nil }
+extension DataDirectory {
+    func savedAddresses() throws(StorageError) -> StoreTable? {
+        guard let bytes = try readStores() else { return nil }
         do throws(DecodeError) {
             return try StoreTable(decoding: bytes)
         } catch {
-            throw .corrupt("the file \(directory.path)/STORES: \(error)")
+            throw .corrupt("the file \(path)/STORES: \(error)")
         }
     }
 }

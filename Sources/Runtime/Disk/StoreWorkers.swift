@@ -61,6 +61,10 @@ final class StoreWorkers: Sendable {
         var statistics = Statistics()
         var failure: StorageError?
         var order = InstallOrder<LogItem>()
+        /// When the data thread began its current write.
+        var writingSince: Instant?
+        /// The greatest result of `stallMilliseconds`.
+        var stallReported: UInt64 = 0
     }
 
     private let log: any RaftLogStore
@@ -108,6 +112,20 @@ final class StoreWorkers: Sendable {
     var hasFailed: Bool { state.withLock { $0.failure != nil } }
 
     var statistics: Statistics { state.withLock { $0.statistics } }
+
+    /// For how long the data thread has been in its current write.
+    var writeWait: Duration {
+        state.withLock { $0.writingSince }.map { Clocks.monotonic().since($0) } ?? .zero
+    }
+
+    /// The time that writes have waited for RocksDB, which itself counts a stop only at its end.
+    func stallMilliseconds(by engine: EngineStatistics) -> UInt64 {
+        let running = engine.writesAreStopped ? writeWait.wholeNanoseconds / 1_000_000 : 0
+        return state.withLock { state in
+            state.stallReported = max(state.stallReported, engine.stallMilliseconds + running)
+            return state.stallReported
+        }
+    }
 
     /// Queues writes of the log. A core calls it after its calls of `apply` in the same turn.
     func append(_ items: [LogItem]) {
@@ -209,6 +227,8 @@ final class StoreWorkers: Sendable {
     private func write(_ batch: WriteBatch) -> Bool {
         let isDone = attempt { () throws(StorageError) in
             let start = Clocks.monotonic()
+            state.withLock { $0.writingSince = start }
+            defer { state.withLock { $0.writingSince = nil } }
             try failpoints.check(.dataWrite)
             try engine.write(batch, sync: false)
             stores.note(batch)

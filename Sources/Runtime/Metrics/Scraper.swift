@@ -126,7 +126,7 @@ struct Scraper: Sendable {
         scrape.add(.backgroundErrors, statistics.backgroundErrors)
         scrape.add(.failedSpaceLooks, statistics.failedSpaceLooks)
         scrape.add(.writesStopped, statistics.writesAreStopped ? 1 : 0)
-        scrape.add(.writeStall, real: Double(statistics.stallMilliseconds) / 1000)
+        scrape.add(.writeStall, real: Double(workers.stallMilliseconds(by: statistics)) / 1000)
     }
 }
 

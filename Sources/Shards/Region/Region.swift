@@ -178,7 +178,8 @@ struct Region {
         case .servingSeen(let number):
             standing.readerSaw(number, core: envelope.from.core)
             goOnWithChange(at: now, on: &shard)
-        case .reply, .replies, .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .time,
+        case .reply, .replies, .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .writesStopped,
+            .time,
             .overdueLock,
             .overdueIntent, .shard,
             .placement, .located, .zones, .asyncOutcomes, .access, .accessNotice:

@@ -52,7 +52,8 @@ extension World {
             let payload = Payload.answer(
                 envelope, asker: target, connection: envelope.to.connection)
             shipOnce(payload, link, over: way)
-        case .run, .replies, .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .time, .serving,
+        case .run, .replies, .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .writesStopped,
+            .time, .serving,
             .servingSeen,
             .overdueLock,
             .overdueIntent, .oracle, .region, .shard, .located, .zones, .asyncOutcomes,

@@ -248,6 +248,7 @@ struct TraceHash {
         case .oracle(let call): mix(71, call.grant?.first.rawValue ?? 0)
         case .time: mix(29, 4)
         case .hungDisk(let isHung): mix(29, isHung ? 3 : 2)
+        case .writesStopped(let areStopped): mix(29, areStopped ? 5 : 4)
         case .slowDisk(let isSlow): mix(29, isSlow ? 1 : 0)
         case .leader(.here): mix(35)
         case .leader(.unknown): mix(36)

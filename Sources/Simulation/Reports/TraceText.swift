@@ -172,6 +172,7 @@ extension Envelope {
             return "\(route) \(call.request.count) timestamps\(first) for region \(call.region)"
         case .time: return "\(route) time of the cluster"
         case .hungDisk(let isHung): return "\(route) hung disk: \(isHung)"
+        case .writesStopped(let areStopped): return "\(route) writes stopped: \(areStopped)"
         case .slowDisk(let isSlow): return "\(route) slow disk: \(isSlow)"
         case .leader(let place): return "\(route) leader: \(place)"
         case .raft(let message): return "\(route) \(message.message.shown)\(message.group.suffix)"

@@ -64,6 +64,7 @@ struct NodeStart {
         let (directory, bytesFound) = try openDirectory(failpoints, joined)
         if shouldWarn { try warnOfRemoval(directory) }
         nodeSettings.peers = peers.merging(joined?.peers ?? [:]) { $1 }
+        nodeSettings.encryptionKeyFile = settings.encryptionKeyFile
         nodeSettings.labels = settings.labels
         nodeSettings.capacityBytes = settings.capacityBytes.map { UInt64($0) }
         nodeSettings.replicas = settings.replicas ?? NodeSettings.defaultReplicas

@@ -233,3 +233,17 @@ def test_a_full_disk_becomes_an_event(start):
     with (node.data / "sparse").open("wb") as file:
         file.truncate(2**30)
     await_written(node, "disk_full")
+
+
+def test_stopped_writes_appear_in_health_and_events(start):
+    node = start("--enable-failpoints")
+    until(node.is_ready, "the node is ready")
+    fail(node, "data.write", "pause")
+    assert node.send("PUT", "/v1/raw/kv/a?timeout_ms=100", b"1").status == 504
+    until(lambda: events(node, "writes_stopped"), "the event")
+    until(lambda: "wait for flushes" in node.send("GET", "/readyz").text, "the failed check")
+    stores = node.send("GET", "/v1/stores", None, {"Accept": "application/json"}).json()
+    assert stores["health"] != "ok" and stores["stores"][0]["writes_stopped"]
+    node.succeed("DELETE", "/v1/debug/failpoints/data.write")
+    until(lambda: events(node, "writes_resumed") and node.is_ready(), "the end of the stop")
+    assert node.send("GET", "/v1/raw/kv/a").body == b"1"

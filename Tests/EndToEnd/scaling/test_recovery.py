@@ -68,3 +68,23 @@ def test_a_range_without_a_copy_is_named_and_needs_consent(cluster, start_load):
     load.start()
     cluster.wait_until_settled()
     load.check()
+
+
+def test_the_directory_from_before_starts_beside_stores_that_return(cluster):
+    cluster.create(4)
+    cluster.succeed("PUT", "/v1/raw/kv/a", b"1")
+    survivor, *others = nodes = list(cluster.nodes)
+    cluster.split("m", "kv")
+    cluster.wait_until_settled()
+    identity = cluster.succeed("GET", "/v1/stores")["cluster_id"]
+    for node in nodes:
+        node.stop()
+    words, plan = ["recover", "--data-dir", survivor.data], cluster.folder / "plan.json"
+    lost = ",".join(node.id for node in others)
+    plan.write_text(cluster.command(*words, "--lost", lost, "--describe"))
+    cluster.command(*words, "--plan", plan, "--confirm", identity, "--accept-loss")
+    (kept,) = (survivor.data / "recovered").iterdir()
+    survivor.data = kept.rename(survivor.folder / "from-before")
+    cluster.start(nodes)
+    assert survivor.get("/v1/stores")["cluster_id"] == identity
+    assert survivor.send("GET", "/v1/raw/kv/a").body == b"1"

@@ -91,6 +91,24 @@ private final class WatchedStore: Sendable {
         try store.expectHealth()
     }
 
+    @Test func theFileOfAnEarlierStartIsNeededUntilTheFirstFlush() throws {
+        let folder = TemporaryFolder()
+        let earlier = try {
+            let store = try WatchedStore(in: folder)
+            try store.write(group: 1)
+            return try store.newestFile()
+        }()
+        let store = try WatchedStore(in: folder)
+        let contents = try Data(contentsOf: earlier)
+        try files.removeItem(at: earlier)
+        #expect(try store.presence.findLoss() == nil)
+        #expect(try store.obstacle()?.contains("\(earlier.path) was deleted") == true)
+        try contents.dropLast(contents.count / 100 + 20).write(to: earlier)
+        #expect(try store.obstacle()?.contains("\(earlier.path) was truncated") == true)
+        try store.log.reclaim()
+        try store.expectHealth()
+    }
+
     @Test(arguments: ["20261229.log", "2026.log", "node.log"])
     func aForeignFileIsNotTheOpenLog(name: String) throws {
         let store = try WatchedStore()

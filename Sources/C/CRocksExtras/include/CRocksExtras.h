@@ -28,7 +28,7 @@ void crocks_flush(rocksdb_t *database, rocksdb_column_family_handle_t *const *fa
                   size_t family_count, bool may_stall, char **error);
 
 /// Sets the options of a column family that the C interface lacks: automatic compactions respect
-/// max_compaction_bytes, large values have their own blocks, tables contain a sample, and
+/// max_compaction_bytes, blocks follow their records, tables contain a sample, and
 /// crocks_compact can split tables at given keys. Call it after all other options are set. Returns
 /// false and changes nothing if the C++ object is not at the expected place.
 bool crocks_set_family_options(rocksdb_options_t *options);
@@ -41,9 +41,10 @@ void crocks_filter_groups(rocksdb_options_t *options);
 /// Call it after `crocks_set_family_options`, which checks the layout of the options.
 void crocks_speed_up_memtables(rocksdb_options_t *options);
 
-/// Returns the path of a table, blob file or manifest that the open database needs and that is
-/// gone, or null. The result is freed with rocksdb_free. Blocks.
-char *crocks_missing_file(rocksdb_t *database, char **error);
+/// Returns the path of a file that the next start needs and that is gone or too short, or null. It
+/// leaves out the write-ahead log. The result is freed with rocksdb_free. Blocks.
+/// - header_bytes: what each file has beyond its contents.
+char *crocks_harmed_file(rocksdb_t *database, size_t header_bytes, char **error);
 
 /// The beginning and the size of the header of an encrypted file: see FileCipher.h.
 #define CROCKS_MAGIC "MRTCRYP1"
@@ -77,9 +78,12 @@ void crocks_leave_tables_unchanged(rocksdb_ingestexternalfileoptions_t *options)
 /// Raises the nice value of the calling thread, once. Returns 0, or the value of errno.
 int crocks_lower_priority(int steps);
 
-/// Starts the threads of all automatic compactions in this process with a raised nice value. Call
-/// it before a database is opened. Returns 0, or the value of errno if they have the usual one.
-int crocks_start_compaction_threads(int count, int steps);
+/// Gives the calling thread the nice value with which the process began. Returns 0, or the value
+/// of errno.
+int crocks_restore_priority(void);
+
+/// Starts the threads of all automatic compactions in this process.
+void crocks_start_compaction_threads(int count);
 
 /// A key.
 typedef struct {

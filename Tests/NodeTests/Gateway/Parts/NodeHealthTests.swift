@@ -48,6 +48,15 @@ import Testing
         #expect(failing(.here) == ["serving"])
     }
 
+    @Test mutating func aNodeWhoseWritesAreStoppedIsNotReadyButServes() {
+        health.note(.caughtUp)
+        health.note(.writesStopped(true))
+        #expect(failing == ["store_writable"])
+        #expect(health.servingChecks(leader: .here).allSatisfy { $0.isPassing })
+        health.note(.writesStopped(false))
+        #expect(failing.isEmpty)
+    }
+
     @Test mutating func aClaimRefusesKeysOnlyIfItSaysSoAndUntilItEnds() {
         health.note(.caughtUp)
         health.note(.claimed(OutsideClaim(reason: "claimed", refusesKeys: false)))
