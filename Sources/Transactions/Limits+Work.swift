@@ -12,6 +12,12 @@ extension Limits {
     /// Maximum work of a decision on an event loop: about four milliseconds. A longer one is
     /// repeated on a reader thread.
     package static let looksInline = 1_024
+    /// Work of a read or a decision that a turn of the event loop is not charged for, because the
+    /// request itself costs as much. Each operation adds two looks.
+    package static let looksUncharged = 16
+    /// Bytes of the records that one scan may pass on an event loop, in tens of microseconds. It
+    /// may copy them although its result has only keys.
+    package static let bytesScannedInline = 128 << 10
     /// Work from which on a read counts as long. A full page, the prewrite of a part and a step of
     /// the cleanup need less.
     package static let looksOfShortRead = 4_096

@@ -13,7 +13,7 @@ extension EngineRead {
         var range = scan.range
         var walk = PageWalk(
             scan: scan, expiry: expiry, byteLimit: limits.bytesPerPage,
-            visitsLeft: tier == .cached ? Limits.entriesVisitedInline : .max)
+            tier: tier)
         while !range.isEmpty {
             // A common prefix is one visit, so the regular check between visits may never happen.
             guard isWanted() else { return .refused(.deadlineExceeded) }
@@ -55,17 +55,20 @@ private struct PageWalk {
     /// The number of entries that may still be read, over all seeks of the page, including expired
     /// ones.
     private(set) var visitsLeft: Int
-    /// Whether this limit ended the walk.
+    /// The bytes that the page may still copy.
+    private var bytesLeft: Int
+    /// Whether one of these limits ended the walk.
     private(set) var isSpent = false
     private var last: Key?
     private var folder: Key?
 
-    init(scan: RawScan, expiry: ExpiryRule, byteLimit: Int, visitsLeft: Int) {
+    init(scan: RawScan, expiry: ExpiryRule, byteLimit: Int, tier: ReadTier) {
         self.scan = scan
         search = scan.delimiter.map { PatternSearch($0) }
         self.byteLimit = byteLimit
         self.expiry = expiry
-        self.visitsLeft = visitsLeft
+        visitsLeft = tier == .cached ? Limits.entriesVisitedInline : .max
+        bytesLeft = tier == .cached ? Limits.bytesScannedInline : .max
     }
 
     mutating func visit(
@@ -97,6 +100,9 @@ private struct PageWalk {
             isFull = true
             return .stop
         }
+        bytesLeft -= bytes
+        isSpent = bytesLeft < 0
+        guard !isSpent else { return .stop }
         if let folder {
             self.folder = folder
             page.append(commonPrefix: folder)

@@ -173,6 +173,10 @@ package struct ChangeSearch {
             guard case .found(let record) = found else { continue }
             var change = try record.withUnsafeBytes { decode($0, at: position) }.get()
             if query.detail.hasPrevious, try !addPrevious(to: &change) { return .notCached }
+            // The whole record was copied, also if the change leaves out its value.
+            let copied = record.count + (change.previous?.value.count ?? 0)
+            let looks = reader.tier == .cached ? copied / Limits.bytesPerLook : 0
+            guard (0..<looks).allSatisfy({ _ in reader.isWanted() }) else { return .unwanted }
             byteCount += change.byteCount
             guard byteCount <= query.byteLimit || page.changes.isEmpty && query.needsProgress else {
                 page.next = position

@@ -152,6 +152,7 @@ package struct VersionReader {
         runs.begin(&stored)
         defer { runs.interrupt() }
         var seeks = 0
+        var passed = PassedBytes(tier, areCopied: reverse)
         while !stored.isEmpty {
             guard isWanted() else { return .unwanted }
             if tier == .cached, seeks == Self.seeksInline { return .notCached }
@@ -160,13 +161,15 @@ package struct VersionReader {
                 version: version, wall: wall, reverse: reverse,
                 steppedOverMax: Self.versionsSteppedOver)
             var visits = 0
-            var isUnwanted = false
+            var interruption: Ending?
             let outcome = try view.scan(.raw, stored, reverse: reverse, tier: tier) { key, record in
                 visits += 1
                 if visits.isMultiple(of: Limits.visitsPerLook), !isWanted() {
-                    isUnwanted = true
-                    return .stop
+                    interruption = .unwanted
+                } else {
+                    interruption = passed.add(record.count, isWanted)
                 }
+                guard interruption == nil else { return .stop }
                 budget.versionCount -= 1
                 if budget.versionCount < 0, let next = walk.undecidedKey(of: key) {
                     budget.next = next
@@ -174,7 +177,7 @@ package struct VersionReader {
                 }
                 return runs.step(key, record) ? walk.step(key, record, visit) : .stop
             }
-            if isUnwanted { return .unwanted }
+            if let interruption { return interruption }
             if let error = walk.error { throw .corrupt("a version: \(error)") }
             guard outcome != .notCached else { return .notCached }
             if outcome == .complete || runs.skip(&stored) {
@@ -192,28 +195,56 @@ package struct VersionReader {
             }
             stored.end = next
             runs.interrupt()
-            switch try get(walk.key) {
-            case .notCached: return .notCached
-            case .missing, .locked: break
-            case .found(let value):
-                if show(value, of: walk.key, visit) == .stop { return .stopped }
-            }
+            if let ending = try show(walk.key, &passed, visit) { return ending }
         }
         runs.complete(whole)
         return .complete
     }
 
+    /// Visits the value of one key, without a copy. Returns nil if the scan goes on.
     private func show(
-        _ found: VersionedValue, of key: Key,
+        _ key: Key, _ passed: inout PassedBytes,
         _ visit: (_ key: UnsafeRawBufferPointer, _ entry: Entry) -> ScanStep
-    ) -> ScanStep {
-        key.bytes.withUnsafeBytes { key in
-            found.value.withUnsafeBytes { value in
-                visit(
-                    key,
-                    Entry(value: value, version: found.version, expiresAt: found.expiresAt))
-            }
+    ) throws(StorageError) -> Ending? {
+        var walk = VersionWalk(version: version, wall: wall, reverse: false, steppedOverMax: 1)
+        var interruption: Ending?
+        let start = VersionedSpace.key(key, at: version)
+        let outcome = try view.scanGroup(from: start, tier: tier) { stored, record in
+            interruption = passed.add(record.count, isWanted)
+            if interruption == nil { _ = walk.step(stored, record, visit) }
+            return .stop
         }
+        if let error = walk.error { throw .corrupt("a version: \(error)") }
+        return outcome == .notCached ? .notCached : walk.isStopped ? .stopped : interruption
+    }
+}
+
+/// Counts the bytes of the records that a scan passes, before it touches them. History: (1) a
+/// reverse listing of 50 keys copied their values of 2 MiB, (2) only its short result was counted,
+/// (3) a hundred such requests blocked the event loop until an election.
+private struct PassedBytes {
+    private var bytesLeft: Int
+    private let areCopied: Bool
+    /// The copied bytes since the last look.
+    private var copied = 0
+
+    init(_ tier: ReadTier, areCopied: Bool) {
+        bytesLeft = tier == .cached ? Limits.bytesScannedInline : .max
+        self.areCopied = areCopied
+    }
+
+    /// Returns how the scan ends, if it must not touch the record.
+    @inline(__always)
+    mutating func add(_ byteCount: Int, _ isWanted: () -> Bool) -> VersionReader.Ending? {
+        bytesLeft -= byteCount
+        guard bytesLeft >= 0 else { return .notCached }
+        guard areCopied else { return nil }
+        copied += byteCount
+        while copied >= Limits.bytesPerLook {
+            copied -= Limits.bytesPerLook
+            guard isWanted() else { return .unwanted }
+        }
+        return nil
     }
 }
 

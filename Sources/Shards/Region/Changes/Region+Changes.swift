@@ -100,8 +100,8 @@ extension Region {
         let known = shard.scans.scan(for: query)
         let read = EngineRead.changes(
             ChangeRead(query, after: known, limits: settings.feed, checks: rules.checksOfChanges))
-        var looksLeft =
-            shard.readBytes < Limits.answerBytesPerTurn ? 2 * Limits.changesReadInline : 0
+        let looks = shard.readBytes < Limits.answerBytesPerTurn ? 2 * Limits.changesReadInline : 0
+        var looksLeft = looks
         do throws(StorageError) {
             let outcome = try read.run(
                 on: shard.engine, view, at: firstTime(at: now), tier: .cached
@@ -109,6 +109,9 @@ extension Region {
                 looksLeft -= 1
                 return looksLeft >= 0
             }
+            // Looks beyond one for each change stand for copied bytes.
+            let excess = looks - looksLeft - Limits.changesReadInline
+            shard.readBytes += max(0, excess) * Limits.bytesPerLook
             guard let outcome, looksLeft >= 0 else {
                 return readElsewhere(read, of: view, .answer(place, command), at: now, on: &shard)
             }

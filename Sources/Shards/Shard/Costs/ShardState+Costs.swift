@@ -44,13 +44,16 @@ extension ShardState {
         unbilledWork += keys * Limits.workPerWrittenKey + (byteCount + unit - 1) / unit
     }
 
-    /// Reads from memory, and counts the work. Returns nil if the data is not there.
+    /// Reads from memory, and counts the work, also if it returns nil because data is not there.
     @inline(__always)
     mutating func readCached(
         _ read: EngineRead, _ view: (any EngineView)?, at time: ReadTime
     ) throws(StorageError) -> Outcome? {
         var looks = 0
-        defer { unbilledWork += looks }
+        defer {
+            unbilledWork += looks
+            readBytes += max(0, looks - Limits.looksUncharged) * Limits.bytesPerLook
+        }
         return try read.run(on: engine, view, at: time, tier: .cached, limits: settings.rules) {
             looks += 1
             return true

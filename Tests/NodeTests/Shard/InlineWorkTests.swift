@@ -1,0 +1,55 @@
+// The event loop is bounded by the bytes that a read touches, however small its response is.
+import API
+import Base
+import Node
+import Testing
+import Transactions
+
+@Suite struct InlineWorkTests {
+    private static func host(valueBytes: Int, count: Int) -> NodeHost {
+        var host = NodeHost()
+        let value = String(repeating: "v", count: valueBytes)
+        for number in 0..<count {
+            for space in ["kv", "raw/kv"] { _ = host.run(.put, "/v1/\(space)/\(number)", value) }
+        }
+        return host
+    }
+
+    @Test(
+        arguments: ["scan?keys_only=true&reverse=true&", "scan?", "raw/scan?"], [10, 20 << 10])
+    func aShortScanOfLargeValuesLeavesTheLoop(target: String, valueBytes: Int) {
+        var host = Self.host(valueBytes: valueBytes, count: 10)
+        let exchange = host.send(.get, "/v1/\(target)limit=10")
+        for _ in 0..<3 { host.endTurn() }
+        let isOnLoop = host.reads.isEmpty
+        #expect(isOnLoop == (10 * valueBytes <= Limits.bytesScannedInline))
+        host.settle()
+        let text = host.responses[exchange]?.first?.text ?? ""
+        #expect(text.split(separator: #""key":"#).count == 1 + 10)
+    }
+
+    // Beyond 32 versions a reverse scan seeks the visible one.
+    @Test func aReverseScanFindsALargeValueAboveManySmallOnes() {
+        var host = Self.host(valueBytes: 1, count: 2)
+        for _ in 0..<40 { _ = host.run(.put, "/v1/kv/1", "old") }
+        _ = host.run(.put, "/v1/kv/1", String(repeating: "n", count: 1 << 20))
+        let exchange = host.send(.get, "/v1/scan?reverse=true&limit=10")
+        for _ in 0..<3 { host.endTurn() }
+        let isOnLoop = host.reads.isEmpty
+        #expect(!isOnLoop)
+        host.settle()
+        let text = host.responses[exchange]?.first?.text ?? ""
+        #expect(text.utf8.count > 1 << 20 && !text.contains("old") && text.contains(#""key":"0""#))
+    }
+
+    @Test func falseConditionsOnLargeValuesUseUpTheTurn() {
+        var host = Self.host(valueBytes: 1 << 20, count: 8)
+        let puts = (0..<8).map { #"{"op":"put","key":"\#($0)","value":"","if_version":"1"}"# }
+        let exchange = host.send(.post, "/v1/batch", #"{"ops":[\#(puts.joined(separator: ","))]}"#)
+        for _ in 0..<3 where host.reads.isEmpty { host.endTurn() }
+        let elsewhere = host.reads.count
+        #expect(elsewhere >= 6)
+        host.settle()
+        #expect(host.responses[exchange]?.first?.text.contains(#""failed":8"#) == true)
+    }
+}
