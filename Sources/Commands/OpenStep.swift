@@ -16,7 +16,7 @@ package enum OpenStep: Hashable, Sendable {
     /// Keeps these locks in at most this mode, and ends the waits for their upgrades.
     case weaken(OpenID, KeyRange, [Key], to: LockMode)
     /// Makes or renews a reservation, for one lease. If that stops writes, the leader reports
-    /// `open` once no other writer is left in the range.
+    /// `open` once no other writer is left in the range, and `noRoom` if it has too many.
     case reserve(RangeReservation)
     case unreserve(OpenID, KeyRange)
     /// Asks the leader of the key whom the transaction waits for.
@@ -137,6 +137,8 @@ package struct OpenReport: Hashable, Sendable {
     }
 
     package var status: Status
+    /// For a reservation that has to wait, the number of those that come first.
+    package var turnsAhead: UInt16 = 0
     /// One for each operation of a step. Its version is `newest` unless it has read the snapshot.
     package var outcomes: [Outcome] = []
     package var version: Timestamp?

@@ -6,14 +6,17 @@
 /// A writer behind the reservation may have a lock for which the owner waits, and no search finds
 /// that cycle. So while the owner waits, the cutoff moves as in `CommitLocks`.
 package import Base
+package import Commands
 package import Transactions
 
 package struct ReservedRanges: Sendable {
-    package enum Next: Sendable {
-        case send, pause, begin, giveUp
+    package enum Next: Hashable, Sendable {
+        case send, pause, begin
+        case giveUp(OpenReport.Status)
     }
 
-    /// The pause between two questions to the leaders doubles between these bounds.
+    /// The pause between two questions to the leaders doubles between these bounds. While the line
+    /// moves, it follows from the place in it, so that a free range soon has its next owner.
     private static let polls = Duration.milliseconds(2)...Duration.milliseconds(100)
 
     package let ranges: [KeyRange]
@@ -23,6 +26,9 @@ package struct ReservedRanges: Sendable {
     private var isClosed = false
     /// Whether a leader has not reported a clear range in this round.
     private var isBusy = false
+    private var lacksRoom = false
+    /// The most turns that a leader has seen ahead, in this round and in the last.
+    private var turnsAhead: (now: UInt16, before: UInt16) = (0, .max)
     private var poll = Self.polls.lowerBound
     private var pause = CommitLocks.firstPause
     /// When the cutoff moves; nil while the owner does not wait.
@@ -50,14 +56,25 @@ package struct ReservedRanges: Sendable {
         return ranges.map { RangeReservation($0, by: owner, cutoff: cutoff, stopsWrites: true) }
     }
 
-    package mutating func note(isClear: Bool) { isBusy = isBusy || !isClear }
+    /// Takes the answer of a leader; nil if there is none.
+    package mutating func note(_ report: OpenReport?) {
+        isBusy = isBusy || report?.status != .open
+        lacksRoom = lacksRoom || report?.status == .noRoom
+        turnsAhead.now = max(turnsAhead.now, report?.turnsAhead ?? 0)
+    }
 
     /// Called when all leaders have answered, until it returns `begin` or `giveUp`.
     package mutating func endRound(at now: Instant) -> Next {
+        let (ahead, before) = turnsAhead
+        turnsAhead = (0, ahead)
+        let lackedRoom = exchange(&lacksRoom, with: false)
         guard exchange(&isBusy, with: false) else {
             return exchange(&isClosed, with: true) ? .begin : .send
         }
-        guard now < waitEnd else { return .giveUp }
+        guard now < waitEnd else { return .giveUp(lackedRoom ? .noRoom : .lockTimeout) }
+        if ahead < before {
+            poll = min(Self.polls.lowerBound * max(1, ahead), Self.polls.upperBound)
+        }
         (deadline, poll) = (min(waitEnd, now + poll), min(poll * 2, Self.polls.upperBound))
         return .pause
     }

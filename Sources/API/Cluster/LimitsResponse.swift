@@ -49,6 +49,7 @@ extension Limits {
         "open_txn_bytes": openBytes,
         "open_txn_locks": openLocks,
         "open_txn_reserved_ranges": reservedRanges,
+        "region_reserved_ranges": reservedRangesPerRegion,
         "open_txn_bytes_per_node": openBytesPerNode,
         "lock_wait_seconds": keyWaitSecondsMax,
         "idempotency_key_bytes": idempotencyKeyBytes,

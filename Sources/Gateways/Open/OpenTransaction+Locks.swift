@@ -97,12 +97,12 @@ extension OpenTransaction {
     /// Takes the answer of a leader while the transaction waits for its ranges.
     private mutating func continueReserving(after outcome: Outcome?, _ turn: inout Turn) {
         guard case .reserving(let call) = phase else { return }
-        reserved?.note(isClear: outcome?.report?.status == .open)
+        reserved?.note(outcome?.report)
         guard errandCounts[.reserve] == 0 else { return }
         switch reserved?.endRound(at: turn.now.instant) {
         case .send: reserve(&turn)
         case .begin: beginStep(call, &turn)
-        case .giveUp: fail(OpenReport(.lockTimeout), &turn)
+        case .giveUp(let status): fail(OpenReport(status), &turn)
         case .pause, nil: break
         }
     }

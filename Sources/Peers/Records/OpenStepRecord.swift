@@ -150,6 +150,7 @@ enum OpenStepRecord {
             TransactionOutcomeRecord.append(.init(conflicts: report.conflicts), 5, to: &bytes)
             for use in report.uses { bytes.appendField(6, use: use) }
             bytes.appendField(15, optionalBytes: report.client.map { Bytes($0.utf8) })
+            bytes.appendField(16, varint: UInt64(report.turnsAhead))
         }
     }
 
@@ -171,6 +172,7 @@ enum OpenStepRecord {
                     .conflicts
             case 6: report.uses.append(try reader.use(field))
             case 15: report.client = try reader.text(field)
+            case 16: report.turnsAhead = UInt16(clamping: try reader.varint(field))
             default: try reader.skip(field)
             }
         }

@@ -17,6 +17,8 @@ extension Limits {
     package static let blockersSearched = 256
     /// Number of ranges that it reserves. Each is renewed in a message of its own.
     package static let reservedRanges = 16
+    /// The reserved ranges of a region. Every new lock is compared with all of them.
+    package static let reservedRangesPerRegion = 256
     /// Number of keys that it writes, and of keys and ranges that it reads. The commit locks them
     /// all, within `lockedKeys`.
     package static let openKeys = 100_000

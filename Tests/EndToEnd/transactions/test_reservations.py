@@ -45,3 +45,19 @@ def test_its_owner_and_a_writer_behind_it_do_not_wait_for_each_other_forever(clu
     ok(write.result())
     ok(other.commit())
     assert ok(own.result()).text == "1"
+
+
+def test_a_region_without_room_says_so(start):
+    node = start()
+    limit = node.get("/v1/limits")["region_reserved_ranges"]
+
+    def reserve(number, seconds):
+        body = {"reserve": [{"prefix": f"{number}/"}], "ttl_seconds": 600}
+        return node.send("POST", f"/v1/txns?wait_seconds={seconds}", body)
+
+    first, *_ = [ok(reserve(number, 60)).json()["txn_id"] for number in range(limit)]
+    assert problem(reserve(limit, 0), 429, "overloaded")["limit"] == limit
+    wrong = problem(node.send("POST", f"/v1/txns/{first}/abort"), 400, "invalid_argument")
+    assert "/rollback" in wrong["detail"]
+    ok(node.send("POST", f"/v1/txns/{first}/rollback"))
+    ok(reserve(limit, 60))

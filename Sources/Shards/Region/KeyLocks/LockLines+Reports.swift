@@ -80,7 +80,7 @@ extension KeyLocks {
 
     /// Whether all writers that go before a reservation have left its range.
     package func isClear(for own: RangeReservation) -> Bool {
-        reservations.isFirst(own)
+        reservations.turnsAhead(of: own) == 0
             && !lines.heldKeys.contains {
                 $0.key != own.owner && $0.value.contains(where: own.range.contains)
             }

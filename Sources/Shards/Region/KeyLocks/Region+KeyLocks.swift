@@ -132,17 +132,24 @@ extension Region {
         case .reserve(let reservation):
             guard rules.reservesRanges else { break }
             admission.keyLocks.reserve(reservation, at: now.instant, on: &shard.work)
-            if reservation.stopsWrites,
-                reservation.cutoff == RangeReservation.closed
-                    || admission.keyLocks.isClear(for: reservation)
-            {
-                return .open(OpenReport(.open))
-            }
+            if reservation.stopsWrites { return .open(report(on: reservation)) }
         case .unreserve(let id, let range):
             admission.keyLocks.unreserve(range, of: id, on: &shard.work)
         case .call: break
         }
         return .open(OpenReport(.absent))
+    }
+
+    private func report(on own: RangeReservation) -> OpenReport {
+        if own.cutoff == RangeReservation.closed || admission.keyLocks.isClear(for: own) {
+            return OpenReport(.open)
+        }
+        guard let ahead = admission.keyLocks.reservations.turnsAhead(of: own) else {
+            return OpenReport(.noRoom)
+        }
+        var report = OpenReport(.absent)
+        report.turnsAhead = UInt16(clamping: ahead)
+        return report
     }
 
     /// Adds the open transactions to the outcome of `/v1/locks`.

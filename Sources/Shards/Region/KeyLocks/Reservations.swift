@@ -3,9 +3,6 @@ internal import Base
 internal import Transactions
 
 struct Reservations: Sendable {
-    /// Every new lock is compared with all of them. Further ones get room at a later renewal.
-    private static let countMax = 256
-
     private struct Entry: Sendable {
         let content: RangeReservation
         let expiresAt: Instant
@@ -25,13 +22,14 @@ struct Reservations: Sendable {
         entries.contains { $0.effective.holdsBack(id, at: key, isTaker: isTaker) }
     }
 
-    /// Whether the reservation has found room, and no other client has its turn in the range first.
-    func isFirst(_ own: RangeReservation) -> Bool {
-        let rivals = all.filter {
+    /// The number of other clients that have their turns in the range first; nil if the reservation
+    /// has found no room. It may find some at a later renewal.
+    func turnsAhead(of own: RangeReservation) -> Int? {
+        guard entries.contains(where: { $0.content == own }) else { return nil }
+        return entries.lazy.map(\.content).count {
             $0.stopsWrites && $0.owner != own.owner && $0.range.overlaps(own.range)
+                && ($0.owner < own.owner || $0.cutoff == RangeReservation.closed)
         }
-        return all.contains(own)
-            && rivals.allSatisfy { own.owner < $0.owner && $0.cutoff != RangeReservation.closed }
     }
 
     /// Replaces those of the same owner and kind in the range. Returns false if it only renews one.
@@ -51,7 +49,7 @@ struct Reservations: Sendable {
             entry.effective.cutoff = max(new.cutoff, admitted ?? new.cutoff)
         }
         entries.removeAll(where: isReplaced)
-        if entries.count < Self.countMax { entries.append(entry) }
+        if entries.count < Limits.reservedRangesPerRegion { entries.append(entry) }
         return !isKnown
     }
 
