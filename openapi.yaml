@@ -630,6 +630,8 @@ paths:
         `application/merge-patch+json` and `application/json-patch+json` name the kind instead.
         A JSON Patch may also have the steps `increment`, `min`, `max` and `append`, each with `path`
         and `value`. The value keeps its expiry; `ttl_seconds` applies only to a new key.
+        A step without its array is refused unless the type names a merge patch. So is a merge patch
+        that is a list of steps, or a patch inside a string.
 
         A failed patch writes nothing. Its code is `key_not_found`, `not_json`, `patch_failed`,
         `number_overflow` or `patch_too_large`. With `txn`, `return_entry` is refused. A patch is
@@ -857,8 +859,8 @@ paths:
         ascend across all regions. `progress` comes first and after every 5 idle seconds. To resume
         on any node, send the last `version` of these two as `since`. A `problem` event ends the
         stream. With `Accept: text/event-stream`, a refusal with `retry: same_request` is such an
-        event too, because a browser does not reconnect after an error status. Generated clients
-        use listChanges instead.
+        event too, because a browser does not reconnect after an error status; that response is then
+        broken off. Generated clients use listChanges instead.
       parameters:
         - { $ref: '#/components/parameters/Key' }
         - { $ref: '#/components/parameters/KeyBase64' }
@@ -3463,6 +3465,7 @@ components:
         expires_at: { type: string, format: date-time, description: Absent if the value never expires. }
         entry: { $ref: '#/components/schemas/KvEntry' }
         previous: { $ref: '#/components/schemas/KvEntry' }
+        hint: { type: string, description: 'Advice if the patch has replaced the whole value, looks like a step, or has an option without effect.' }
       example: { version: '464200000000000007' }
     InsertResult:
       type: object
@@ -3900,7 +3903,7 @@ components:
         entries, common_prefixes, next_cursor. `count`: count. `delete_range`: count, dry_run.
         `increment`: value, expires_at. `touch`: expires_at, or found if the key has no value. In a
         batch each result has its version; with `txn`, only the reads of the snapshot have one.
-        `merge` and `patch`: entry, previous, expires_at. `insert`: key.
+        `merge` and `patch`: entry, previous, expires_at, hint. `insert`: key.
       required: [ok]
       properties:
         ok: { type: boolean, description: False with an `error`. }
@@ -3918,6 +3921,7 @@ components:
         error: { $ref: '#/components/schemas/Problem' }
         key: { type: string }
         key_base64: { type: string }
+        hint: { type: string }
       example: { ok: true, version: '464200000000000007' }
     KvBatch:
       type: object
@@ -4138,7 +4142,7 @@ components:
         txn_id: { type: string }
         state: { type: string, description: '`committed` or `not_committed`; for a transaction of beginTxn also `open`.' }
         version: { type: string, description: 'With `committed`, unless the transaction was empty.' }
-        hint: { type: string, description: 'With `not_committed`, if the id does not tell the age of its request.' }
+        hint: { type: string, description: 'With `not_committed`, if the id does not tell the age of its request. For a patch, as in PatchResult.' }
         expires_at: { type: string, format: date-time, description: 'With `open`, when it ends without a further step.' }
         results: { type: array, description: For the `ops` of beginTxn., items: { $ref: '#/components/schemas/KvOpResult' } }
         failed: { type: integer, format: int32, description: The number of results with an error. }
@@ -4519,6 +4523,7 @@ components:
         open_txn_bytes: { type: integer, format: int64, description: The keys and values that it writes. }
         open_txn_locks: { type: integer, format: int64, description: The keys that it locks. }
         open_txn_reserved_ranges: { type: integer, format: int64, description: The ranges that it reserves. }
+        region_reserved_ranges: { type: integer, format: int64, description: The reserved ranges of all transactions in one region. }
         open_txn_bytes_per_node: { type: integer, format: int64, description: The memory of all open transactions of a node. A token gets half. }
         lock_wait_seconds: { type: integer, format: int64, description: The largest `wait_seconds` of a step. }
         idempotency_key_bytes: { type: integer, format: int64 }
@@ -4611,6 +4616,7 @@ components:
         open_txn_bytes: 67108864
         open_txn_locks: 10000
         open_txn_reserved_ranges: 16
+        region_reserved_ranges: 256
         open_txn_bytes_per_node: 268435456
         lock_wait_seconds: 300
         idempotency_key_bytes: 255
@@ -4696,7 +4702,7 @@ components:
         health:
           type: string
           description: |
-            `ok`; `degraded` if a region lacks a copy, or a store has `cut_off_from` or `restart_problem`;
+            `ok`; `degraded` if a region lacks a copy, or a store has `cut_off_from`, `restart_problem` or `writes_stopped`;
             `unavailable` if a region has no majority; `unknown` if one has no
             leader that has answered. A copy counts only if it answers its leader and has caught up. Before the
             activation, this field and the next two need `Accept` or `Accept-Encoding` in the request, because they would
@@ -4769,6 +4775,7 @@ components:
           description: The fastest ping of the last ten seconds on each of its links, or on the 16 slowest; absent until one is measured.
           items: { $ref: '#/components/schemas/RoundTrip' }
         restart_problem: { type: string, description: 'Why it would not return from a restart, with the next step; otherwise absent.' }
+        writes_stopped: { type: boolean, description: 'True if its writes have waited five seconds for flushes and compactions; otherwise absent.' }
         system_voter: { type: boolean, description: 'True if it votes in region 1, otherwise absent.' }
         state:
           type: string

@@ -37,6 +37,7 @@ func respond(
         json.member("state", state)
         if let version = report.version { json.member("version", quoted: version.rawValue) }
         if let expiresAt = report.expiresAt { json.member("expires_at", expiresAt.rfc3339) }
+        if call.kind == .step, let hint = call.work.then.first?.hint { json.member("hint", hint) }
         if call.kind == .begin, !report.outcomes.isEmpty { json.write(report.outcomes, of: steps) }
         json.endObject()
     }
@@ -117,7 +118,7 @@ extension Problem {
                     : "A failure has interrupted a lock, and another transaction may have had it.")
                 + " Nothing was written. Begin again."
         case (.lockTimeout, _): self = .lockTimeout(of: report.uses.first?.key)
-        case (.noRoom, _): self = .noRoomForOpen
+        case (.noRoom, _): self = call.reserved.isEmpty ? .noRoomForOpen : .noRoomToReserve
         case (.tooManyLocks, _):
             self.init(
                 .requestTooLarge,
@@ -157,6 +158,12 @@ extension Problem {
         problem.key = key?.bytes
         return problem
     }
+
+    fileprivate static let noRoomToReserve = Problem(
+        .overloaded,
+        "A region has \(Limits.reservedRangesPerRegion) reserved ranges at most, and none has "
+            + "ended in time. The transaction has not begun. Repeat the request, or leave out "
+            + "reserve.", limit: Limits.reservedRangesPerRegion)
 
     package static let noRoomForOpen = Problem(
         .overloaded,

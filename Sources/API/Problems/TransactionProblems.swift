@@ -84,8 +84,8 @@ func response(
         let problem = Problem(
             .answerTooLarge,
             "With an Idempotency-Key the response is recorded, and has \(Limits.outcomeBytes) "
-                + "bytes at most. Nothing was written. Read less in this request, or leave "
-                + "out the key.",
+                + "bytes at most. Nothing was written. Read less, or send fewer operations in one "
+                + "request, or leave out the key.",
             limit: Limits.outcomeBytes)
         return Response(problem, requestID: requestID)
     default: return respond(outcome)

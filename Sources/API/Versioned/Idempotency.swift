@@ -204,7 +204,10 @@ extension TransactionIdentity {
         } catch {
             throw .mistake(
                 .invalidArgument, at: "txn_id",
-                "Must be a txn_id from POST /v1/txns, or from a response with outcome_unknown.")
+                id.contains(UInt8(ascii: "/"))
+                    ? "Only /commit, /rollback or /keepalive may follow a txn_id."
+                    : "Must be a txn_id from POST /v1/txns, or from a response with "
+                        + "outcome_unknown.")
         }
     }
 }

@@ -34,11 +34,14 @@ extension Request {
                 .invalidArgument, at: "body",
                 "Must be an object with the members to change, or an array of steps.")
         }
-        do {
-            return try Patch(kind, text)
-        } catch {
-            throw Problem(error, in: "")
+        let patch = try Patch(kind, text, in: "")
+        guard named != nil || patch.shape != .singleStep else {
+            throw .mistake(
+                .invalidArgument, at: "body",
+                "Is one step of a JSON Patch. Put [ ] around it. To set members with these names, "
+                    + "send it as application/merge-patch+json.")
         }
+        return patch
     }
 }
 
@@ -58,12 +61,7 @@ extension Fields {
 
     /// Reads the value of a `merge` or a `patch`.
     func patch(_ kind: Patch.Kind) throws(Problem) -> Patch {
-        let text = try value()
-        do {
-            return try Patch(kind, text)
-        } catch {
-            throw Problem(error, in: place.pointer(to: givenValue.text))
-        }
+        try Patch(kind, value(), in: place.pointer(to: givenValue.text))
     }
 
     /// Reads an element of `compare` that has `path`, `op` or `value_json`.
@@ -88,6 +86,51 @@ extension Fields {
 
     private var givenValue: FieldName {
         names.intersection(Self.valueNames).names.first ?? .valueJSON
+    }
+}
+
+extension Patch {
+    /// - Parameter pointer: the place of the patch in the body.
+    fileprivate init(
+        _ kind: Kind, _ text: Bytes, in pointer: @autoclosure () -> String
+    ) throws(Problem) {
+        do {
+            try self.init(kind, text)
+        } catch {
+            throw Problem(error, in: pointer())
+        }
+        let mistake: String
+        switch shape {
+        case .ordinary, .singleStep, .replacement: return
+        case .steps:
+            mistake =
+                "Is a list of steps, which a merge would store in place of the value. Send it as "
+                + "the operation patch, or as application/json-patch+json."
+        case .quoted:
+            mistake =
+                "Is a patch inside a string, which a merge would store in place of the value. "
+                + "Send the JSON itself, without quotes around it."
+        }
+        throw .mistake(.invalidArgument, at: pointer().isEmpty ? "body" : pointer(), mistake)
+    }
+}
+
+extension Transaction.Operation {
+    /// What a patch does against the likely wish of its client; nil for any other operation.
+    var hint: String? {
+        guard case .patch(let write) = self else { return nil }
+        switch write.patch.shape {
+        case .replacement, .steps, .quoted:
+            return "A merge patch that is no object replaces the whole value. Send an object to "
+                + "change members."
+        case .singleStep:
+            return "The merge patch has the form of a step, and sets members with its names. Send "
+                + "steps in [ ], as a JSON Patch."
+        case .ordinary:
+            guard write.timeToLive != nil, !write.creates else { return nil }
+            return "ttl_seconds has no effect without create. A patch keeps the expiry of its "
+                + "value, and touch changes it."
+        }
     }
 }
 

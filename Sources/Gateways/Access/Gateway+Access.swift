@@ -47,7 +47,7 @@ extension Gateway {
             }
             // A refusal is not charged, so that a client that retries gets through in the end.
             context.caller = nil
-            answer(context, routed.refusal(error), at: now, into: &effects)
+            refuse(context, with: routed.refusal(error), at: now, into: &effects)
             return nil
         }
     }

@@ -50,7 +50,7 @@ extension Gateway {
         let context = ExchangeContext(
             exchange: exchange, method: request.method, route: routed.route,
             requestID: routed.requestID, startedAt: now.instant)
-        answer(context, routed.refusal(problem), at: now, into: &effects)
+        refuse(context, with: routed.refusal(problem), at: now, into: &effects)
     }
 
     mutating func refuse(

@@ -57,6 +57,22 @@ extension Gateway {
         effects.append(.stream(exchange, step, record))
     }
 
+    /// Sends a refusal. One that has status 200 for the sake of a browser's `EventSource` is broken
+    /// off after its event, so that no other client takes it for a success.
+    mutating func refuse(
+        _ context: ExchangeContext, with refusal: Response, at now: Now, into effects: inout Effects
+    ) {
+        guard refusal.status == 200, context.method == .get else {
+            return answer(context, refusal, at: now, into: &effects)
+        }
+        var head = refusal
+        head.body = []
+        streams.open(context)
+        streams.begin(context.exchange, with: head, at: now.instant, into: &effects)
+        streams.send(refusal.body, on: context.exchange, into: &effects)
+        endStream(context.exchange, with: .abort, problem: refusal.problem, into: &effects)
+    }
+
     /// Ends a stream whose client has left. A page in progress is cancelled like any request.
     mutating func cancelStream(_ exchange: ExchangeID, into effects: inout Effects) {
         guard let stream = streams[exchange] else { return }

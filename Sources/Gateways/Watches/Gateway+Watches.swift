@@ -19,7 +19,7 @@ extension Gateway {
         }
         if let problem {
             let refusal = request.refusal(problem, requestID: context.requestID)
-            return answer(context, refusal, at: now, into: &effects)
+            return refuse(context, with: refusal, at: now, into: &effects)
         }
         watches.open(Watch(request, context, timeout: timeout))
         watches.setDue(context.exchange, at: now.instant + timeout + (request.format.wait ?? .zero))
@@ -184,7 +184,7 @@ extension Gateway {
         if streams[exchange]?.begunAt == nil {
             _ = streams.close(exchange)
             let refusal = watch.request.refusal(problem, requestID: watch.context.requestID)
-            answer(watch.context, refusal, at: now, into: &effects)
+            refuse(watch.context, with: refusal, at: now, into: &effects)
         } else {
             let last = watch.request.format.problem(
                 problem, at: watch.isResumable ? watch.version : nil,

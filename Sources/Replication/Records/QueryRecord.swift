@@ -18,7 +18,9 @@ package enum QueryRecord {
 
     private static func append(_ text: QueryText, to bytes: inout Bytes) {
         for column in text.columns {
-            Term(column.type, column.name, column.path.map { [$0] } ?? []).append(4, to: &bytes)
+            var term = Term(column.type, column.name, column.path.map { [$0] } ?? [])
+            term.mayTrim = column.mayTrim
+            term.append(4, to: &bytes)
         }
         if let selection = text.selection { Term("", nil, selection).append(5, to: &bytes) }
         for each in text.conditions {
@@ -51,7 +53,9 @@ package enum QueryRecord {
             case 4:
                 let term = try Term(reader.message(field))
                 text.columns.append(
-                    .init(name: term.column ?? [], type: term.word, path: term.texts.first))
+                    .init(
+                        name: term.column ?? [], type: term.word, path: term.texts.first,
+                        mayTrim: term.mayTrim))
             case 5: text.selection = try Term(reader.message(field)).texts
             case 6: text.conditions.append(try Term(reader.message(field)).condition)
             case 7: text.groupColumns.append(try reader.copied(field))
@@ -86,6 +90,8 @@ package enum QueryRecord {
         var word = ""
         var column: Bytes?
         var texts: [Bytes] = []
+        /// A store below level 10 skips it, and reads only the exact name, as it always has.
+        var mayTrim = false
 
         init(_ word: String, _ column: Bytes?, _ texts: [Bytes] = []) {
             (self.word, self.column, self.texts) = (word, column, texts)
@@ -98,6 +104,7 @@ package enum QueryRecord {
                 case 1: word = try reader.text(field)
                 case 2: column = try reader.copied(field)
                 case 3: texts.append(try reader.copied(field))
+                case 4: mayTrim = try reader.bool(field)
                 default: try reader.skip(field)
                 }
             }
@@ -112,6 +119,7 @@ package enum QueryRecord {
                 bytes.appendField(1, bytes: Bytes(word.utf8))
                 bytes.appendField(2, optionalBytes: column)
                 for text in texts { bytes.appendField(3, optionalBytes: text) }
+                bytes.appendField(4, bool: mayTrim)
             }
         }
     }

@@ -17,6 +17,8 @@ struct RowReader {
     private let members: MemberTable
     private var paths: PathReader?
     private let usedMembers: [Int]
+    /// Reads the columns with spaces around their names once more, without them.
+    private var trimmedPaths: PathReader?
     private let needsMembers: Bool
     private let usesWholeValue: Bool
     private let isInvalidNull: Bool
@@ -34,6 +36,10 @@ struct RowReader {
         members = MemberTable(plain.map { (query.columns[$0].name, $0) })
         paths = PathReader(
             used.compactMap { place in query.columns[place].path.map { ($0, place) } })
+        trimmedPaths = PathReader(
+            used.filter { query.text.columns[$0].mayTrim }.map {
+                (query.columns[$0].name.trimmed, $0)
+            })
         usedMembers = used
         usesWholeValue = query.usesWholeValue
         needsMembers = !used.isEmpty || usesWholeValue
@@ -60,6 +66,7 @@ struct RowReader {
         }
         guard isObject != true else {
             if paths != nil { followPaths() }
+            if trimmedPaths != nil { followTrimmedPaths() }
             if usesWholeValue { noteWholeValue() }
             return
         }
@@ -79,6 +86,16 @@ struct RowReader {
         paths?.read(value)
         for (column, node) in paths?.targets ?? [] {
             guard let token = paths?.token(of: node) else { continue }
+            slots[column].token = token
+            slots[column].row = row
+        }
+    }
+
+    @inline(never)
+    private mutating func followTrimmedPaths() {
+        trimmedPaths?.read(value)
+        for (column, node) in trimmedPaths?.targets ?? [] where slots[column].row != row {
+            guard let token = trimmedPaths?.token(of: node) else { continue }
             slots[column].token = token
             slots[column].row = row
         }

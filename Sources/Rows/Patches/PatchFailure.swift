@@ -69,7 +69,8 @@ package struct PatchFailure: Error, Hashable, Sendable {
                 + "\(Limits.openPatchWorkBytes) in an open transaction. Each step scans its whole "
                 + "value, so send fewer steps, or smaller patches."
         case .commitTooLarge:
-            "The patched values are too large for one commit. Patch fewer keys at a time."
+            "The patched values are too large for one commit. Each patch counts with its whole "
+                + "value, so send fewer patches, and join the steps for one key."
         case .unwanted: "The patch was interrupted. Send it again."
         }
     }

@@ -10,11 +10,14 @@ package struct QueryText: Hashable, Sendable {
         package var type: String
         /// nil reads the top-level member with the column's name.
         package var path: Bytes?
+        /// Whether a row without the member may have it without the spaces around its name.
+        package var mayTrim: Bool
 
-        package init(name: Bytes, type: String, path: Bytes? = nil) {
+        package init(name: Bytes, type: String, path: Bytes? = nil, mayTrim: Bool = false) {
             self.name = name
             self.type = type
             self.path = path
+            self.mayTrim = mayTrim
         }
     }
 
@@ -115,7 +118,7 @@ extension QueryText {
     }
 
     /// Reads `id:int64,amount:decimal(12,2)`. A name with a dot is a path, unless it has too
-    /// many parts for one.
+    /// many parts for one. A space beside a comma may belong to the list or to the name.
     package mutating func add(columns list: Bytes) throws(QueryMistake) {
         for item in Self.names(in: list) {
             guard let colon = item.lastIndex(of: UInt8(ascii: ":")) else {
@@ -126,7 +129,9 @@ extension QueryText {
             let type = String(decoding: item[(colon + 1)...], as: UTF8.self)
             let name = Bytes(item[..<colon])
             let isPath = name.contains(Self.dot) && Query.isValid(path: name)
-            columns.append(Column(name: name, type: type, path: isPath ? name : nil))
+            let mayTrim = name.trimmed != name
+            columns.append(
+                Column(name: name, type: type, path: isPath ? name : nil, mayTrim: mayTrim))
         }
     }
 
@@ -162,17 +167,22 @@ extension QueryText {
     /// Both a column and a constant may have dots, and `bytes.in` may be a column. The other
     /// choices only make the mistake name the right word.
     private func endOfColumn(in text: Bytes) -> Int? {
-        func precedesOperation(_ end: Int) -> Bool {
+        func operation(after end: Int) -> Rows.Condition.Operation? {
             let word = text[(end + 1)...].prefix { $0 != Self.dot }
-            return Rows.Condition.Operation(rawValue: String(decoding: word, as: UTF8.self)) != nil
+            return .init(rawValue: String(decoding: word, as: UTF8.self))
         }
+        func precedesOperation(_ end: Int) -> Bool { operation(after: end) != nil }
         let dots = text.indices.filter { text[$0] == Self.dot }.prefix(Limits.partsPerPath)
         // A query beyond the limit is refused, and must not cost a search for each condition.
         guard conditions.count + alternatives.count < Limits.conditionsPerQuery else {
             return dots.first
         }
         let declared = dots.filter { end in columns.contains { $0.name[...] == text[..<end] } }
-        if let end = declared.first(where: precedesOperation) { return end }
+        let ends = declared.filter(precedesOperation)
+        // Released programs have columns such as `box.contains`, from before that was an operation.
+        if let end = ends.first(where: { operation(after: $0) != .contains }) ?? ends.first {
+            return end
+        }
         return dots.first(where: precedesOperation) ?? declared.last ?? dots.first
     }
 
@@ -209,6 +219,13 @@ extension QueryText {
 extension Bytes {
     /// The bytes of a name or a value that a message shows.
     static let shownCountMax = 64
+
+    /// Without the spaces at both ends.
+    var trimmed: Bytes {
+        let space = UInt8(ascii: " ")
+        guard let last = lastIndex(where: { $0 != space }) else { return [] }
+        return Bytes(self[...last].drop { $0 == space })
+    }
 
     /// The beginning of a user's text in quotes, for a message.
     var shown: String { "\"\(String(decoding: prefix(Self.shownCountMax), as: UTF8.self))\"" }

@@ -186,3 +186,29 @@ def test_waiting_patches_of_one_key_share_entries(cluster, key):
     assert [each["entry"]["value"] for each in results] == [f'{{"n":{n + 1}}}' for n in range(600)]
     assert len({each["version"] for each in results}) == 600
     assert entries() - before < 60
+
+
+def test_a_patch_of_the_wrong_shape_is_refused(cluster):
+    send = cluster[0].send
+    store(cluster, k='{"n":1}')
+    merge = {"Content-Type": "application/merge-patch+json"}
+    assert "[ ]" in problem(send("PATCH", "/v1/kv/k", LIKE[0]), 400, "invalid_argument")["detail"]
+    problem(send("PATCH", "/v1/kv/k", LIKE, merge), 400, "invalid_argument")
+    for value in (LIKE, '{"n":2}'):
+        body = {"then": [{"op": "merge", "key": "k", "value_json": value}]}
+        problem(send("POST", "/v1/txn", body), 400, "invalid_argument")
+    assert stored(cluster) == {"k": '{"n":1}'}
+
+
+def test_a_patch_that_may_surprise_gets_a_hint(cluster):
+    send = cluster[0].send
+    merge = {"Content-Type": "application/merge-patch+json"}
+    assert "hint" not in ok(send("PATCH", "/v1/kv/k?create=true&ttl_seconds=600", {})).json()
+    assert "touch" in ok(send("PATCH", "/v1/kv/k?ttl_seconds=9", {})).json()["hint"]
+    assert "step" in ok(send("PATCH", "/v1/kv/k", LIKE[0], merge)).json()["hint"]
+    txn = Txn(cluster)
+    assert "touch" in ok(send("PATCH", f"/v1/kv/k?ttl_seconds=9&txn={txn.id}", {})).json()["hint"]
+    ok(txn.rollback())
+    body = {"ops": [{"op": "merge", "key": "k", "value": "null"}]}
+    assert "whole value" in ok(send("POST", "/v1/batch", body)).json()["results"][0]["hint"]
+    assert stored(cluster) == {"k": "null"}

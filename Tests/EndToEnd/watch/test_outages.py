@@ -1,5 +1,6 @@
 """A failure that passes does not end the watch of a browser."""
 
+import http.client
 import json
 
 import pytest
@@ -10,10 +11,17 @@ from harness.pages import blocks
 EVENTS = {"Accept": "text/event-stream"}
 
 
-def problem_event(response):
-    assert response.status == 200, response
-    retry, name, data, *end = response.text.split("\n")
-    assert (retry, name, end) == ("retry: 1000", "event: problem", ["", ""])
+def problem_event(node, headers):
+    """Returns the event of a refused watch, or None if the watch begins."""
+    with node.connect() as client, client.open("GET", "/v1/watch", None, headers) as response:
+        assert response.status == 200
+        if response.readline() != b"retry: 1000\n":
+            return None
+        # It must not look like a success to a script.
+        with pytest.raises(http.client.IncompleteRead) as broken:
+            response.read()
+    name, data, *end = broken.value.partial.decode().split("\n")
+    assert (name, end) == ("event: problem", ["", ""])
     return json.loads(data.removeprefix("data: "))
 
 
@@ -24,7 +32,7 @@ def test_only_an_event_source_gets_a_passing_failure_as_an_event(new_cluster):
     other.kill()
     until(lambda: node.send("GET", "/v1/kv/a?timeout_ms=200").status != 200, "the lease ends")
     headers = {"Last-Event-ID": version, "Request-Timeout": "0.2"}
-    event = problem_event(node.send("GET", "/v1/watch", None, headers | EVENTS))
+    event = problem_event(node, headers | EVENTS)
     assert (event["version"], event["problem"]["retry"]) == (version, "same_request")
     assert node.send("GET", "/v1/watch", None, headers).status in (503, 504)
 
@@ -34,13 +42,8 @@ def test_the_limit_of_a_token_is_a_passing_failure(new_cluster):
     terms = {"rights": [{"space": "kv", "prefix": "", "read": True}], "streams": 1}
     node.secret = node.succeed("PUT", "/v1/tokens/page", terms)["secret"]
     with node.connect() as client, client.open("GET", "/v1/watch"):
-
-        def refusal():
-            with node.connect() as second, second.open("GET", "/v1/watch", None, EVENTS) as answer:
-                assert answer.status == 200
-                return answer.readline().startswith(b"retry") and answer.read()
-
-        assert b'"code":"rate_limited"' in until(refusal, "all cores know of the first watch")
+        event = until(lambda: problem_event(node, EVENTS), "all cores know of the first watch")
+        assert event["problem"]["code"] == "rate_limited"
 
 
 @pytest.mark.long

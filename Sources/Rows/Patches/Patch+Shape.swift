@@ -1,0 +1,58 @@
+/// Recognises merge patches whose client has evidently meant something else.
+///
+/// RFC 7396 accepts every JSON value, and lets all but an object replace the whole document. Only
+/// the node that receives a request asks this, so stores of all versions still accept the same.
+internal import Base
+
+extension Patch {
+    package enum Shape: Hashable, Sendable {
+        /// Members to set, or the steps of a JSON Patch.
+        case ordinary
+        /// An object that is one valid step, and has no other member.
+        case singleStep
+        /// A list of valid steps, as a merge patch.
+        case steps
+        /// A string that contains an object or a list of steps, because it was encoded twice.
+        case quoted
+        /// Any other value that replaces the document.
+        case replacement
+    }
+
+    private static let stepNames = ["op", "path", "value", "from"].map { Bytes($0.utf8) }
+
+    package var shape: Shape {
+        guard kind == .merge else { return .ordinary }
+        switch JSONKind(text[0]) {
+        case .object: return isSingleStep ? .singleStep : .ordinary
+        case .array: return Self.areSteps(text) ? .steps : .replacement
+        case .string:
+            let content = text.withUnsafeBytes { JSONStrings.unescaped($0.part(1..<$0.count - 1)) }
+            guard let inner = content.flatMap(CompactJSON.text(of:)) else { return .replacement }
+            return JSONKind(inner[0]) == .object || Self.areSteps(inner) ? .quoted : .replacement
+        default: return .replacement
+        }
+    }
+
+    private var isSingleStep: Bool {
+        // Hot path: every merge. The first name rules out nearly all of them.
+        guard Self.stepNames.contains(where: text.dropFirst(2).starts(with:)) else { return false }
+        var hasOthers = false
+        text.withUnsafeBytes { text in
+            _ = JSONScanner(text)?.forEachMember { name, _ in
+                JSONStrings.withContent(of: name, in: text) { name in
+                    if !Self.stepNames.contains(where: name.elementsEqual) { hasOthers = true }
+                }
+            }
+        }
+        return !hasOthers && Self.areSteps([UInt8(ascii: "[")] + text + [UInt8(ascii: "]")])
+    }
+
+    private static func areSteps(_ compact: Bytes) -> Bool {
+        do throws(PatchMistake) {
+            return try !compact.lend(PatchStep.all).isEmpty
+        } catch {
+            // Only a list whose first steps are valid has too many.
+            return error.isTooLarge
+        }
+    }
+}
