@@ -6,11 +6,12 @@
 # begin first. They never run beside the pure tests or the simulator, which keep all cores busy.
 SERVICE_STAGES := test-cluster test-sockets test-program test-operations test-regions \
     test-durability test-contract test-access test-watch test-placement test-released \
-    test-transactions test-backup test-endurance test-encryption test-encrypted-kills
+    test-transactions test-backup test-endurance test-encryption test-encrypted-kills \
+    test-swift-failures
 # Those of them that `make test` runs: about two minutes of real nodes, with kills and restores.
 QUICK_STAGES := test-watch test-transactions test-backup test-endurance
 GATE_STAGES := test-contract $(QUICK_STAGES) test-durability test-access test-released
-TOOL_STAGES := test-python test-postgres test-clients
+TOOL_STAGES := test-python test-postgres test-clients test-failures
 RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
     '$(MAKE) --no-print-directory \
     $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build build-tests)'
@@ -152,6 +153,13 @@ test-placement: setup-test $(BUILT_PROGRAM)
 
 test-clients: setup-tools $(BUILT_PROGRAM)
 	$(call pytest,.venv,contract,tools and not long) $(SUITES)/operations/test_profiles.py
+
+# One table of failures for the three clients. The Swift tests contain the driver of theirs.
+test-failures: setup-tools $(BUILT_PROGRAM)
+	$(call pytest,.venv,clients,not long)
+
+test-swift-failures: build-tests
+	$(call pytest,.venv,swift,not long)
 
 test-page: setup-tools $(BUILT_PROGRAM) ## test the page in headless Chromium
 	$(call pytest,.venv,page,not long)
