@@ -32,19 +32,15 @@ CREATE OR REPLACE VIEW martlet.pg_indexes AS
 CREATE FUNCTION martlet.refresh_schema(text, fail_on_problem boolean) RETURNS void
     LANGUAGE c STRICT AS 'MODULE_PATHNAME', 'martlet_refresh_schema';
 
--- The procedure without the option stays as it is, with its privileges.
-CREATE PROCEDURE martlet.refresh(schema name, fail_on_problem boolean) LANGUAGE plpgsql
+-- It has a name of its own, because a second signature would break `GRANT ... martlet.refresh`.
+CREATE PROCEDURE martlet.refresh_or_fail(schema name DEFAULT NULL) LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp AS $$ BEGIN
     IF schema IS NOT NULL THEN
-        PERFORM martlet.refresh_schema(schema, fail_on_problem IS TRUE);
+        PERFORM martlet.refresh_schema(schema, true);
     ELSE
-        PERFORM martlet.refresh_schema(s.schema, fail_on_problem IS TRUE) FROM martlet.schemas s
+        PERFORM martlet.refresh_schema(s.schema, true) FROM martlet.schemas s
             WHERE has_schema_privilege(s.schema::text, 'USAGE');
     END IF;
 END $$;
-COMMENT ON PROCEDURE martlet.refresh(name, boolean)
-    IS 'loads the changes of other servers, and may fail if an object cannot be loaded or dropped';
-
-CREATE PROCEDURE martlet.refresh(fail_on_problem boolean) LANGUAGE sql
-SET search_path = pg_catalog, pg_temp AS 'CALL martlet.refresh(NULL, fail_on_problem)';
-COMMENT ON PROCEDURE martlet.refresh(boolean) IS 'the same for all attached schemas';
+COMMENT ON PROCEDURE martlet.refresh_or_fail
+    IS 'loads the changes of other servers, and fails if an object cannot be loaded or dropped';

@@ -119,19 +119,18 @@ def test_loosened_definition_is_loaded(sql, other, change, write, error):
     other.run(write)
 
 
-@pytest.mark.parametrize(
-    "call", ["fail_on_problem => true", "current_schema, fail_on_problem => true"]
-)
+@pytest.mark.parametrize("call", ["", "current_schema"])
 def test_refresh_may_fail_on_a_problem(sql, other, schema, call):
     # Without a name, a refresh takes all schemas that its role may use.
     other.run(f"CREATE ROLE {schema}_job; GRANT ALL ON SCHEMA {schema} TO {schema}_job")
-    other.run(f"SET ROLE {schema}_job")
-    strict, function = f"CALL martlet.refresh({call})", "CREATE FUNCTION f() RETURNS int RETURN 1"
+    other.run(f"GRANT EXECUTE ON PROCEDURE martlet.refresh TO {schema}_job; SET ROLE {schema}_job")
+    strict = f"CALL martlet.refresh_or_fail({call})"
+    function = "CREATE FUNCTION f() RETURNS int RETURN 1"
     sql.run(f"{function}; CREATE TABLE t (v int DEFAULT f()); CREATE TABLE u (v int)")
     error = other.error(strict)
     assert (error.state, 'cannot load table "t"' in str(error)) == ("42883", True)
     assert other.outcome("TABLE u") == "42P01"
-    other.run("CALL martlet.refresh(current_schema, fail_on_problem => false); TABLE u")
+    other.run("CALL martlet.refresh(current_schema); TABLE u")
     other.run(f"{function}; {strict}; CREATE VIEW seen AS TABLE t")
     sql.run("DROP TABLE t; CREATE TABLE t (v int)")
     assert other.outcome(strict) == "2BP01"
