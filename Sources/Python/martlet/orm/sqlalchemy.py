@@ -105,7 +105,7 @@ class _Reflection(PGDialect):
             if row.constraint == "unique" and row.state == "ready":
                 key = {"name": row.name, "column_names": row.columns, "comment": row.comment}
                 # Before version 1.3 of the extension, the view has no such column.
-                is_equal = getattr(row, "nulls_not_distinct", False)
+                is_equal = bool(getattr(row, "nulls_not_distinct", False))
                 settings = {"postgresql_include": [], "postgresql_nulls_not_distinct": is_equal}
                 keys[table].append({**key, "dialect_options": settings})
         return keys.items()
