@@ -30,11 +30,11 @@ import Testing
     }
 
     @Test func aColumnMayEndWithContains() throws {
-        let values = [#"{"box":{"contains":"books"}}"#, #"{"box":{"contains":"pens"}}"#]
+        let values = [#"{"box":{"contains":"books"}}"#, #"{"box":["books"]}"#]
         let columns = "box:json,box.contains:text"
-        for condition in ["box.contains.eq.books", #"box.contains.{"contains":"books"}"#] {
+        for (condition, key) in [("box.contains.eq.books", "k0"), ("box.contains.books", "k1")] {
             let found = try rows(query(columns, select: "_key", where: [condition]), values)
-            #expect(found == [#"{"_key":"k0"}"#])
+            #expect(found == [#"{"_key":"\#(key)"}"#])
         }
     }
 }

@@ -45,7 +45,8 @@ import Transactions
     @Test func falseConditionsOnLargeValuesUseUpTheTurn() {
         var host = Self.host(valueBytes: 1 << 20, count: 8)
         let puts = (0..<8).map { #"{"op":"put","key":"\#($0)","value":"","if_version":"1"}"# }
-        let exchange = host.send(.post, "/v1/batch", #"{"ops":[\#(puts.joined(separator: ","))]}"#)
+        let body = #"{"ops":[\#(puts.joined(separator: ","))]}"#
+        let exchange = host.send(.post, "/v1/batch", body, [.contentType: "application/json"])
         for _ in 0..<3 where host.reads.isEmpty { host.endTurn() }
         let elsewhere = host.reads.count
         #expect(elsewhere >= 6)
