@@ -1,4 +1,4 @@
-// Compactions and snapshots yield the processor to the threads that serve requests.
+// No thread for which a write can wait yields the processor to those that serve requests.
 import Foundation
 import ProcessSupport
 import Testing
@@ -7,7 +7,7 @@ import Testing
     private static let oneTask = Int32(PRIO_PROCESS.rawValue)
 
     @Test(.enabled(if: getpriority(Self.oneTask, 0) < 19))
-    func onlyCompactionsAndSnapshotsHaveALowerPriority() throws {
+    func compactionsAndSnapshotsHaveTheUsualPriority() throws {
         try withNode { node, _, _ in
             let usual = getpriority(Self.oneTask, id_t(node.pid))
             let folder = "/proc/\(node.pid)/task"
@@ -21,8 +21,8 @@ import Testing
                 let isLowered = getpriority(Self.oneTask, id) > usual
                 if isLowered { lowered.append(name) } else { others.append(name) }
             }
-            #expect(lowered.contains("rocksdb:low") && !others.contains("rocksdb:low"))
-            #expect(lowered.count { $0 != "rocksdb:low" } == 1, "\(lowered)")
+            #expect(others.contains("rocksdb:low"))
+            #expect(lowered == [])
         }
     }
 }
