@@ -49,7 +49,7 @@ bool has_version_1_2(void) {
 void require_version_1_2(void) { require_version(has_version_1_2()); }
 
 void require_version_1_3(void) {
-    require_version(OidIsValid(own_function("refresh", (Oid[]){BOOLOID}, 1)));
+    require_version(OidIsValid(own_function("refresh_schema", (Oid[]){TEXTOID, BOOLOID}, 2)));
 }
 
 // The name of a view of PostgreSQL that omits foreign tables, if the entry is one, or NULL.
