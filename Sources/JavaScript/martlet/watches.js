@@ -1,7 +1,7 @@
 // Follows the transactions that change some keys, also while nodes fail.
 import { checkNames, need, optionalVersion } from "./arguments.js";
 import { start } from "./attempt.js";
-import { pollPause, takeConnection } from "./connections.js";
+import { pollPause, takeConnection, takeVisit } from "./connections.js";
 import { toFields } from "./operations.js";
 import { Reads } from "./reads.js";
 import { Entry, KeyRange, toBase64, toBinary, toKeys } from "./values.js";
@@ -90,20 +90,27 @@ export class Follower {
     const cancel = setAlarm(Infinity, this.#options.signal, () => this.close());
     this.#isReading = true;
     try {
-      const options = { signal, timeout: this.#options.timeout, skipsQueue: true };
-      if (!this.version) yield* this.#begin(new Reads(this.#transport, options));
-      for await (const { version, changes } of this.#events(options)) {
-        if (signal.aborted) return;
-        this.version = version;
-        /** @param {Fields} change */
-        const convert = (change) => new Change({ ...change, version }, this.#transport.numbers);
-        if (changes) yield { version, changes: changes.map(convert) };
+      while (!signal.aborted) {
+        const visit = takeVisit();
+        if (visit) yield* untilAborted(visit, signal, this.#commits(visit.signal));
+        else await sleep(pollPause(), signal);
       }
-    } catch (error) {
-      if (error !== signal.reason) throw error;
     } finally {
       this.#isReading = false;
       cancel();
+    }
+  }
+
+  /** @param {AbortSignal} signal @returns {AsyncGenerator<Commit, void>} */
+  async *#commits(signal) {
+    const options = { signal, timeout: this.#options.timeout, skipsQueue: true };
+    if (!this.version) yield* this.#begin(new Reads(this.#transport, options));
+    for await (const { version, changes } of this.#events(options)) {
+      if (signal.aborted) return;
+      this.version = version;
+      /** @param {Fields} change */
+      const convert = (change) => new Change({ ...change, version }, this.#transport.numbers);
+      if (changes) yield { version, changes: changes.map(convert) };
     }
   }
 
@@ -132,19 +139,10 @@ export class Follower {
     const { signal } = options;
     while (!signal.aborted) {
       const connection = takeConnection(this.#transport.hasFewConnections);
-      if (!connection) {
-        if (!(yield* this.#poll(0, options))) await sleep(pollPause(), signal);
-        continue;
-      }
-      const cancel = setAlarm(Infinity, signal, () => connection.abort());
-      try {
-        yield* this.#follow({ ...options, signal: connection.signal });
-      } catch (error) {
-        if (error !== connection.signal.reason) throw error;
-      } finally {
-        cancel();
-        connection.abort();
-      }
+      if (connection) {
+        const events = this.#follow({ ...options, signal: connection.signal });
+        yield* untilAborted(connection, signal, events);
+      } else if (!(yield* this.#poll(0, options))) await sleep(pollPause(), signal);
     }
   }
 
@@ -196,6 +194,24 @@ export class Follower {
     }
     if (!signal.aborted) transport.leave(base);
     return hasBegun;
+  }
+}
+
+/**
+ * Yields the items of work that uses the signal of `abort`, and takes its abort for its end. It
+ * aborts together with `signal`, and when the work is done.
+ * @template T @param {AbortController} abort @param {AbortSignal} signal
+ * @param {AsyncIterable<T>} items
+ */
+async function* untilAborted(abort, signal, items) {
+  const cancel = setAlarm(Infinity, signal, () => abort.abort());
+  try {
+    yield* items;
+  } catch (error) {
+    if (error !== abort.signal.reason) throw error;
+  } finally {
+    cancel();
+    abort.abort();
   }
 }
 

@@ -14,6 +14,24 @@ PAGE = """<!doctype html><p>A click gives this page the focus.</p><script type="
     addEventListener("pageshow", (event) => (window.isRestored = event.persisted));
     for await (const { changes } of db.watch("n", { initial: true })) seen.push(changes[0].text);
 </script>"""
+#: It notes the signal of each request, and no request gets a response.
+UNANSWERED = """<!doctype html><script type="module">
+    import { Client } from "/Sources/JavaScript/martlet.js";
+    Object.assign(window, { signals: [], sentWhileLeft: 0 });
+    let isLeft = false;
+    addEventListener("pagehide", () => (isLeft = true), true);
+    document.addEventListener("resume", () => (isLeft = false));
+    window.fetch = (_, { signal }) => new Promise((_, reject) => {
+        signals.push(signal);
+        if (isLeft) sentWhileLeft += 1;
+        signal.addEventListener("abort", () => reject(signal.reason));
+    });
+    const db = new Client(location.origin, { timeout: 600 });
+    // One has the connection, one polls, and one reads its entries.
+    for (const options of [{ since: "1" }, { since: "1" }, { initial: true }]) {
+        db.watch("n", options)[Symbol.asyncIterator]().next();
+    }
+</script>"""
 
 
 @pytest.fixture
@@ -65,4 +83,19 @@ def test_a_left_page_ends_its_request_and_continues_on_return(browser, site, wat
     browser.send("/back", {})
     wait_for(browser, PAGES - 2, PAGES)
     assert browser.run("return isRestored")
+    assert browser.errors() == []
+
+
+def test_no_request_of_a_watch_waits_for_its_timeout_in_a_left_page(browser, site):
+    def wait_for_aborts(expected):
+        script = "return window.signals?.map((signal) => signal.aborted)"
+        browser.until(lambda: browser.run(script) == expected, f"the aborts are {expected}")
+
+    (site.folder / "unanswered.html").write_text(UNANSWERED)
+    browser.open(f"{site.url}/unanswered.html")
+    wait_for_aborts([False] * 3)
+    browser.open(f"{site.url}/unanswered.html?next")
+    browser.send("/back", {})
+    wait_for_aborts([True] * 3 + [False] * 3)
+    assert browser.run("return sentWhileLeft") == 0
     assert browser.errors() == []
