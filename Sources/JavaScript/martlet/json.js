@@ -19,12 +19,13 @@ export const INSPECT = Symbol.for("nodejs.util.inspect.custom");
  * and is stored with the digits of its `text`.
  */
 export class Decimal extends Number {
-  /** @param {string} text */
-  constructor(text) {
+  /** @param {string | Decimal} source Libraries such as lodash copy a `Number` this way. */
+  constructor(source) {
+    const text = source instanceof Decimal ? source.text : source;
     need(typeof text === "string" && /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(text),
       'A Decimal needs the text of a number, such as "0.10".');
     super(text);
-    /** @readonly */
+    /** @readonly @type {string} */
     this.text = text;
     Object.freeze(this);
   }

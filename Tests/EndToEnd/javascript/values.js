@@ -38,6 +38,7 @@ export async function anExactSumCalculatesAsANumber(db) {
   const { total } = (await db.get("cart")).json();
   equal([total.text, `${total}`], ["103.3000000000000003", "103.3000000000000003"]);
   equal([total > 5, total + 1, Number(total), total.toFixed(2)], [true, 104.3, 103.3, "103.30"]);
+  equal(new total.constructor(total).text, total.text);
   equal(JSON.stringify([total]), JSON.rawJSON ? "[103.3000000000000003]" : "[103.3]");
 }
 
