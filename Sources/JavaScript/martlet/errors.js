@@ -12,6 +12,11 @@ const MALFORMED_CODES = [
   "body_required", "invalid_base64", "invalid_range", "key_empty", "key_too_large",
   "malformed_json", "target_too_long", "value_too_large",
 ];
+/**
+ * The places of the mistakes that another release may accept during an upgrade: an operation, which
+ * a later one may know, and a whole patch, whose shape an earlier one does not check.
+ */
+const DISPUTED_POINTER = /\/op$|^body$|^\/(then|otherwise|ops)\/\d+\/value[^/]*$/;
 /** After these the same node may succeed later. 0 stands for no response. */
 const TEMPORARY_STATUSES = [0, 408, 429, 502, 503, 504, 507];
 /** After these another node may succeed. */
@@ -66,9 +71,10 @@ function isUnsent(error) {
 export function isFinal({ code, problem }) {
   // Without `actual`, the limit is one of the stored keys that the request covers.
   if (code === "request_too_large") return "actual" in problem;
-  // During an upgrade, another node may know an operation that this one refuses.
   if (code === "invalid_argument") {
-    return !problem.errors?.some((/** @type {Fields} */ { pointer }) => /\/op$/.test(pointer));
+    /** @type {Fields[]} */
+    const mistakes = problem.errors ?? [];
+    return !mistakes.some(({ pointer }) => DISPUTED_POINTER.test(pointer));
   }
   return RECORDED_CODES.includes(code) || MALFORMED_CODES.includes(code);
 }

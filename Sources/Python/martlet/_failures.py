@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import ssl
 from decimal import Decimal
 from typing import Final, NamedTuple
@@ -49,6 +50,9 @@ _MALFORMED_CODES: Final = frozenset(
         "value_too_large",
     )
 )
+#: The places of the mistakes that another release may accept during an upgrade: an operation, which
+#: a later one may know, and a whole patch, whose shape an earlier one does not check.
+_DISPUTED_POINTER: Final = re.compile(r"/op$|^body$|^/(then|otherwise|ops)/\d+/value[^/]*$")
 
 
 class Failure(NamedTuple):
@@ -70,8 +74,8 @@ class Failure(NamedTuple):
             # Without `actual`, the limit is one of the stored keys that the request covers.
             return "actual" in problem
         if code == "invalid_argument":
-            # During an upgrade, another node may know an operation that this one refuses.
-            return not any(each["pointer"].endswith("/op") for each in problem.get("errors", ()))
+            mistakes = problem.get("errors", ())
+            return not any(_DISPUTED_POINTER.search(each["pointer"]) for each in mistakes)
         return code in _RECORDED_CODES or code in _MALFORMED_CODES
 
     @property
