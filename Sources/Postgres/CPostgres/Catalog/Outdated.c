@@ -206,10 +206,11 @@ bool handle_conditional_type_change(const Command *command, Node *statement) {
     return true;
 }
 
-// These are the errors of values, constraints, names, sizes and the functions in checks.
+// These are the errors of values, constraints, names, sizes and the functions in checks. A foreign
+// key makes TRUNCATE an unsupported feature.
 static bool may_stem_from_definition(int code) {
     int category = ERRCODE_TO_CATEGORY(code);
-    return category == ERRCODE_DATA_EXCEPTION ||
+    return category == ERRCODE_DATA_EXCEPTION || category == ERRCODE_FEATURE_NOT_SUPPORTED ||
            category == ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION ||
            category == ERRCODE_PROGRAM_LIMIT_EXCEEDED || category == ERRCODE_PLPGSQL_ERROR ||
            (category == ERRCODE_SYNTAX_ERROR_OR_ACCESS_RULE_VIOLATION &&

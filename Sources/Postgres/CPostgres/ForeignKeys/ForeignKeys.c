@@ -166,6 +166,8 @@ static void add_enforced_key(Oid relation, Constraint *constraint) {
                              .is_deferred = constraint->initdeferred,
                              .is_valid = constraint->initially_valid};
     Table *parent = open_parent(relation, constraint->pktable);
+    // An outdated parent may lack the unique key, which would leave this one refused or unenforced.
+    require(martlet_require_current(parent->description.id));
     key.parent = parent->description.name;
     key.columns = existing_columns(relation, constraint->fk_attrs);
     key.set_columns = existing_columns(relation, list_union(NIL, constraint->fk_del_set_cols));

@@ -241,22 +241,32 @@ static bool handle(const Command *command, Node *statement) {
     }
 }
 
-// The table whose definition decides whether a statement is valid, if there is one.
-static RangeVar *target_of(Node *statement) {
+// The names of the tables whose definitions decide whether a statement is valid. One may be NULL.
+static List *targets_of(Node *statement) {
     switch (nodeTag(statement)) {
-    case T_AlterTableStmt: return ((AlterTableStmt *)statement)->relation;
-    case T_RenameStmt: return ((RenameStmt *)statement)->relation;
-    case T_IndexStmt: return ((IndexStmt *)statement)->relation;
-    case T_CopyStmt: return ((CopyStmt *)statement)->relation;
-    default: return NULL;
+    case T_AlterTableStmt: return list_make1(((AlterTableStmt *)statement)->relation);
+    case T_RenameStmt: return list_make1(((RenameStmt *)statement)->relation);
+    case T_IndexStmt: return list_make1(((IndexStmt *)statement)->relation);
+    case T_CopyStmt: return list_make1(((CopyStmt *)statement)->relation);
+    case T_TruncateStmt: return ((TruncateStmt *)statement)->relations;
+    default: return NIL;
     }
 }
 
+static List *martlet_tables_named(List *names) {
+    List *tables = NIL;
+    ListCell *cell;
+    foreach (cell, names) {
+        Oid table = martlet_table_named(lfirst(cell));
+        if (OidIsValid(table)) tables = lappend_oid(tables, table);
+    }
+    return tables;
+}
+
 static bool handle_or_blame_table(const Command *command, Node *statement) {
-    const Oid table = martlet_table_named(target_of(statement));
-    if (!OidIsValid(table)) return handle(command, statement);
+    List *volatile tables = martlet_tables_named(targets_of(statement));
+    if (tables == NIL) return handle(command, statement);
     MemoryContext context = CurrentMemoryContext;
-    List *const tables = list_make1_oid(table);
     volatile bool is_handled = false;
     PG_TRY();
     {

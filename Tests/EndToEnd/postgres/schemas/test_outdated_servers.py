@@ -119,6 +119,36 @@ def test_loosened_definition_is_loaded(sql, other, change, write, error):
     other.run(write)
 
 
+@pytest.mark.parametrize(
+    ("change", "statement", "error"),
+    [
+        ("DROP TABLE child", "TRUNCATE parent", "0A000"),
+        ("ALTER TABLE child DROP CONSTRAINT link", "TRUNCATE parent", "0A000"),
+        ("ALTER TABLE parent ADD UNIQUE (v)", "CREATE TABLE t (v int {key})", "42830"),
+        ("ALTER TABLE parent ADD UNIQUE (v)", "ALTER TABLE child ADD v int {key}", "42830"),
+    ],
+)
+def test_outdated_parent_is_loaded(sql, other, change, statement, error):
+    statement = statement.format(key="REFERENCES parent (v)")
+    sql.run("CREATE TABLE parent (id int PRIMARY KEY, v int)")
+    sql.run("CREATE TABLE child (id int CONSTRAINT link REFERENCES parent)")
+    other.run(REFRESH)
+    assert other.outcome(statement) == error
+    sql.run(change)
+    assert other.outcome(statement) == "40001"
+    other.run(statement)
+
+
+def test_outdated_parent_leaves_no_key_unenforced(sql, other):
+    sql.run("CREATE TABLE parent (v int)")
+    other.run(f"{REFRESH}; SET martlet.unenforced_foreign_keys = on")
+    sql.run("ALTER TABLE parent ADD UNIQUE (v)")
+    create = "CREATE TABLE child (v int REFERENCES parent (v))"
+    assert other.outcome(create) == "40001"
+    other.run(create)
+    assert other.outcome("INSERT INTO child VALUES (1)") == "23503"
+
+
 @pytest.mark.parametrize("call", ["", "current_schema"])
 def test_refresh_may_fail_on_a_problem(sql, other, schema, call):
     # Without a name, a refresh takes all schemas that its role may use.
