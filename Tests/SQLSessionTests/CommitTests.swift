@@ -66,7 +66,10 @@ struct CommitTests {
 
     @Test func aWriterComparesTheVersionThatTheGuardsHadBeforeItsStatement() throws {
         let entry = #"{"key":"k","value":"\#(Users.hash)","version":"5"}"#
-        let nodes = ScriptedTransport([.reply(200, entry), .failed(comparison: 0), .succeeded()])
+        let nodes = ScriptedTransport([
+            .reply(200, entry), .failed(comparison: 0), .succeeded(),
+            .found(Users.hash, Users.hash),
+        ])
         let transaction = try nodes.begin()
         try transaction.beginWriting(Users.table(), subtransaction: 0)
         try transaction.write(nil, over: Users.row(1))

@@ -149,7 +149,7 @@ extension SQLTransaction {
         while let failure = try send(plan, if: comparisons) {
             let (sent, meant) = (comparisons[failure].key, plan.comparisons[failure].key)
             guard sent != meant, let table = tables[meant] else { throw conflict(on: [meant]) }
-            try requireUnwritten(table)
+            try requireUnwritten(table, changedGuard: sent)
             if carrier?.isBesideLocks == true, try cluster.newest([sent])[0]?.isLease == true {
                 releaseRowsForLease()
             }
@@ -158,9 +158,10 @@ extension SQLTransaction {
     }
 
     /// A changed guard fails a transaction that writes its table. One that only refers to it waits.
-    private func requireUnwritten(_ table: Table) throws(SQLError) {
+    private func requireUnwritten(_ table: Table, changedGuard key: Key) throws(SQLError) {
         guard writtenTables.guardVersion(of: table) != nil else { return }
         try confirm([table.comparison])
+        try cluster.alignGuards(of: table, comparing: key)
         throw .overtaken(table)
     }
 
@@ -180,7 +181,9 @@ extension SQLTransaction {
         let found = try cluster.newest(keys)
         for (key, row) in zip(keys, found) {
             guard let table = tables[guards.original(of: key)] else { continue }
-            if row?.version != writtenTables.guardVersion(of: table) { try requireUnwritten(table) }
+            if row?.version != writtenTables.guardVersion(of: table) {
+                try requireUnwritten(table, changedGuard: key)
+            }
             guard row?.isLease != false else { continue }
             if row != nil { releaseRowsForLease() }
             try cluster.restoreGuard(key, of: table)

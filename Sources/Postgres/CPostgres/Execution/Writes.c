@@ -337,6 +337,14 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
     writer->first_check = count_pending_checks();
 }
 
+// Whether the transaction ends with the client's writing statement. A procedure, or a query that
+// calls a function, may do anything between a write and the commit.
+static bool is_lone_write(void) {
+    CommandTag tag = ActivePortal ? ActivePortal->commandTag : CMDTAG_UNKNOWN;
+    return !IsTransactionBlock() && (tag == CMDTAG_INSERT || tag == CMDTAG_UPDATE ||
+                                     tag == CMDTAG_DELETE || tag == CMDTAG_COPY);
+}
+
 static void end_modify(EState *estate UNUSED, ResultRelInfo *target) {
     Writer *writer = target->ri_FdwState;
     if (!writer) return;
@@ -344,7 +352,7 @@ static void end_modify(EState *estate UNUSED, ResultRelInfo *target) {
     if (writer->copied > writer->batch_size) commit_part(writer);
     require(martlet_writer_finish(writer->ref, false));
     if (writer->checks_references) run_pending_checks(writer->first_check, false);
-    if (IsTransactionBlock()) require(martlet_confirm_writing());
+    if (!is_lone_write()) require(martlet_confirm_writing());
     martlet_close(writer->ref);
 }
 

@@ -215,4 +215,18 @@ extension Cluster {
         let unchanged = [table.comparison, Comparison(key, isStill: found)]
         try write(table.guardValue, to: table.guardKeys, if: unchanged)
     }
+
+    /// Writes all guards again if one of them has another version than the first.
+    ///
+    /// History: (1) an import copies the guards in two batches; (2) each writer notes the version
+    /// of the first guard; (3) its commit compares another guard, and fails without any lock.
+    func alignGuards(of table: Table, comparing key: Key) throws(SQLError) {
+        let first = table.guardKey(0)
+        let found = try newest([first, key])
+        guard found[0]?.value == table.guardValue, found[0]?.version != found[1]?.version else {
+            return
+        }
+        let unchanged = [table.comparison, Comparison(first, isStill: found[0])]
+        try write(table.guardValue, to: table.guardKeys, if: unchanged)
+    }
 }

@@ -4,7 +4,7 @@ import pytest
 from harness import until
 from migrating import count_keys, expire_leases
 from relay import Relay
-from sessions import LEVELS, REFRESH
+from sessions import LEVELS, REFRESH, request
 
 NEXT = "INSERT INTO t (v) SELECT max(v) + 1 FROM t RETURNING v"
 # Each begins with another kind of request, and the last one with none.
@@ -93,6 +93,25 @@ def test_expired_lock_does_not_hide_an_earlier_one(sql, other):
     expire_leases(sql)
     assert other.outcome("COMMIT") == "40001"
     other.run(NEXT)
+
+
+@pytest.mark.parametrize("level", LEVELS)
+def test_guards_with_different_versions_fail_only_one_writer(sql, schema, level):
+    path = f"/v1/kv/{schema}/.guards/t/00"
+    assert request("PUT", path, request("GET", path).body).status == 200
+    sql.run(f"SET default_transaction_isolation = '{level}'")
+    assert [sql.outcome(NEXT) for _ in range(5)].count("40001") <= 1
+
+
+@pytest.mark.parametrize("call", ["SELECT work()", "DO 'BEGIN PERFORM work(); END'"])
+def test_lock_fails_a_function_that_has_written(sql, peer, other, call):
+    body = "BEGIN INSERT INTO log VALUES (1); PERFORM pg_advisory_xact_lock(1); END"
+    sql.run(f"CREATE FUNCTION work() RETURNS void LANGUAGE plpgsql AS '{body}'; {call}")
+    peer.run("BEGIN; SELECT pg_advisory_xact_lock(1)")
+    assert peer.blocks(sql, call)
+    other.run(f"{LOCK}; COMMIT")
+    peer.run("COMMIT")
+    assert sql.outcome() == "40001"
 
 
 def test_undone_write_is_no_conflict(sql, other):
