@@ -36,11 +36,13 @@ struct ImportAdvice {
         changed.useKey(columns)
         var notes = ["stores every row"]
         if !columns.isEmpty {
-            if canTry, let keys = ImportEntries.trial(of: sample, from: source, changed) {
-                if keys.hasUnevenNumbers, options.keys == nil {
-                    changed.padKeys = options.padKeys ?? RowKeys.digitsDefault
-                }
-            } else {
+            var tried = canTry ? ImportEntries.trial(of: sample, from: source, changed) : nil
+            if tried?.hasUnevenNumbers == true, options.keys == nil, options.padKeys == nil {
+                // With zeros, the number 1 gets the key of the code 0000000001.
+                changed.padKeys = RowKeys.digitsDefault
+                tried = ImportEntries.trial(of: sample, from: source, changed)
+            }
+            if tried == nil {
                 let option = columns.count > 1 ? "--key-columns" : "--key-column"
                 let names = shellQuoted(columns.joined(separator: ","))
                 if !canTry { notes.append("or \(option) \(names), if that is unique") }

@@ -40,8 +40,12 @@ struct ImportChoice {
         options.keyPrefix = prefix
         options.useKey(columns)
         if !columns.isEmpty {
-            let keys = try ImportEntries.trial(of: advice.source, options)
-            if keys?.hasUnevenNumbers == true { options.padKeys = RowKeys.digitsDefault }
+            var keys = try ImportEntries.trial(of: advice.source, options)
+            if keys?.hasUnevenNumbers == true {
+                // With zeros, the number 1 gets the key of the code 0000000001.
+                options.padKeys = RowKeys.digitsDefault
+                keys = try ImportEntries.trial(of: advice.source, options)
+            }
             if keys == nil { options.useKey([]) }
         }
         let isEmpty = try await stored.repeating { () async throws(CommandFailure) -> Bool? in

@@ -18,6 +18,7 @@ TABLES = {
     "misspelt repeated key": (PRICES, "--key-column simbol"),
     "two key options": (PRICES, "--key-column symbol --key-column day"),
     "repeated id": ("id,note\n1,row1\n1,row2\n", ""),
+    "ids that zeros make equal": ("id,note\n1,row1\n10,row2\n0000000001,row3\n", ""),
     "late repeated id": (MANY + "10\trow99\tx\n", ""),
     "empty key": ("id,note\n1,row1\n,row2\n", "--key-column id"),
     "no header": ("1.5,row1\n1.5,row2\n", ""),

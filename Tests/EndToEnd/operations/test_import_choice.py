@@ -7,6 +7,8 @@ import re
 import pytest
 
 FIRST = "0000000001"
+# Zeros would give the first and the last record the same key.
+PADDED = '[{"id":1},{"id":10},{"id":"0000000001"}]'
 # More than the piece that the command reads at once.
 MANY = "id,note\n" + "".join(f"{n},{'x' * 600}\n" for n in range(1000, 3000))
 
@@ -25,6 +27,7 @@ def advice(run):
         ("a.csv", "id,n\n7,1.50\n", "a/ --key-column id --types", "a/7", '{"id":7,"n":1.50}'),
         ("a.1.tsv.gz", "n\n1\n", "a.1/ --row-numbers --types", f"a.1/{FIRST}", '{"n":1}'),
         ("a", "id\n1\n1\n", "a/ --row-numbers --types", f"a/{FIRST}", '{"id":1}'),
+        ("a", PADDED, "a/ --row-numbers", f"a/{FIRST}", '{"id":1}'),
         ("a", "id\n10\n1\n", "a/ --key-column id --pad-keys 10 --types", f"a/{FIRST}", '{"id":1}'),
         (
             "a",
