@@ -44,12 +44,18 @@ package struct ImportRun {
     private func withEmptyPrefix(_ diagnosis: Diagnosis, _ advice: ImportAdvice) async -> Diagnosis
     {
         let word = ImportOptions.word("prefix", advice.ownPrefix)
-        guard let range = diagnosis.advice?.firstRange(of: word),
-            // If the node does not answer, the advised import still reports what it replaces.
-            let empty = try? await stored.emptyPrefix(like: advice.ownPrefix)
-        else { return diagnosis }
+        guard var command = diagnosis.advice, let range = command.firstRange(of: word) else {
+            return diagnosis
+        }
+        // A failure of this search must not hide the diagnosis, so the advice admits the doubt.
+        if let empty = try? await stored.emptyPrefix(like: advice.ownPrefix) {
+            command.replaceSubrange(range, with: ImportOptions.word("prefix", empty))
+        } else {
+            command += command.contains("   # ") ? "; " : "   # "
+            command += "first check that the prefix is empty"
+        }
         var changed = diagnosis
-        changed.advice?.replaceSubrange(range, with: ImportOptions.word("prefix", empty))
+        changed.advice = command
         return changed
     }
 

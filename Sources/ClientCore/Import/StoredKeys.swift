@@ -10,6 +10,8 @@ struct StoredKeys {
 
     /// The number of names that are tried in the search for an empty prefix.
     private static let prefixesMax = 20
+    /// Stands in advice for a prefix that the user has to choose.
+    private static let prefixToChoose = "EMPTY_PREFIX/"
 
     /// The prefixes that the token may read, as far as it says. A refused attempt would appear in
     /// the audit log, although an import needs only the right to write.
@@ -45,14 +47,17 @@ struct StoredKeys {
         Int(clamping: try await get("count", prefix).number("count") ?? 0)
     }
 
-    /// Returns the first of `sales/`, `sales-2/` and so on that has no keys.
+    /// Returns the first of `sales/`, `sales-2/` and so on that has no keys, or else
+    /// `prefixToChoose`. Returns nil if the token may not read the first one.
     func emptyPrefix(like prefix: String) async throws(CommandFailure) -> String? {
         for number in 1...Self.prefixesMax {
             let candidate = number == 1 ? prefix : "\(prefix.dropLast())-\(number)/"
-            guard try await mayRead(candidate) else { return nil }
+            guard try await mayRead(candidate) else {
+                return number == 1 ? nil : Self.prefixToChoose
+            }
             if try await isEmpty(candidate) { return candidate }
         }
-        return nil
+        return Self.prefixToChoose
     }
 
     /// Returns the result of a `get` for each key. Values that did not fit into one response are

@@ -107,3 +107,28 @@ def test_an_import_needs_no_right_to_read(rights, code, shell, tmp_path):
     assert shell("martlet kv get t/a --token-file admin").text == "2"
     (tmp_path / "f").write_text("key,value\nt/a,3\n")
     assert codes(shell("martlet kv import f --token-file admin")) == ["values_replaced"]
+
+
+def test_no_advice_names_a_prefix_that_has_keys(node, shell, tmp_path):
+    (tmp_path / "f.csv").write_text("id,n\n1,new\n")
+    for name in ["f", *(f"f-{number}" for number in range(2, 21))]:
+        node.succeed("PUT", f"/v1/kv/{name}/1", b"old")
+    shell(advice(shell("martlet kv import f.csv", 65), "prefix_not_empty"))
+    assert "new" not in shell("martlet kv scan f").text
+
+
+@pytest.mark.usefixtures("own_node")
+@pytest.mark.parametrize(
+    ("rights", "words"),
+    [
+        ("--write kv:f/", "check that the prefix is empty"),
+        ("--read kv:f/ --write kv:f/", "import --prefix EMPTY_PREFIX/"),
+    ],
+)
+def test_the_advice_admits_that_a_token_finds_no_empty_prefix(rights, words, shell, tmp_path):
+    (tmp_path / "f.csv").write_text("id,n\n1,new\n")
+    shell(f"""
+        martlet kv put f/1 old
+        martlet token create admin --role admin --file admin
+        martlet token create loader {rights} --file loader --token-file admin""")
+    assert words in shell("MARTLET_TOKEN_FILE=loader martlet kv import f.csv", 65).messages
