@@ -55,13 +55,15 @@ struct ImportDocuments {
         guard object["key"] == nil, object["key_base64"] == nil else {
             return try entry(object, mistake)
         }
-        let folded = ["common_prefixes", "prefix", "prefix_base64"]
-        if object.members.contains(where: { folded.contains($0.name) && !$0.value.isEmptyList }) {
+        // A record may have members with these names too, such as the prefix of a person's name.
+        let isPrefix =
+            object.members.count == 1 && (object["prefix"] != nil || object["prefix_base64"] != nil)
+        if isPrefix || object["common_prefixes"]?.isEmptyList == false {
             throw mistake.refused(
                 "it stands for several keys, because the scan had a delimiter",
                 "martlet export > FILE   # has every key")
         }
-        guard object["entries"] != nil || object["next_cursor"] != nil else {
+        guard object["entries"]?.isEmptyList == true || object["next_cursor"] != nil else {
             return try entry(object, mistake)
         }
         pages.end(cursor: object.text("next_cursor"))

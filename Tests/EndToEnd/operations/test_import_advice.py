@@ -51,6 +51,8 @@ TABLES = {
     "records": ('{"id":1,"a":"row1"}\n{"id":1,"a":"row2"}', ""),
     "wrapped records": ('{"total":2,"data":[{"a":"row1"},{"a":"row2"}]}', ""),
     "records with lists": ('{"a":"row1","b":[{"id":1}]}\n{"a":"row2","b":[{"id":2}]}', ""),
+    "records with a prefix": ('[{"prefix":"Dr","a":"row1"},{"prefix":"Ms","a":"row2"}]', ""),
+    "records that count entries": ('[{"entries":5,"a":"row1"},{"entries":6,"a":"row2"}]', ""),
     "record without a key": ('{"id":1,"a":"row1"}\n{"a":"row2"}', "--key-column id"),
     "all skipped": ('{"a":"row1"}\n{"a":"row2"}', "--key-column id --skip-keyless"),
     "compound id": (
