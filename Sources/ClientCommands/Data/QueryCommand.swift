@@ -113,25 +113,14 @@ struct QueryCommand: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect(to: .versioned)
-        let (text, version) = (try query().text, try await moment.version(at: server))
-        let target = server.target("query")
+        let (given, version) = (try query().text, try await moment.version(at: server))
+        let text = try await resolvingSpaces(in: given, at: version, from: server)
         var rest = limit
         var cursor: Bytes?
         var missing: [Bytes]?
         repeat {
-            let request = try text.body(at: version, rest: rest, cursor: cursor) {
-                try writeBounds(to: &$0)
-            }
-            let body = try await server.call(
-                "POST", target, headers: [ClientHeader("content-type", "application/json")],
-                body: request, json: output.isJSON
-            ).body
-            guard let page = RowsAnswer(body) else {
-                throw CommandFailure(
-                    Diagnosis(
-                        .error, "answer_unreadable", "\(server.origin) sent no page of rows",
-                        advice: "curl -v \(server.origin)/"), .fault)
-            }
+            let (body, page) = try await read(
+                text, at: version, rest: rest, cursor: cursor, from: server)
             if output.isDocument {
                 try output.emitDocument(body, isFirst: cursor == nil)
             } else {
@@ -149,6 +138,38 @@ struct QueryCommand: AsyncParsableCommand {
             Diagnosis(
                 .warning, "column_missing", "no value that was read has \(names)",
                 advice: server.command(listingWords, because: "lists the members")), format: .text)
+    }
+
+    /// A POST reads exact names, but a space beside a comma usually belongs to the list. The first
+    /// page tells whether the members have it.
+    private func resolvingSpaces(
+        in text: QueryText, at version: String?, from server: NodeClient
+    ) async throws -> QueryText {
+        guard let probe = text.spaceProbe else { return text }
+        let answer = try await read(
+            probe, at: version, rest: Limits.entriesPerPageDefault, cursor: nil, from: server)
+        guard let missing = answer.page.missingColumns else { return text }
+        return text.resolvingSpaces(missingInProbe: Set(missing))
+    }
+
+    private func read(
+        _ text: QueryText, at version: String?, rest: Int?, cursor: Bytes?, from server: NodeClient
+    ) async throws -> (body: Bytes, page: RowsAnswer) {
+        let request = try text.body(at: version, rest: rest, cursor: cursor) {
+            try writeBounds(to: &$0)
+        }
+        let body = try await server.call(
+            "POST", server.target("query"),
+            headers: [ClientHeader("content-type", "application/json")], body: request,
+            json: output.isJSON
+        ).body
+        guard let page = RowsAnswer(body) else {
+            throw CommandFailure(
+                Diagnosis(
+                    .error, "answer_unreadable", "\(server.origin) sent no page of rows",
+                    advice: "curl -v \(server.origin)/"), .fault)
+        }
+        return (body, page)
     }
 
     private var listingWords: String {

@@ -87,6 +87,13 @@ def test_a_query_reads_invalid_values_as_null_if_asked(shell):
     assert shell(f"{query} --invalid-null").events()[0]["rows"] == [{"n": None}]
 
 
+def test_a_space_after_a_comma_belongs_to_a_name_only_if_the_member_has_it(node, shell):
+    node.succeed("PUT", "/v1/kv/a", {"a": 1, "b": 2, " c": 3, "c": 4, "d": {"e": 5}})
+    done = shell("martlet kv query -c 'a:int64, b:int64, c:int64, d.e:int64, f:int64' --json")
+    assert done.events()[0]["rows"] == [{"a": 1, " b": 2, " c": 3, " d.e": 5, " f": None}]
+    assert 'has " f"\n' in done.messages
+
+
 def test_get_prints_a_part(node, shell):
     node.succeed("PUT", "/v1/kv/a", b"0123456789")
     assert shell("for r in 1-2 9- -3; do martlet kv get a --bytes $r; done").text == "129789"
