@@ -10,7 +10,7 @@ extension Patch {
         case ordinary
         /// An object that is one valid step, and has no other member.
         case singleStep
-        /// A list of valid steps, as a merge patch.
+        /// A list that begins with a step, as a merge patch.
         case steps
         /// A string that contains an object or a list of steps, because it was encoded twice.
         case quoted
@@ -44,15 +44,15 @@ extension Patch {
                 }
             }
         }
-        return !hasOthers && Self.areSteps([UInt8(ascii: "[")] + text + [UInt8(ascii: "]")])
+        return !hasOthers && text.withUnsafeBytes { PatchStep.likeness(of: $0) == .valid }
     }
 
+    /// A mistake in one of the steps must not turn the list into the new value.
     private static func areSteps(_ compact: Bytes) -> Bool {
-        do throws(PatchMistake) {
-            return try !compact.lend(PatchStep.all).isEmpty
-        } catch {
-            // Only a list whose first steps are valid has too many.
-            return error.isTooLarge
+        guard JSONKind(compact[0]) == .array, compact.count > "[]".utf8.count else { return false }
+        return compact.withUnsafeBytes { (list: UnsafeRawBufferPointer) -> Bool in
+            let first = JSONScanner.token(at: 1, of: list)
+            return PatchStep.likeness(of: list.part(first.range)) != .unlike
         }
     }
 }

@@ -42,6 +42,27 @@ struct PatchStep: Hashable, Sendable {
         return steps
     }
 
+    enum Likeness {
+        case valid
+        /// It has a known operation, a path and an operand, of which one has the wrong form.
+        case flawed
+        case unlike
+    }
+
+    /// Compares a compact JSON value with a step.
+    static func likeness(of text: UnsafeRawBufferPointer) -> Likeness {
+        var isComplete = false
+        do throws(PatchMistake) {
+            let members = try StepMembers(of: text)
+            let hasOperand = members.value.token != nil || members.from.token != nil
+            isComplete = members.path.token != nil && hasOperand
+            _ = try PatchStep(members, at: 0)
+            return .valid
+        } catch {
+            return isComplete && error.field != "op" ? .flawed : .unlike
+        }
+    }
+
     private init(_ members: StepMembers, at offset: Int) throws(PatchMistake) {
         operation = try members.operation()
         path = try members.pointer(members.path)

@@ -1,5 +1,6 @@
 """Patches and comparisons of members: in batches, across regions and in open transactions."""
 
+import json
 import uuid
 
 import pytest
@@ -194,10 +195,20 @@ def test_a_patch_of_the_wrong_shape_is_refused(cluster):
     merge = {"Content-Type": "application/merge-patch+json"}
     assert "[ ]" in problem(send("PATCH", "/v1/kv/k", LIKE[0]), 400, "invalid_argument")["detail"]
     problem(send("PATCH", "/v1/kv/k", LIKE, merge), 400, "invalid_argument")
-    for value in (LIKE, '{"n":2}'):
+    flawed = [[LIKE[0] | {"path": "n"}], [LIKE[0] | {"value": "1"}], [*LIKE, {"op": "plus"}]]
+    for value in (LIKE, '{"n":2}', *flawed):
         body = {"then": [{"op": "merge", "key": "k", "value_json": value}]}
         problem(send("POST", "/v1/txn", body), 400, "invalid_argument")
     assert stored(cluster) == {"k": '{"n":1}'}
+
+
+@pytest.mark.parametrize("value", [[], [1], [{"op": "read", "path": "/a", "value": 1}], "[1]"])
+def test_a_merge_of_other_data_replaces_the_value(cluster, value):
+    store(cluster, k='{"n":1}')
+    body = {"then": [{"op": "merge", "key": "k", "value_json": value}]}
+    [result] = ok(cluster[0].send("POST", "/v1/txn", body)).json()["results"]
+    assert "whole value" in result["hint"]
+    assert json.loads(stored(cluster)["k"]) == value
 
 
 def test_a_patch_that_may_surprise_gets_a_hint(cluster):
