@@ -12,6 +12,8 @@ package enum GroupChange: Hashable, Sendable {
     /// Transfers the leadership to the most up-to-date voter, and lowers this replica's election
     /// priority. Completes at once on a follower or a single replica.
     case yield
+    /// A `yield` of a store that is about to stop, and so cannot wait for transactions to end.
+    case stop
     /// Makes the keys below this stored key a new region (`KeySpace.border`).
     case split(border: Key)
 

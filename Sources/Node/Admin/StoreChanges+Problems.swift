@@ -34,7 +34,7 @@ extension StoreChanges {
             Problem(
                 .deadlineExceeded,
                 "Region 1 did not grant an id for the new region in time. Try again.")
-        case .add, .transfer, .yield:
+        case .add, .transfer, .yield, .stop:
             Problem(.deadlineExceeded, "The other store did not catch up in time. Try again.")
         }
     }

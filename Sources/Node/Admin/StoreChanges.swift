@@ -144,7 +144,7 @@ package struct StoreChanges: Sendable {
             guard hasSuccessor == true else { return [.yielded] }
             let id = nextID()
             yield = Yield(id: id, until: now + Limits.leaderYields)
-            return [.change(.first, id, .yield, nil)]
+            return [.change(.first, id, .stop, nil)]
         case .deadlineReached: return yieldAgain(at: now)
         }
     }
@@ -320,6 +320,6 @@ package struct StoreChanges: Sendable {
     private mutating func yieldAgain(at now: Instant) -> [Effect] {
         guard let yield, let due = nextDeadline, due <= now else { return [] }
         self.yield = now < yield.until ? Yield(id: yield.id, until: yield.until) : nil
-        return [self.yield == nil ? .yielded : .change(.first, yield.id, .yield, nil)]
+        return [self.yield == nil ? .yielded : .change(.first, yield.id, .stop, nil)]
     }
 }

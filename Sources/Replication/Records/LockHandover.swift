@@ -48,6 +48,8 @@ package struct LockHandover: Hashable, Sendable {
 
     /// Bytes of the record. It is one log entry, and no larger than that of the largest request.
     package static let bytesMax = Limits.bodyBytes
+    /// More than the tags, lengths and numbers of one id, or of one grant or waiter with its line.
+    private static let framingBytes = 64
 
     package var lines: [Line]
     package var reservations: [RangeReservation]
@@ -57,6 +59,29 @@ package struct LockHandover: Hashable, Sendable {
     }
 
     package var isEmpty: Bool { lines.isEmpty && reservations.isEmpty }
+
+    /// Makes the record fit without the transactions that need the most bytes in it. They lose
+    /// their locks and places, as at the end of their lease.
+    package mutating func leaveOutLargest() {
+        var sizes: [OpenID: Int] = [:]
+        for line in lines {
+            for id in line.grants.map(\.id) + line.waiters.map(\.id) {
+                let first = id.anchor.bytes.count + id.name.count + Self.framingBytes
+                sizes[id, default: first] += line.key.bytes.count + Self.framingBytes
+            }
+        }
+        var room = Self.bytesMax - LockHandover(reservations: reservations).encoded.count
+        var kept = Set<OpenID>()
+        for (id, size) in sizes.sorted(by: { ($0.value, $0.key) < ($1.value, $1.key) }) {
+            room -= size
+            if room >= 0 { kept.insert(id) }
+        }
+        for place in lines.indices {
+            lines[place].grants.removeAll { !kept.contains($0.id) }
+            lines[place].waiters.removeAll { !kept.contains($0.id) }
+        }
+        lines.removeAll { $0.grants.isEmpty && $0.waiters.isEmpty }
+    }
 
     package static func key(of group: GroupID) -> Key {
         group == .first

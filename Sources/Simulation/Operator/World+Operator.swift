@@ -93,6 +93,7 @@ extension GroupChange {
         case .remove: "remove"
         case .transfer: "transfer"
         case .yield: "yield"
+        case .stop: "stop"
         case .split: "split"
         }
     }

@@ -17,6 +17,25 @@ def test_locks(cluster):
     assert stored(cluster) == {"k1": "1", "z": "1"}
 
 
+def test_a_stop_beside_too_many_locked_bytes_keeps_the_locks_of_others(cluster):
+    leader = cluster.node(cluster.region_of("k", "kv")["leader_store_id"])
+    host = next(node for node in cluster if node is not leader)
+    small, large = Txn(cluster, lock("k"), node=host), Txn(cluster, node=host)
+    for part in range(5):
+        ok(large.batch(*(lock(f"l{part}/{number}/".ljust(4000, "x")) for number in range(900))))
+    leader.stop()
+    try:
+        problem(Txn(cluster, node=host).lock("k", wait=0), 409, "lock_timeout")
+        # After a loss, this commit would end the holder of any key of the region.
+        ok(Txn(cluster, lock("j"), put("i"), node=host).commit())
+        ok(small.commit({"ops": [put("k")]}))
+        ok(large.rollback())
+    finally:
+        cluster.start([leader])
+        cluster.wait_until_settled()
+    assert stored(cluster) == {"i": "1", "k": "1"}
+
+
 def test_bytes(cluster):
     txn = Txn(cluster)
     for key in "abcdefghijklmnopa":

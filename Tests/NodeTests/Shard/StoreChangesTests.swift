@@ -57,7 +57,7 @@ struct StoreChangesTests {
         let again = step(.asked(.drain(StoreID(4)), Self.asker(2), view))
         #expect(Self.refusal(again)?.code == .changeInProgress)
         expect(.told(first, .done), makes: [.done(Self.asker(1), .stores())])
-        expect(.ends(nil, cluster), makes: [.change(.first, second, .yield, nil)])
+        expect(.ends(nil, cluster), makes: [.change(.first, second, .stop, nil)])
         expect(.told(second, .done), makes: [.yielded])
     }
 
@@ -334,7 +334,7 @@ struct StoreChangesTests {
         var status = try Self.view([1, 2], leads: false).status
         status?.region =
             RegionSplit(of: .whole, border: RawSpace.key(Key(utf8: "m")), child: GroupID(2)).parent
-        expect(.ends(status, nil), makes: [.change(.first, GroupChangeID(1), .yield, nil)])
+        expect(.ends(status, nil), makes: [.change(.first, GroupChangeID(1), .stop, nil)])
     }
 
     @Test mutating func aSplitOrATransferThatTimesOutHasNotHappened() throws {

@@ -33,10 +33,15 @@ extension Region {
         guard let state = leadership?.handover else { return nil }
         releaseKeyLocksOfProposedCommits(on: &shard)
         let keys = child?.versionedRange ?? .all
-        let handover = rules.handedOver(
+        var handover = rules.handedOver(
             admission.keyLocks.handover(of: keys, at: now.instant, on: shard.work))
         guard !handover.isEmpty || child == nil && state != .absent else { return nil }
-        let record = handover.encoded
+        var record = handover.encoded
+        // A refusal would lose all locks with the process.
+        if record.count > LockHandover.bytesMax, child == nil, shard.store.demands.isStopping {
+            handover.leaveOutLargest()
+            record = handover.encoded
+        }
         guard record.count <= LockHandover.bytesMax else {
             let reason =
                 "open transactions have locked more than \(LockHandover.bytesMax) bytes of keys; "

@@ -79,7 +79,7 @@ package struct GroupChanges: Sendable {
             return member(on: store).map { $0 == own ? .done : .begin(.transfer($0)) }
                 ?? .impossible("store \(store) has no replica")
         case .split(let border): return .requestSplit(border: border)
-        case .yield:
+        case .yield, .stop:
             guard membership.everyone.contains(where: { $0 != own && membership.isVoter($0) })
             else { return .done }
             return successor.map { .begin(.transfer($0, yields: true)) }

@@ -62,6 +62,9 @@ extension Shard {
         at now: Now
     ) {
         switch change {
+        case .stop:
+            state.store.demands.isStopping = true
+            return self.change(group, id, .yield, keeping: stores, at: now)
         case .split where directory.count >= Limits.regionsPerStore:
             return state.report(id, .impossible("the limit is \(Limits.regionsPerStore) regions"))
         case .split, .transfer:

@@ -21,6 +21,8 @@ struct StoreView: Sendable {
         var leaving: [StoreID] = []
         /// Whether this store is drained or leaves.
         var avoidsLeading = false
+        /// Whether its process is about to end. It is never reset.
+        var isStopping = false
         /// The latest time at which a value of any region is known to have expired.
         var latestExpiry = WallTime(milliseconds: 0)
         /// Since when the log's syncs are slow for any core.
