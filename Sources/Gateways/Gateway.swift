@@ -247,6 +247,8 @@ package struct Gateway {
             time.earliest(at: now), in: info.cluster, among: routing.levels)
         if context.route == .locks, routing.isActive || !routing.levels.hasStore(below: .health) {
             request.inspectEveryRegion()
+        } else if context.route == .query, routing.levels.hasStore(below: .zones) {
+            request.forbidTrimming()
         }
         if let problem = health.problemOfOutsider ?? foreign
             ?? request.misreadVersion(at: now.wall) ?? request.outdatedStore(in: routing.levels)

@@ -7,6 +7,7 @@ internal import Coordination
 internal import Messages
 internal import Raw
 internal import Replication
+internal import Rows
 internal import Transactions
 
 extension Gateway {
@@ -97,6 +98,19 @@ extension CommandRequest {
         else { return }
         inspection.range = .all
         transaction.then = [.inspect(inspection)]
+        commands = [.transaction(transaction)]
+    }
+
+    /// A store below level 10 reads only the exact name of a column. Until the last upgrade all
+    /// regions do so, because a sum would otherwise lack the rows of that store.
+    mutating func forbidTrimming() {
+        guard case .transaction(var transaction)? = commands.first,
+            case .query(var step)? = transaction.then.first,
+            case .evaluate(var query, let format, let limit) = step.work
+        else { return }
+        query.forbidTrimming()
+        step.work = .evaluate(query, format, limit: limit)
+        transaction.then = [.query(step)]
         commands = [.transaction(transaction)]
     }
 }

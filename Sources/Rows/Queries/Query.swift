@@ -37,7 +37,7 @@ package struct Query: Hashable, Sendable {
         var isQuoted = false
     }
 
-    package let text: QueryText
+    package private(set) var text: QueryText
     /// The declared columns, then `_key`, `_version` and `_value` unless they are declared. The
     /// other properties name columns by their places here.
     private(set) var columns: [Column] = []
@@ -76,6 +76,11 @@ package struct Query: Hashable, Sendable {
     /// All other properties follow from the text.
     package static func == (left: Query, right: Query) -> Bool { left.text == right.text }
     package func hash(into hasher: inout Hasher) { hasher.combine(text) }
+
+    /// Makes every column read only the member with its exact name.
+    package mutating func forbidTrimming() {
+        for place in text.columns.indices { text.columns[place].mayTrim = false }
+    }
 
     package var isSorted: Bool { !order.isEmpty }
 

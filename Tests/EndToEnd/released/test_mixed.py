@@ -1,10 +1,11 @@
 """The options of level 10 in a cluster that is upgraded from the program of level 9, f188d068."""
 
+import json
 import os
 
 import pytest
 from harness import PROGRAM, Cluster, until
-from open_txns import BORDERS, Txn, lock, ok, problem, put, stored
+from open_txns import BORDERS, Txn, background, holders, lock, ok, problem, put, stored
 
 EARLIER = os.environ.get("MARTLET_LEVEL_9_PROGRAM")
 pytestmark = pytest.mark.skipif(not EARLIER, reason="MARTLET_LEVEL_9_PROGRAM names no program")
@@ -84,3 +85,53 @@ def test_both_programs_hand_over_the_locks_of_writes(mixed, coordinator):
     ok(txn.commit())
     ok(waiter.result())
     assert stored(mixed) == {"a": "2"}
+
+
+def test_all_regions_read_a_column_after_a_space_alike(mixed):
+    new, _, old = mixed
+    for key in "akz":
+        ok(new.send("PUT", f"/v1/kv/{key}", {"m": 1, "n": 1}))
+    lead_all(mixed, new)
+    mixed.transfer_leader(mixed.region_of("k", "kv")["region_id"], old.id)
+
+    def column(node):
+        rows = ok(node.send("GET", "/v1/query?columns=m:int64,%20n:int64")).text.splitlines()
+        return [json.loads(row)[" n"] for row in rows]
+
+    assert [column(node) for node in mixed] == [[None] * 3] * 3
+    upgrade(mixed, old)
+    until(lambda: column(new) == [1] * 3, "the trimmed name")
+
+
+@pytest.mark.parametrize(("gateway", "leader"), [(0, 2), (2, 0)])
+def test_reservations_take_turns_between_both_programs(mixed, gateway, leader):
+    """Only level 10 tells the place in the line."""
+    lead_all(mixed, mixed[leader])
+    options = {"reserve": [{"prefix": "k"}], "node": mixed[gateway]}
+    first = Txn(mixed, **options)
+    second = background(Txn, mixed, **options)
+    mixed.until(lambda: len(holders(mixed)) == 2, "the second reservation", pause=0.01)
+    ok(first.put("k"))
+    assert not second.done()
+    ok(first.commit())
+    assert second.result().scan(prefix="k") == {"k": "1"}
+
+
+def test_the_earlier_program_reads_the_report_of_stopped_writes(mixed):
+    new, other, old = mixed
+    lead_all(mixed, other)
+    new.stop()
+    new.options = [*new.options, "--enable-failpoints"]
+    mixed.start([new])
+    mixed.wait_until_settled()
+    new.succeed("PUT", "/v1/debug/failpoints/data.write", {"actions": "pause"})
+    ok(other.send("PUT", "/v1/kv/a", "1"))
+
+    def stopped(node):
+        stores = node.get("/v1/stores")["stores"]
+        return [store["store_id"] for store in stores if store.get("writes_stopped")]
+
+    until(lambda: stopped(other) == [new.id], "the report")
+    assert stopped(old) == []
+    ok(new.send("DELETE", "/v1/debug/failpoints/data.write"))
+    until(lambda: not stopped(other), "the end of the stop")
