@@ -71,10 +71,24 @@ package struct KeyedWrite: Sendable {
         // Without this field, the node has counted the keys of a range, which may have changed.
         case "request_too_large": return problem.json("actual") != nil
         case "invalid_argument":
-            // A later release may have the operation. The list is optional.
-            let mistakes = (try? problem.objects("errors")) ?? []
-            return !mistakes.contains { $0.text("pointer")?.hasSuffix("/op") == true }
+            guard problem.json("errors") != nil else { return true }
+            do {
+                let pointers = try problem.objects("errors").map { $0.text("pointer") ?? "" }
+                return !pointers.contains { isDisputed($0) }
+            } catch {
+                // A list that cannot be read proves nothing.
+                return false
+            }
         default: return malformedCodes.contains(code)
         }
+    }
+
+    /// Whether another release may accept the mistake at this place during an upgrade. A later one
+    /// may know an operation, and an earlier one does not check the shape of a whole patch.
+    private static func isDisputed(_ pointer: String) -> Bool {
+        if pointer == "body" || pointer.hasSuffix("/op") { return true }
+        let parts = pointer.split(separator: "/").map { String($0) }
+        return parts.count == 3 && ["then", "otherwise", "ops"].contains(parts[0])
+            && parts[2].hasPrefix("value")
     }
 }

@@ -42,6 +42,10 @@ def both(name: str, nodes: Sequence[Script], outcome: str, **more: int) -> list[
     return [Case(name, operation, nodes, outcome, **more) for operation in ("get", "increment")]
 
 
+def mistake_at(pointer: str) -> Reply:
+    return refusal(400, "invalid_argument", errors=[{"pointer": pointer, "detail": "No."}])
+
+
 OK, UNKNOWN = "ok 7", "outcome_unknown"
 WRONG_TOKEN = refusal(401, "unauthenticated")
 NO_RIGHT = refusal(403, "permission_denied")
@@ -49,7 +53,7 @@ WRONG_HOST = refusal(421, "host_forbidden")
 OVERLOADED = refusal(429, "overloaded", "same_request")
 NO_LEADER = refusal(503, "no_leader", "same_request")
 DISK_FULL = refusal(507, "disk_full", "same_request")
-MALFORMED = refusal(400, "invalid_argument", errors=[{"pointer": "/ttl_seconds", "detail": "No."}])
+MALFORMED = mistake_at("/ttl_seconds")
 
 #: Another address, or a further attempt, succeeds.
 FAILOVER = [
@@ -102,9 +106,9 @@ NOT_FINAL: dict[str, Reply] = {
     "election": NO_LEADER,
     "wrong token": WRONG_TOKEN,
     "field of a later release": refusal(400, "unknown_field"),
-    "operation of a later release": refusal(
-        400, "invalid_argument", errors=[{"pointer": "/then/0/op", "detail": "No."}]
-    ),
+    "operation of a later release": mistake_at("/then/0/op"),
+    "merge of an earlier release": mistake_at("/then/0/value_base64"),
+    "patch of an earlier release": mistake_at("body"),
     "too many keys in a range": refusal(413, "request_too_large", limit=1000),
     "limit of a proxy": proxy_page(413),
 }
@@ -116,6 +120,10 @@ AFTER_A_DROP = [
     *(
         Case(f"drop and {name}", "increment", [["drop", reply]], UNKNOWN, SHORT_SECONDS)
         for name, reply in NOT_FINAL.items()
+    ),
+    Case(
+        "drop and malformed step", "increment", [["drop", mistake_at("/then/0/value/0/value")]],
+        "invalid_argument", requests=2,
     ),
     Case("drop and malformed", "repeat", [["drop", MALFORMED]], "invalid_argument", requests=2),
     Case("drop and wrong token", "repeat", [["drop", WRONG_TOKEN]], UNKNOWN, SHORT_SECONDS),
