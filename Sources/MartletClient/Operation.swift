@@ -112,6 +112,8 @@ extension Client {
             public let number: Int?
             /// False if the key of a `get` or a `touch` has no value.
             public let found: Bool
+            /// The node's remark on a patch that has probably not done what its caller meant.
+            public let hint: String?
         }
 
         /// Whether all comparisons were true.
@@ -130,7 +132,7 @@ extension Client {
                 Result(
                     entry: try $0.object("entry").map { try Entry($0, version: version) },
                     key: $0.bytes("key"), number: $0.number("value") ?? $0.number("count"),
-                    found: $0.flag("found") ?? true)
+                    found: $0.flag("found") ?? true, hint: $0.text("hint"))
             }
         }
     }

@@ -89,7 +89,7 @@ import Testing
         try await withNode { db, _ in
             try await db.put("post", ["likes": 1])
             let mistakes: [any Encodable] = [
-                [String: Int]?.none, String?.none, Data(" null\n".utf8), [[String: String]](),
+                [String: Int]?.none, String?.none, Data(" null\n".utf8), #""{}""#, "{",
                 [["op": "remove", "path": "/likes"]], #" [{"op":"remove","path":"/likes"}]"#,
             ]
             for patch in mistakes {
@@ -99,6 +99,11 @@ import Testing
             #expect(try await db.get("post")?.text == #"{"likes":1}"#)
             try await db.merge("post", [1, 2])
             #expect(try await db.get("post")?.text == "[1,2]")
+            for list in ["[]", #"[{"op":"GET","path":"/"}]"#] {
+                let outcome = try await db.txn(then: [.merge("post", list)])
+                #expect(outcome.results[0].hint?.contains("replaces the whole value") == true)
+                #expect(try await db.get("post")?.text == list)
+            }
         }
     }
 
