@@ -42,17 +42,19 @@ extension Client {
         }
 
         /// Compares the member at a JSON Pointer, such as `/left`. It is false for a missing one.
-        /// With `eq` and `ne`, a `Date` may have any spelling.
+        /// A `Date` equals any spelling of its time, which has to be in UTC for an order.
         public static func member(
             _ key: any MartletKey, _ path: String, _ relation: Relation, _ value: any Encodable
         ) throws -> Comparison {
             let test = SentObject().with("path", text: path).with("op", text: relation.rawValue)
             let json = try ValueCoding.json(value)
             var comparison = Comparison(key, test.with("value", bytes: json))
-            if relation == .eq || relation == .ne, let date = try ExpectedDate(value, at: path) {
+            if relation != .contains, let date = try ExpectedDate(value, at: path) {
                 let key = key.keyBytes
-                comparison.part = .withDates(key: key) {
-                    test.with("value", bytes: date.spelling(in: $0) ?? json).with("key", bytes: key)
+                let isOrder = relation != .eq && relation != .ne
+                comparison.part = .withDates(key: key) { stored in
+                    let spelling: Bytes = date.spelling(in: stored, keepsOrder: isOrder) ?? json
+                    return test.with("value", bytes: spelling).with("key", bytes: key)
                 }
             }
             return comparison

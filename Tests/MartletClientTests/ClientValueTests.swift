@@ -43,6 +43,22 @@ import Testing
         }
     }
 
+    @Test func aDateIsNeitherBeforeNorAfterItsTimeInUTC() async throws {
+        try await withNode { db, _ in
+            let relations: [Client.Relation] = [.lt, .le, .gt, .ge]
+            for time in ["08:00:00Z", "08:00:00.000Z", "08:00:00+00:00"] {
+                try await db.put("task", #"{"due": "2027-01-15T\#(time)"}"#)
+                for relation in relations {
+                    let comparison = try Client.Comparison.member(
+                        "task", "/due", relation, Self.eight)
+                    let outcome = try await db.txn(if: [comparison])
+                    let holds = relation == .le || relation == .ge
+                    #expect(outcome.succeeded == holds, "\(time) \(relation)")
+                }
+            }
+        }
+    }
+
     @Test func textAndBytesAreDecodedAsTheyWereStored() async throws {
         try await withNode { db, _ in
             for text in ["hello", "42", "", "{}"] {

@@ -12,6 +12,9 @@ struct ExpectedDate: Sendable {
     /// The time as this library spells it.
     private let text: String
 
+    /// The bytes of a time up to its whole second, as in `2027-01-15T08:00:00`.
+    private static let secondBytes = 19
+
     /// nil if the value is no date.
     init?(_ value: any Encodable, at path: String) throws {
         guard let date = value as? Date else { return nil }
@@ -20,10 +23,13 @@ struct ExpectedDate: Sendable {
     }
 
     /// The JSON of the stored member, if it is this time.
-    func spelling(in stored: Bytes?) -> Bytes? {
+    /// - Parameter keepsOrder: accepts only a spelling in UTC. One of another zone would have the
+    ///   wrong order beside a value that is written in between.
+    func spelling(in stored: Bytes?, keepsOrder: Bool = false) -> Bytes? {
         // A member that is missing or no date fails the test, which the node then reports.
         guard let stored, let member = try? member(of: stored) else { return nil }
-        return member.text == text ? member.json : nil
+        let isInUTC = member.json.dropFirst().starts(with: text.utf8.prefix(Self.secondBytes))
+        return member.text == text && (isInUTC || !keepsOrder) ? member.json : nil
     }
 
     /// Follows the path with the node's own code, as a step that makes the member the whole value.
