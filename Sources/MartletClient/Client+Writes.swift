@@ -46,10 +46,9 @@ extension Client {
         _ key: any MartletKey, _ patch: any Encodable, create: Bool = false, ttl: Duration? = nil,
         ifVersion: Version? = nil, returnEntry: Bool
     ) async throws -> (version: Version, entry: Entry?) {
-        let outcome = try await write(
-            .merge(key, patch, create: create, ttl: ttl, returnEntry: returnEntry),
-            if: Self.conditions(key, ifVersion))
-        return (outcome.version, outcome.results.first?.entry)
+        let operation = try Operation.merge(
+            key, patch, create: create, ttl: ttl, returnEntry: returnEntry)
+        return try await writePatch(operation, of: key, ifVersion: ifVersion)
     }
 
     /// Applies all steps to a JSON value, or none; see `Operation.patch`.
@@ -68,10 +67,9 @@ extension Client {
         _ key: any MartletKey, _ steps: [Step], create: Bool = false, ttl: Duration? = nil,
         ifVersion: Version? = nil, returnEntry: Bool
     ) async throws -> (version: Version, entry: Entry?) {
-        let outcome = try await write(
-            .patch(key, steps, create: create, ttl: ttl, returnEntry: returnEntry),
-            if: Self.conditions(key, ifVersion))
-        return (outcome.version, outcome.results.first?.entry)
+        let operation = Operation.patch(
+            key, steps, create: create, ttl: ttl, returnEntry: returnEntry)
+        return try await writePatch(operation, of: key, ifVersion: ifVersion)
     }
 
     /// Adds to a number, and returns the sum. A missing key counts as 0, and gets the `ttl`.
@@ -129,9 +127,10 @@ extension Client {
             let body = try await pool.send(
                 write.keyed.request, .keyed(write.keyed, wasSent: wasSent)
             ).body
-            // A success that cannot be read may still have come from a node.
-            guard let outcome = try? Outcome(required(ReceivedObject(body))) else {
-                throw MartletError.unknownOutcome(after: .foreignResponse, isRepeatable: true)
+            let outcome: Outcome
+            do { outcome = try Outcome(required(ReceivedObject(body))) } catch {
+                // A success that cannot be read may still have come from a node.
+                throw MartletError.unknownOutcome(after: error as? MartletError, isRepeatable: true)
             }
             guard write.mustSucceed, !outcome.succeeded else { return outcome }
             throw MartletError(
@@ -147,6 +146,13 @@ extension Client {
     {
         let request = pool.withTimeout(try await request(conditions, [operation], []))
         return try await send(Write(request, mustSucceed: true))
+    }
+
+    private func writePatch(_ operation: Operation, of key: any MartletKey, ifVersion: Version?)
+        async throws -> (version: Version, entry: Entry?)
+    {
+        let outcome = try await write(operation, if: Self.conditions(key, ifVersion))
+        return (outcome.version, outcome.results.first?.entry)
     }
 
     private static func conditions(_ key: any MartletKey, _ version: Version?) -> [Comparison] {
