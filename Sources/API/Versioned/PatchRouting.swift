@@ -101,7 +101,7 @@ extension Patch {
         }
         let mistake: String
         switch shape {
-        case .ordinary, .singleStep, .replacement: return
+        case .ordinary, .singleStep, .flawedStep, .replacement: return
         case .steps:
             mistake =
                 "Is a list of steps, which a merge would store in place of the value. Send it as "
@@ -123,7 +123,7 @@ extension Transaction.Operation {
         case .replacement, .steps, .quoted:
             return "A merge patch that is no object replaces the whole value. Send an object to "
                 + "change members."
-        case .singleStep:
+        case .singleStep, .flawedStep:
             return "The merge patch has the form of a step, and sets members with its names. Send "
                 + "steps in [ ], as a JSON Patch."
         case .ordinary:

@@ -19,7 +19,7 @@ enum MergeShape {
                     + "it, and skip the merge if there is nothing to change.")
         }
         switch patch.shape {
-        case .ordinary, .singleStep, .replacement: return
+        case .ordinary, .singleStep, .flawedStep, .replacement: return
         case .steps:
             throw MartletError(
                 argument: "The patch is a list of steps, and would replace the whole value. Pass "

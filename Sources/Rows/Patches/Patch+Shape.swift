@@ -10,6 +10,8 @@ extension Patch {
         case ordinary
         /// An object that is one valid step, and has no other member.
         case singleStep
+        /// Such an object with a mistake in the step. It may be data.
+        case flawedStep
         /// A list that begins with a step, as a merge patch.
         case steps
         /// A string that contains an object or a list of steps, because it was encoded twice.
@@ -23,7 +25,7 @@ extension Patch {
     package var shape: Shape {
         guard kind == .merge else { return .ordinary }
         switch JSONKind(text[0]) {
-        case .object: return isSingleStep ? .singleStep : .ordinary
+        case .object: return shapeOfObject
         case .array: return Self.areSteps(text) ? .steps : .replacement
         case .string:
             let content = text.withUnsafeBytes { JSONStrings.unescaped($0.part(1..<$0.count - 1)) }
@@ -33,9 +35,11 @@ extension Patch {
         }
     }
 
-    private var isSingleStep: Bool {
+    private var shapeOfObject: Shape {
         // Hot path: every merge. The first name rules out nearly all of them.
-        guard Self.stepNames.contains(where: text.dropFirst(2).starts(with:)) else { return false }
+        guard Self.stepNames.contains(where: text.dropFirst(2).starts(with:)) else {
+            return .ordinary
+        }
         var hasOthers = false
         text.withUnsafeBytes { text in
             _ = JSONScanner(text)?.forEachMember { name, _ in
@@ -44,7 +48,9 @@ extension Patch {
                 }
             }
         }
-        return !hasOthers && text.withUnsafeBytes { PatchStep.likeness(of: $0) == .valid }
+        guard !hasOthers else { return .ordinary }
+        let likeness = text.withUnsafeBytes { PatchStep.likeness(of: $0) }
+        return likeness == .valid ? .singleStep : likeness == .flawed ? .flawedStep : .ordinary
     }
 
     /// A mistake in one of the steps must not turn the list into the new value.

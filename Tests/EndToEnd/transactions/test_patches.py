@@ -217,6 +217,8 @@ def test_a_patch_that_may_surprise_gets_a_hint(cluster):
     assert "hint" not in ok(send("PATCH", "/v1/kv/k?create=true&ttl_seconds=600", {})).json()
     assert "touch" in ok(send("PATCH", "/v1/kv/k?ttl_seconds=9", {})).json()["hint"]
     assert "step" in ok(send("PATCH", "/v1/kv/k", LIKE[0], merge)).json()["hint"]
+    flawed = {"op": "increment", "path": "likes", "value": 1}
+    assert "step" in ok(send("PATCH", "/v1/kv/k", flawed)).json()["hint"]
     txn = Txn(cluster)
     assert "touch" in ok(send("PATCH", f"/v1/kv/k?ttl_seconds=9&txn={txn.id}", {})).json()["hint"]
     ok(txn.rollback())
