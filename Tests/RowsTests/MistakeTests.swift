@@ -11,7 +11,8 @@ import Testing
             #"{"op":"remove","path":"/a","by":"Ann"}"#: .ordinary, step: .singleStep,
             #" { "path" : "/a", "op" : "remove" }"#: .singleStep, "[\(step)]": .steps,
             #""{\"a\":1}""#: .quoted, #""[{\"op\":\"remove\",\"path\":\"/a\"}]""#: .quoted,
-            "[]": .replacement, "[\(step),1]": .replacement, "null": .replacement,
+            "[]": .replacement, "[\(step),1]": .steps, "[1,\(step)]": .replacement,
+            "null": .replacement, #"{"op":"add","path":"a","value":1}"#: .flawedStep,
             #""""#: .replacement, #""[1]""#: .replacement, #""{a}""#: .replacement,
         ]
         for (text, shape) in shapes {
