@@ -12,6 +12,7 @@ extension DataDirectory {
             throw .init(error)
         }
         try checkOwner()
+        _ = try readFounding()
         _ = try readLineage()
         _ = try readTokens()
         _ = try readPeerSecret()

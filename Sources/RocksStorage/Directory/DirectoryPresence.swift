@@ -7,6 +7,7 @@
 /// The write-ahead log has one file for each memtable that is not flushed, and RocksDB writes to
 /// the last of them. It only appends to these files, and reuses none (`RocksTuning`). A start does
 /// not flush what it replays, so the files of earlier starts are needed until the first flush.
+private import Base
 private import CRocksDB
 private import CRocksExtras
 private import Glibc
@@ -115,9 +116,30 @@ package final class DirectoryPresence: Sendable {
             let harm = access(harmed, F_OK) == 0 ? Harm.truncated.rawValue : "is missing"
             return "\(harmed) \(harm); \(Self.rescue)"
         }
+        if let zeroed = try naming(zeroedFile) { return "\(zeroed) is damaged; \(Self.rescue)" }
         return try state.withLock { state throws(StorageError) in
             try naming { () throws(SystemFailure) in try obstacleInLog(&state) }
         }
+    }
+
+    /// A file system may keep the size of a file and lose its contents, as in tikv#19963. None of
+    /// these files begins with zeros.
+    private func zeroedFile() throws(SystemFailure) -> String? {
+        let zeros = Bytes(repeating: 0, count: SyncedMark.byteCount)
+        for folder in Self.folders.map({ "\(path)/\($0)" }) {
+            for name in try SystemFiles.names(in: folder)
+            where name == "CURRENT" || name == SyncedMark.name || name.hasPrefix("MANIFEST-") {
+                let file = "\(folder)/\(name)"
+                do throws(SystemFailure) {
+                    let beginning = try SystemFiles.readBeginning(file, bytesMax: zeros.count)
+                    if beginning == zeros { return file }
+                } catch {
+                    // RocksDB has replaced the manifest.
+                    guard error.isAbsence else { throw error }
+                }
+            }
+        }
+        return nil
     }
 
     private func harmedMark(isEncrypted: Bool) -> String? {

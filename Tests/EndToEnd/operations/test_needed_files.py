@@ -4,7 +4,7 @@ import os
 import shutil
 
 import pytest
-from harness import SMALL, Node, until
+from harness import MIB, SMALL, Node, until
 
 KEYS = 3
 
@@ -12,8 +12,12 @@ KEYS = 3
 def harm(path, how):
     if how == "deleted":
         path.unlink()
-    else:
+    elif how == "truncated":
         os.truncate(path, path.stat().st_size // 2)
+    elif path.suffix != ".sst":
+        # The manual says that the check does not read tables.
+        with path.open("r+b") as file:
+            file.write(bytes(min(path.stat().st_size, MIB)))
 
 
 def is_reported(node):
@@ -39,7 +43,7 @@ def stopped(tmp_path_factory):
         yield node
 
 
-@pytest.mark.parametrize("how", ["deleted", "truncated"])
+@pytest.mark.parametrize("how", ["deleted", "truncated", "zeroed"])
 def test_a_store_that_is_called_fit_for_a_restart_returns(stopped, tmp_path, how):
     node = Node(tmp_path, *SMALL)
     node.secret = stopped.secret
