@@ -4,6 +4,7 @@ schemathesis_hooks.py says what is excused, and why.
 """
 
 import pytest
+import yaml
 from harness import SEED, WAIT_SECONDS
 from tools import DESCRIPTION, HERE, installed, succeed
 
@@ -20,6 +21,8 @@ phases.stateful.enabled = false
 generation.max-examples = 5
 suppress-health-check = ["too_slow"]
 """
+# All paths in one test would take a busy machine so long that it counts as a hang.
+PARTS = 5
 
 
 @pytest.fixture
@@ -38,9 +41,12 @@ def check(recorded, tmp_path):
     return run
 
 
-def test_fixed_examples_pass(check):
+@pytest.mark.parametrize("part", range(PARTS))
+def test_fixed_examples_pass(check, part):
     """Neither its requests nor its checks depend on the speed of the machine."""
-    check(FIXED, "--max-response-time", str(WAIT_SECONDS))
+    paths = sorted(yaml.load(DESCRIPTION.read_text(), yaml.CSafeLoader)["paths"])[part::PARTS]
+    chosen = [f"--include-path={path}" for path in paths]
+    check(FIXED, "--max-response-time", str(WAIT_SECONDS), *chosen)
 
 
 @pytest.mark.long
