@@ -19,6 +19,8 @@ from ._runtime import Runtime
 
 #: The most bytes of one system call.
 PIECE_BYTES: Final = 1 << 16
+#: The most bytes of a request that wait unsent in the kernel.
+UNSENT_BYTES: Final = 1 << 17
 
 _T = TypeVar("_T")
 
@@ -69,6 +71,7 @@ async def _connect(runtime: Runtime, address: tuple[Any, ...], seconds: float) -
     try:
         link.setblocking(False)
         link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        _limit_unsent_bytes(link)
         code = link.connect_ex(address[4])
         if code in (0, errno.EINPROGRESS, errno.EWOULDBLOCK):
             if not await runtime.wait(link, EVENT_WRITE, seconds):
@@ -80,6 +83,21 @@ async def _connect(runtime: Runtime, address: tuple[Any, ...], seconds: float) -
         link.close()
         raise
     return link
+
+
+def _limit_unsent_bytes(link: socket.socket) -> None:
+    """Lets `send` see the progress of an upload, on the systems that have this option.
+
+    History otherwise: (1) the kernel takes megabytes at once; (2) their time on a slow link counts
+    as the node's silence; (3) the client leaves each node in turn, and the outcome is unknown.
+    """
+    if hasattr(socket, "TCP_NOTSENT_LOWAT"):
+        try:
+            link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, UNSENT_BYTES)
+        except OSError as error:
+            # Python may know an option that the running kernel lacks.
+            if error.errno not in (errno.ENOPROTOOPT, errno.EOPNOTSUPP, errno.EINVAL):
+                raise
 
 
 async def _complete(

@@ -4,6 +4,7 @@ import asyncio
 import dataclasses
 import pickle
 import random
+import socket
 import subprocess
 import sys
 import threading
@@ -12,8 +13,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import martlet
 import pytest
-from harness import WAIT_SECONDS, environment, patience, refusing_address, until
+from harness import MIB, WAIT_SECONDS, environment, patience, refusing_address, until
 from harness.proxy import problem
+from harness.relay import Link, Relay
 
 
 def add_one(tx):
@@ -219,3 +221,15 @@ def test_each_transfer_takes_effect_once_while_nodes_are_killed(cluster):
         expected.update(changes)
     assert [each.result() for each in tellers] == [None] * 4
     assert {entry.key_text: int(entry.text) for entry in db.scan("account/")} == dict(expected)
+
+
+def test_a_slow_upload_is_no_silence(node):
+    value, timeout = bytes(2 * MIB), patience(8)
+    # The request takes the whole timeout, and a silence may last a third.
+    link = Link(bytes_per_second=len(value) * 4 // 3 // timeout)
+    with Relay(node.port, lambda _: link) as relay, refusing_address() as stopped:
+        # A large buffer would take the request at once, and hide its progress.
+        relay.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 64 << 10)
+        with martlet.Client([relay.url, stopped], timeout=timeout) as db:
+            db.put("a", value, idempotency_key=False)
+            assert db.get("a").value == value
