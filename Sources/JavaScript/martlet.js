@@ -284,8 +284,10 @@ export class Client {
     const [{ ifVersion, ...own }, rest] = divide(options, `${PATCH_NAMES} ifVersion`);
     const compare = "ifVersion" in options
       ? [{ key: patch.key, version: toVersion(ifVersion, "ifVersion") }] : [];
-    return this.#txn({ compare, then: [{ ...patch, ...own }] }, rest, (outcome) => {
-      if (outcome.succeeded) return { version: outcome.version, entry: outcome.results[0] };
+    return this.#txn({ compare, then: [{ ...patch, ...own }] }, rest, (outcome, received) => {
+      const { succeeded, version, results: [entry] } = outcome;
+      const hint = received[0]?.hint;
+      if (succeeded) return { version, entry, ...(hint && { hint }) };
       const detail = `The key does not have the version ${ifVersion}. Read it again.`;
       throw new MartletError({ code: "precondition_failed", status: 412, detail });
     });
@@ -293,7 +295,7 @@ export class Client {
 
   /**
    * @template T @param {Txn} txn @param {WriteOptions} options
-   * @param {(result: TxnResult) => T} convert @returns {Promise<T>}
+   * @param {(result: TxnResult, received: Fields[]) => T} convert @returns {Promise<T>}
    */
   #txn({ compare = [], then = [], otherwise = [] }, options, convert) {
     const body = toBody({
@@ -309,7 +311,7 @@ export class Client {
       failedCompare,
       results: branches[succeeded ? 0 : 1]
         .map(({ result }, index) => result?.(results[index], this.#transport.numbers)),
-    });
+    }, results);
     const call = { method: "POST", path: "/v1/txn", body, finish };
     const isRead = branches.flat().every((operation) => operation.isRead);
     return isRead ? this.#transport.send(call, options) : this.#transport.write(call, options);

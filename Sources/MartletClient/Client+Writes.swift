@@ -31,45 +31,47 @@ extension Client {
     }
 
     /// Changes members of a JSON value; see `Operation.merge`.
+    /// - Parameter onHint: gets the node's remark on a patch that has probably not done what its
+    ///   caller meant. It cannot throw, because the write has taken effect.
     @discardableResult
     public func merge(
         _ key: any MartletKey, _ patch: any Encodable, create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil
+        ifVersion: Version? = nil, onHint: (String) -> Void = { _ in }
     ) async throws -> Version {
         let operation = try Operation.merge(key, patch, create: create, ttl: ttl)
-        return try await write(operation, if: Self.conditions(key, ifVersion)).version
+        return try await writePatch(operation, of: key, ifVersion: ifVersion, onHint).version
     }
 
     /// The same, and with `returnEntry` it also returns the new entry, of at most 64 KiB.
     @discardableResult
     public func merge(
         _ key: any MartletKey, _ patch: any Encodable, create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil, returnEntry: Bool
+        ifVersion: Version? = nil, returnEntry: Bool, onHint: (String) -> Void = { _ in }
     ) async throws -> (version: Version, entry: Entry?) {
         let operation = try Operation.merge(
             key, patch, create: create, ttl: ttl, returnEntry: returnEntry)
-        return try await writePatch(operation, of: key, ifVersion: ifVersion)
+        return try await writePatch(operation, of: key, ifVersion: ifVersion, onHint)
     }
 
-    /// Applies all steps to a JSON value, or none; see `Operation.patch`.
+    /// Applies all steps to a JSON value, or none; see `Operation.patch`, and `merge` for `onHint`.
     @discardableResult
     public func patch(
         _ key: any MartletKey, _ steps: [Step], create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil
+        ifVersion: Version? = nil, onHint: (String) -> Void = { _ in }
     ) async throws -> Version {
         let operation = Operation.patch(key, steps, create: create, ttl: ttl)
-        return try await write(operation, if: Self.conditions(key, ifVersion)).version
+        return try await writePatch(operation, of: key, ifVersion: ifVersion, onHint).version
     }
 
     /// The same, and with `returnEntry` it also returns the new entry, of at most 64 KiB.
     @discardableResult
     public func patch(
         _ key: any MartletKey, _ steps: [Step], create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil, returnEntry: Bool
+        ifVersion: Version? = nil, returnEntry: Bool, onHint: (String) -> Void = { _ in }
     ) async throws -> (version: Version, entry: Entry?) {
         let operation = Operation.patch(
             key, steps, create: create, ttl: ttl, returnEntry: returnEntry)
-        return try await writePatch(operation, of: key, ifVersion: ifVersion)
+        return try await writePatch(operation, of: key, ifVersion: ifVersion, onHint)
     }
 
     /// Adds to a number, and returns the sum. A missing key counts as 0, and gets the `ttl`.
@@ -148,10 +150,12 @@ extension Client {
         return try await send(Write(request, mustSucceed: true))
     }
 
-    private func writePatch(_ operation: Operation, of key: any MartletKey, ifVersion: Version?)
-        async throws -> (version: Version, entry: Entry?)
-    {
+    private func writePatch(
+        _ operation: Operation, of key: any MartletKey, ifVersion: Version?,
+        _ onHint: (String) -> Void
+    ) async throws -> (version: Version, entry: Entry?) {
         let outcome = try await write(operation, if: Self.conditions(key, ifVersion))
+        if let hint = outcome.results.first?.hint { onHint(hint) }
         return (outcome.version, outcome.results.first?.entry)
     }
 

@@ -54,19 +54,21 @@ extension Client {
     @discardableResult
     public func merge(
         _ key: any MartletKey, _ patch: Members, create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil
+        ifVersion: Version? = nil, onHint: (String) -> Void = { _ in }
     ) async throws -> Version {
-        try await merge(key, patch as any Encodable, create: create, ttl: ttl, ifVersion: ifVersion)
+        try await merge(
+            key, patch as any Encodable, create: create, ttl: ttl, ifVersion: ifVersion,
+            onHint: onHint)
     }
 
     @discardableResult
     public func merge(
         _ key: any MartletKey, _ patch: Members, create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil, returnEntry: Bool
+        ifVersion: Version? = nil, returnEntry: Bool, onHint: (String) -> Void = { _ in }
     ) async throws -> (version: Version, entry: Entry?) {
         try await merge(
             key, patch as any Encodable, create: create, ttl: ttl, ifVersion: ifVersion,
-            returnEntry: returnEntry)
+            returnEntry: returnEntry, onHint: onHint)
     }
 }
 

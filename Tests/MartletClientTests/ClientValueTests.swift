@@ -123,6 +123,23 @@ import Testing
         }
     }
 
+    @Test func aDoubtfulPatchPassesItsHintOn() async throws {
+        try await withNode { db, _ in
+            var hints: [String] = []
+            let note: (String) -> Void = { hints.append($0) }
+            let ttl = Duration.seconds(3_600)
+            try await db.merge("a", ["n": 1], create: true, ttl: ttl, onHint: note)
+            #expect(hints.isEmpty)
+            try await db.merge("a", ["n": nil], ttl: ttl, onHint: note)
+            try await db.merge("a", ["n": nil], ttl: ttl, returnEntry: true, onHint: note)
+            try await db.patch("a", [.increment("/n")], ttl: ttl, onHint: note)
+            try await db.patch("a", [.increment("/n")], ttl: ttl, returnEntry: true, onHint: note)
+            #expect(hints.count { $0.contains("without create") } == 4)
+            try await db.merge("a", [1, 2], onHint: note)
+            #expect(hints.last?.contains("replaces the whole value") == true)
+        }
+    }
+
     @Test func resultsAndErrorsAreReadableWhenPrinted() async throws {
         try await withNode { db, _ in
             let watch = try await db.watch()

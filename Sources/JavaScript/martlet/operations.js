@@ -17,7 +17,10 @@ import { Entry, isData, toBase64, toBinary } from "./values.js";
  */
 /** @typedef {{create?: boolean, ttl?: number, returnEntry?: boolean}} PatchOptions */
 /** @typedef {{limit?: number, reverse?: boolean, keysOnly?: boolean}} ScanOptions */
-/** @typedef {{version: string, entry?: Entry}} Patched It has the entry with `returnEntry`. */
+/**
+ * @typedef {{version: string, entry?: Entry, hint?: string}} Patched It has the entry with
+ *   `returnEntry`, and a hint if the patch has probably not done what its caller meant.
+ */
 /**
  * @typedef {{op: "get" | "delete", key: Key}
  *   | {op: "put", key: Key, value: Value, ttl?: number}

@@ -250,7 +250,10 @@ class Commands(Reads):
         request = write_request("POST", "/v1/txn", body, idempotency_key)
         request = dataclasses.replace(request, has_precondition=True)
         response = _checked(request, await self.send(request))
-        return Patched(int(response["version"]), patch.result(response["results"][0]))
+        result = response["results"][0]
+        patched = Patched(int(response["version"]), patch.result(result))
+        patched.hint = result.get("hint")
+        return patched
 
     async def _alone(self, operation: Operation, idempotency_key: IdempotencyKey) -> Any:
         return (await self.txn(then=[operation], idempotency_key=idempotency_key)).results[0]

@@ -272,12 +272,17 @@ class Inserted(NamedTuple):
         return self.key.decode()
 
 
-class Patched(NamedTuple):
-    """The outcome of `Client.merge` and `Client.patch`."""
-
+class _VersionAndEntry(NamedTuple):
     version: int
     #: With `return_entry`, the new entry.
     entry: Entry | None
+
+
+class Patched(_VersionAndEntry):
+    """The outcome of `Client.merge` and `Client.patch`. It unpacks as `version` and `entry`."""
+
+    #: The node's remark on a patch that has probably not done what its caller meant.
+    hint: str | None = None
 
 
 @dataclass(frozen=True)

@@ -37,6 +37,13 @@ export async function aFailedPatchIsAnOutcome(db) {
   await fails("not_json", () => db.merge("a", {}));
 }
 
+export async function aDoubtfulPatchHasAHint(db) {
+  equal("hint" in await db.merge("a", {}, { create: true, ttl: 3600 }), false);
+  equal((await db.merge("a", LIKE[0])).hint?.includes("the form of a step"), true);
+  intercept(/txn/, lose);
+  equal((await db.patch("a", LIKE, { ttl: 60 })).hint?.includes("without create"), true);
+}
+
 export async function membersAreCompared(db) {
   await db.put("a", { left: 1, name: "1", none: null });
   for (const [test, expected] of [

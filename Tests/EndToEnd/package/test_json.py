@@ -33,6 +33,15 @@ def test_concurrent_patches_keep_the_digits_and_the_expiry(db):
     assert entry == martlet.Entry(key, b'{"price":100.30,"likes":20}', version, expiry)
 
 
+def test_a_doubtful_patch_has_a_hint_and_stays_a_pair(proxied, proxy):
+    assert proxied.merge("a", {}, create=True, ttl=3600).hint is None
+    assert "the form of a step" in proxied.merge("a", LIKE[0]).hint
+    proxy.steps = ["lose"]
+    patched = proxied.patch("a", LIKE, ttl=60)
+    assert "without create" in pickle.loads(pickle.dumps(patched)).hint
+    assert patched == (proxied.get("a").version, None)
+
+
 def test_a_lost_response_repeats_no_insert_or_patch(proxied, proxy):
     proxy.steps = ["lose", None, "lose"]
     post = proxied.insert("posts/", {})
