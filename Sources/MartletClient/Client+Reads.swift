@@ -48,10 +48,19 @@ extension Client {
         _ keys: Keys = .all, limit: Int? = nil, reverse: Bool = false, keysOnly: Bool = false,
         at version: Version? = nil
     ) -> Pages<Entry> {
+        scan(listing(keys, reverse: reverse, keysOnly: keysOnly, at: version), limit, as: .read)
+    }
+
+    /// The entries with which a watch begins. A watch repeats a failed page without end, so the
+    /// timeout must not break off one that only arrives slowly.
+    func initialEntries(_ keys: Keys, keysOnly: Bool, at version: Version) -> Pages<Entry> {
+        scan(listing(keys, reverse: false, keysOnly: keysOnly, at: version), nil, as: .longRead)
+    }
+
+    private func scan(_ listing: [String], _ limit: Int?, as kind: NodePool.Kind) -> Pages<Entry> {
         let fetch: Pages<Entry>.Fetch = { cursor, rest in
-            let page = try await page(
-                keys, limit: min(rest ?? .max, Limits.entriesPerPageDefault), reverse: reverse,
-                keysOnly: keysOnly, at: version, cursor: cursor)
+            let size = min(rest ?? .max, Limits.entriesPerPageDefault)
+            let page = try await readPage(of: listing, limit: size, cursor: cursor, as: kind)
             return Pages.Part(elements: page.entries, cursor: page.cursor)
         }
         return Pages(limit: limit, begin: { fetch })
@@ -64,11 +73,27 @@ extension Client {
         _ keys: Keys = .all, limit: Int = 100, reverse: Bool = false, keysOnly: Bool = false,
         at version: Version? = nil, cursor: String? = nil
     ) async throws -> EntryPage {
-        let query = [
-            "reverse=\(reverse)", "keys_only=\(keysOnly)", "limit=\(limit)",
-            parameter("at", version), parameter("cursor", cursor),
+        let listing = listing(keys, reverse: reverse, keysOnly: keysOnly, at: version)
+        return try await readPage(of: listing, limit: limit, cursor: cursor, as: .read)
+    }
+
+    /// The parameters of all pages. They include an empty start, because without any bound the node
+    /// would take the range from the cursor.
+    private func listing(_ keys: Keys, reverse: Bool, keysOnly: Bool, at version: Version?)
+        -> [String]
+    {
+        [
+            parameter("start", bytes: keys.start ?? []), parameter("end", bytes: keys.end),
+            "reverse=\(reverse)", "keys_only=\(keysOnly)", parameter("at", version),
         ]
-        let page = try await pool.read("/v1/scan", keys.parameters + query)
+    }
+
+    private func readPage(of listing: [String], limit: Int, cursor: String?, as kind: NodePool.Kind)
+        async throws -> EntryPage
+    {
+        let query = listing + ["limit=\(limit)", parameter("cursor", cursor)]
+        let request = ClientRequest("GET", requestTarget("/v1/scan", query))
+        let page = try await pool.read(request, as: kind)
         return EntryPage(
             entries: try page.objects("entries").map { try Entry($0) },
             cursor: page.text("next_cursor"), version: try required(page.number("version")))

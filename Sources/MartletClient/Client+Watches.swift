@@ -22,7 +22,7 @@ extension Client {
         let query = keys.parameters + ["previous=\(previous)", "keys_only=\(keysOnly)"]
         return Watch(
             since: since ?? now, pool: pool, query: query, yieldsProgress: progress,
-            initialEntries: initial ? scan(keys, keysOnly: keysOnly, at: now) : nil)
+            initialEntries: initial ? initialEntries(keys, keysOnly: keysOnly, at: now) : nil)
     }
 
     /// Each iteration begins after `since`, and has a connection until it ends. It waits for an

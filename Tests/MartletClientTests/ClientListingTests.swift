@@ -20,8 +20,12 @@ import Testing
             let last = try await other.page("a/", limit: 2, cursor: first.cursor)
             #expect(last.entries.map(\.text) == ["a/3"])
             #expect(last.cursor == nil && last.version == first.version)
-            let foreign = try await failure { try await db.page("b/", cursor: first.cursor) }
-            #expect(foreign?.code == "cursor_mismatch")
+            for keys: Client.Keys in ["b/", "", .all] {
+                let foreign = try await failure { try await db.page(keys, cursor: first.cursor) }
+                #expect(foreign?.code == "cursor_mismatch")
+            }
+            let ofAll = try await db.page(limit: 4).cursor
+            #expect(try await db.page(cursor: ofAll).entries.map(\.keyText) == ["b/1"])
             let forged = try await failure { try await db.page("a/", cursor: "a&prefix=b/") }
             #expect(forged?.code == "cursor_invalid")
             let reverse = try await db.page(

@@ -30,6 +30,9 @@ private let arguments = ProcessInfo.processInfo.environment["MARTLET_DRIVER_ARGU
         switch operation {
         case "get": return try await db.get("n")?.text ?? "nothing"
         case "increment": return "\(try await db.increment("n"))"
+        case "watch":
+            let commit = try await db.watch("n", initial: true).first { _ in true }
+            return commit?.changes.first?.entry?.text ?? "nothing"
         case "upload":
             try await db.put("n", String(repeating: "x", count: Self.largeBytes))
             return "\(Self.largeBytes)"

@@ -24,8 +24,11 @@ import { Turns, now, pauseOf, sleep } from "./waiting.js";
  * @property {"json" | "text" | "bytes"} [as]
  * @property {(response: any) => any} [finish] Converts the response, also in `repeat`.
  */
-/** @typedef {CallOptions & {retry?: boolean, skipsQueue?: boolean}} SendOptions */
-/** @typedef {{limit: number, deadline: number, signal?: AbortSignal}} Limits */
+/**
+ * @typedef {CallOptions & {retry?: boolean, skipsQueue?: boolean, mayOverrun?: boolean}}
+ *   SendOptions With `mayOverrun`, a response that keeps arriving may outlast the timeout.
+ * @typedef {{limit: number, deadline: number, mayOverrun?: boolean, signal?: AbortSignal}} Limits
+ */
 
 /** A node would close the connection during a larger body. */
 const BODY_BYTES_MAX = 16 << 20;
@@ -190,7 +193,7 @@ export class Transport {
    * @param {Call} call @param {string | undefined} authorization @param {SendOptions} options
    */
   async *#attempts(call, authorization, options) {
-    const { signal, timeout = this.timeout, retry = true, skipsQueue } = options;
+    const { signal, timeout = this.timeout, retry = true, skipsQueue, mayOverrun } = options;
     let deadline = now() + toTimeout(timeout);
     const latest = deadline + (call.wait ?? 0);
     const share = this.#bases.length > 1 && retry ? timeout * ATTEMPT_SHARE : timeout;
@@ -203,7 +206,7 @@ export class Transport {
         for (const base of bases) {
           if (signal?.aborted) return;
           const remaining = deadline - now();
-          const limits = { limit, deadline, signal };
+          const limits = { limit, deadline, mayOverrun, signal };
           const silence = await this.#probe(base, call, authorization, limits);
           const outcome = silence ?? await this.#attempt(base, call, authorization, limits);
           const failure = outcome instanceof MartletError ? classify(outcome) : undefined;
@@ -241,13 +244,14 @@ export class Transport {
    * @param {string} base @param {Call} call @param {string | undefined} authorization
    * @param {Limits} limits
    */
-  async #attempt(base, call, authorization, { limit, deadline, signal }) {
+  async #attempt(base, call, authorization, { limit, deadline, mayOverrun, signal }) {
     const remaining = Math.max(deadline - now(), ATTEMPT_SECONDS_MIN);
     const seconds = Math.max(Math.min(limit, remaining), ATTEMPT_SECONDS_MIN);
     const timeout = call.query?.timeout_ms ? undefined : (seconds * NODE_SHARE).toFixed(3);
     const wait = call.wait ?? 0;
+    const total = mayOverrun ? Infinity : remaining + wait;
     const outcome = await attempt(base, call, { authorization, "Request-Timeout": timeout },
-      { silence: seconds + wait, total: remaining + wait, signal, parse: this.parse });
+      { silence: seconds + wait, total, signal, parse: this.parse });
     if (outcome instanceof MartletError && !outcome.status) this.#responsive.delete(base);
     else this.#responsive.add(base);
     return outcome;

@@ -103,7 +103,8 @@ export class Follower {
 
   /** @param {AbortSignal} signal @returns {AsyncGenerator<Commit, void>} */
   async *#commits(signal) {
-    const options = { signal, timeout: this.#options.timeout, skipsQueue: true };
+    // On a slow link, each repetition of a large page or commit would exceed the timeout again.
+    const options = { signal, timeout: this.#options.timeout, skipsQueue: true, mayOverrun: true };
     if (!this.version) yield* this.#begin(new Reads(this.#transport, options));
     for await (const { version, changes } of this.#events(options)) {
       if (signal.aborted) return;

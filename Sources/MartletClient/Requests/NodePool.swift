@@ -9,6 +9,8 @@ private import Synchronization
 final class NodePool: Sendable {
     enum Kind {
         case read
+        /// A read whose response may outlast the timeout, as long as it keeps arriving.
+        case longRead
         /// A read of any route, whose response need not be JSON.
         case plainRead
         /// A write without an `Idempotency-Key`, which must not be sent twice.
@@ -17,14 +19,14 @@ final class NodePool: Sendable {
 
         var isWrite: Bool {
             switch self {
-            case .read, .plainRead: false
+            case .read, .longRead, .plainRead: false
             case .plainWrite, .keyed: true
             }
         }
 
         func isSuccess(_ response: ClientResponse) -> Bool {
             switch self {
-            case .read, .keyed: response.isSuccess && response.isJSON
+            case .read, .longRead, .keyed: response.isSuccess && response.isJSON
             case .plainRead, .plainWrite: response.isSuccess
             }
         }
@@ -38,6 +40,9 @@ final class NodePool: Sendable {
     /// The longest silence of one attempt. A node that hangs must leave time for the others, but a
     /// slow transfer would be no faster with them.
     private let silence: Duration
+
+    /// An exchange needs a finite timeout. This one is long enough for any page on any link.
+    private static let longReadTime = Duration.seconds(86_400)
 
     init(_ origins: [Origin], options: ClientOptions, timeout: Duration) {
         self.timeout = timeout
@@ -61,8 +66,8 @@ final class NodePool: Sendable {
         return request
     }
 
-    func read(_ request: ClientRequest) async throws -> ReceivedObject {
-        try required(ReceivedObject(try await send(withTimeout(request), .read).body))
+    func read(_ request: ClientRequest, as kind: Kind = .read) async throws -> ReceivedObject {
+        try required(ReceivedObject(try await send(withTimeout(request), kind).body))
     }
 
     func read(_ path: String, _ query: [String] = []) async throws -> ReceivedObject {
@@ -99,7 +104,8 @@ final class NodePool: Sendable {
         var round = FailureRound(nodes: nodes.count, timeout: timeout)
         request.silence = silence
         while true {
-            request.timeout = pauses.remaining
+            request.timeout =
+                if case .longRead = kind { Self.longReadTime } else { pauses.remaining }
             let failure: MartletError
             do throws(ClientError) {
                 let response = try await nodes.sendOnce(request, isWrite: kind.isWrite)

@@ -7,6 +7,9 @@ const db = new Client(addresses, { timeout: Number(timeout) });
 
 async function run() {
   if (operation === "get") return (await db.get("n")).text;
+  if (operation === "watch") {
+    for await (const { changes } of db.watch("n", { initial: true })) return changes[0].text;
+  }
   try {
     return await db.increment("n");
   } catch (error) {

@@ -8,6 +8,8 @@ import martlet
 def run(db: martlet.Client, operation: str) -> object:
     if operation == "get":
         return db.get("n").text
+    if operation == "watch":
+        return next(db.watch("n", initial=True)).changes[0].text
     try:
         return db.increment("n")
     except martlet.OutcomeUnknown as error:

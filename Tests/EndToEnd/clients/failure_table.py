@@ -5,6 +5,7 @@ have commas between them, and the timeout is in whole seconds. The operations us
 
 - `get` reads it, and `increment` adds 1.
 - `repeat` increments it, and passes an `outcome_unknown` to the client's `repeat` once.
+- `watch` takes its value from the initial entries of a watch, which first requests the version.
 
 The driver prints one line: `ok` and the value, or the code of the error. It prints `unreachable`
 if no node has responded, and `not_from_node` for a response without a node's problem document.
@@ -145,7 +146,13 @@ PROXIES = [
     Case("502 and wrong token", "get", [[WRONG_TOKEN], [proxy_page(502)]], "unauthenticated"),
 ]
 
-CASES = [*FAILOVER, *REFUSALS, *AFTER_A_DROP, *PROXIES]
+#: Only silence ends an attempt of a watch, because its repetition would be just as slow.
+WATCHES = [
+    Case("slow link", "watch", [["answer", "creep", MALFORMED]], OK, SHORT_SECONDS, requests=2),
+    Case("stalled page", "watch", [["answer", "stall"], ["answer"]], OK, 2 * SHORT_SECONDS),
+]
+
+CASES = [*FAILOVER, *REFUSALS, *AFTER_A_DROP, *PROXIES, *WATCHES]
 
 
 def check(case: Case, driver: Sequence[object], variables: Mapping[str, str] | None = None) -> None:
@@ -166,6 +173,6 @@ def check(case: Case, driver: Sequence[object], variables: Mapping[str, str] | N
     assert done.returncode == 0, done.stderr
     assert done.stdout.strip() == case.outcome, f"{done.stdout.strip()} is not {case.outcome}"
     assert case.requests in (None, len(received)), f"{len(received)} requests arrived"
-    if case.operation != "get":
+    if case.operation in ("increment", "repeat"):
         assert len(set(received)) <= 1, f"the attempts of a write differ: {received}"
         assert all(request.idempotency_key for request in received), "a write has no key"

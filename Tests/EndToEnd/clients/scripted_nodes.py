@@ -16,8 +16,11 @@ from harness import refusing_address
 #: A slow response has so many pieces, and takes this share of the client's timeout. That is more
 #: than the third which one of several addresses gets, while each pause is far less.
 SLOW_PIECES, SLOW_SHARE = 20, 0.5
-#: The responses to a GET of the key `n`, and to its increment. Both have the value 7.
+#: A creeping response takes this multiple of the timeout.
+CREEPING_SHARE = 1.5
+#: The responses to a GET of the key `n`, to its scan, and to its increment. All have the value 7.
 ENTRY = {"key": "n", "value": "7", "version": "1"}
+PAGE = {"entries": [ENTRY], "version": "1"}
 SUM = {"succeeded": True, "results": [{"ok": True, "value": "7"}], "version": "1"}
 
 
@@ -28,9 +31,9 @@ class Reply:
     body: bytes
 
 
-#: `answer` succeeds, and `slow` does so in pieces. `drop` closes the connection after the request,
-#: and `cut` in the middle of the response. `hang` and `stall` keep it open at these points.
-Step = Reply | Literal["answer", "slow", "drop", "cut", "hang", "stall"]
+#: `answer` succeeds, and `slow` and `creep` do so in pieces. `drop` closes the connection after the
+#: request, and `cut` in the middle of the response. `hang` and `stall` keep it open there.
+Step = Reply | Literal["answer", "slow", "creep", "drop", "cut", "hang", "stall"]
 #: `stopped` refuses connections. `cleartext` has an address with https, but no TLS.
 Script = Sequence[Step] | Literal["stopped", "cleartext"]
 
@@ -54,7 +57,7 @@ class ScriptedNode(http.server.ThreadingHTTPServer):
     def __init__(self, steps: Sequence[Step], timeout: float, received: list[Received]) -> None:
         super().__init__(("127.0.0.1", 0), Player)
         self.steps, self.received = list(steps), received
-        self.pause = timeout * SLOW_SHARE / SLOW_PIECES
+        self.durations = {"slow": timeout * SLOW_SHARE, "creep": timeout * CREEPING_SHARE}
         self.has_ended = threading.Event()
 
     def next_step(self) -> Step:
@@ -85,17 +88,18 @@ class Player(http.server.BaseHTTPRequestHandler):
         self.close_connection = step in ("drop", "cut", "hang", "stall")
 
     def respond(self, step: Step) -> None:
-        success = json.dumps(ENTRY if self.command == "GET" else SUM).encode()
+        read = PAGE if self.path.startswith("/v1/scan") else ENTRY
+        success = json.dumps(read if self.command == "GET" else SUM).encode()
         reply = step if isinstance(step, Reply) else Reply(200, "application/json", success)
         body = reply.body
         self.send_response(reply.status)
         self.send_header("Content-Type", reply.media_type)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
-        if step == "slow":
+        if step in ("slow", "creep"):
             for index in range(SLOW_PIECES):
                 self.wfile.write(body[index : index + 1])
-                self.server.has_ended.wait(self.server.pause)
+                self.server.has_ended.wait(self.server.durations[step] / SLOW_PIECES)
             body = body[SLOW_PIECES:]
         self.wfile.write(body[: len(body) // 2] if step in ("cut", "stall") else body)
 
