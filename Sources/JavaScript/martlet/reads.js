@@ -114,8 +114,10 @@ export class Reads {
    */
   async page(range, { limit = PAGE_ENTRIES_DEFAULT, reverse = false, keysOnly = false, cursor }) {
     need(typeof (cursor ?? "") === "string", "cursor must be the cursor of the previous page.");
+    // Without any bound, the node would take the range from the cursor.
+    const bounds = { ...range.fields, start_base64: toBase64(range.start) };
     const page = await this.#send("/v1/scan",
-      { ...range.fields, limit, reverse, keys_only: keysOnly, at: this.#at, cursor });
+      { ...bounds, limit, reverse, keys_only: keysOnly, at: this.#at, cursor });
     const entries = entriesIn(page, this.numbers);
     return { entries, cursor: page.next_cursor, version: page.version };
   }

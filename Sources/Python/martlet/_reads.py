@@ -149,9 +149,14 @@ class Reads:
     ) -> Page:
         """Returns up to `limit` entries of a range. The same call with its cursor continues.
 
-        A cursor of another range is refused, so it may come from a user.
+        A cursor of another range is refused, so it may come from a user. A call that names no
+        range continues that of its cursor.
         """
-        query = _listing(KeyRange.of(prefix, start, end), reverse, keys_only, at)
+        keys = KeyRange.of(prefix, start, end)
+        query = _listing(keys, reverse, keys_only, at)
+        if any(bound is not None for bound in (prefix, start, end)):
+            # The node compares the ranges only if the request has a bound, which may be empty.
+            query |= encode("start", keys.start)
         return await self.read_page(query, to_integer(limit, "limit"), cursor)
 
     async def count(

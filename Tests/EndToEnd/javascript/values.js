@@ -83,7 +83,11 @@ export async function pagesContinueAtTheirCursor(db) {
   const last = await db.page("p/", { limit: 2, cursor });
   equal(await keysOf([...entries, ...last.entries]), ["p/1", "p/2", "p/3"]);
   equal([last.cursor, last.version], [undefined, version]);
-  await fails("cursor_mismatch", () => db.page("q", { cursor }));
+  for (const other of ["q", "", {}]) {
+    await fails("cursor_mismatch", () => db.page(other, { cursor }));
+  }
+  const ofAll = { limit: 1, cursor: (await db.page("", { limit: 1 })).cursor };
+  equal(await keysOf((await db.page("", ofAll)).entries), ["p/1"]);
   equal(await keysOf((await db.page("p/", { reverse: true })).entries), ["p/2", "p/1"]);
   for (const [bounds, expected] of [
     [{ start: "p/2" }, ["p/2"]], [{ end: "p/2" }, ["p/1"]], [{ start: "r" }, []],

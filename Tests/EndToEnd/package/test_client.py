@@ -99,8 +99,11 @@ def test_another_client_continues_a_listing(db, reverse):
     db.delete_range("a/")
     second = martlet.Client(db.url).page("a/", limit=3, reverse=reverse, cursor=first.cursor)
     assert (first.entries + second.entries, second.cursor) == (expected, None)
-    with pytest.raises(martlet.InvalidRequest, match="cursor_mismatch"):
-        db.page("b/", reverse=reverse, cursor=first.cursor)
+    for other in ({"prefix": "b/"}, {"prefix": ""}, {"start": ""}):
+        with pytest.raises(martlet.InvalidRequest, match="cursor_mismatch"):
+            db.page(**other, reverse=reverse, cursor=first.cursor)
+    assert db.page(reverse=reverse, cursor=first.cursor) == second
+    assert len(db.page("", cursor=db.page("", limit=1).cursor).entries) == 4
 
 
 @pytest.mark.parametrize(
