@@ -36,11 +36,15 @@ export async function attempt(base, call, defaults, { silence, total, signal, pa
   const cancel = setAlarm(total, signal, () => abort.abort());
   /** @template T @param {Promise<T>} step */
   const timed = (step) => step.finally(setAlarm(silence, undefined, () => abort.abort()));
+  let response;
   try {
-    const response = await timed(pending);
+    response = await timed(pending);
     return interpret(response, await bodyOf(response, timed), call, parse);
   } catch (cause) {
-    return noResponse(base, cause);
+    if (!response || !abort.signal.aborted) return noResponse(base, cause);
+    const detail = `The response of ${base} has begun, but did not end in time. On a slow link, ` +
+      "raise the timeout, or request less at a time.";
+    return new MartletError({ code: "no_response", detail }, cause);
   } finally {
     cancel();
   }

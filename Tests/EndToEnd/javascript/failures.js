@@ -73,6 +73,13 @@ export async function aHangingNodeIsLeft(_, { url, refusing, timeout, token }) {
   equal(seen.map((request) => request.url.origin), [refusing, url]);
 }
 
+export async function anIncompleteResponseIsNotBlamedOnTheAddress(db) {
+  intercept(/entry/, (forward, options) =>
+    new Response(new ReadableStream({ pull: () => hang(forward, options) })));
+  const { message } = await fails("no_response", () => db.get("a", { timeout: 0.05 }));
+  equal(message.includes("raise the timeout"), true);
+}
+
 export async function aBrowserMayHaveSentARefusedWriteBefore(db) {
   intercept(/entry/, refuse(503, "not_ready"));
   await fails("window" in globalThis ? "outcome_unknown" : "not_ready", () => db.put("a", 1));
