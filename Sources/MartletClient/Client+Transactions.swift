@@ -11,6 +11,8 @@ extension Client {
     /// no other effects. An error of the function discards its writes.
     public func transact<Value>(_ body: (Transaction) async throws -> Value) async throws -> Value {
         var pauses = RetryPauses(within: pool.timeout, first: .milliseconds(10))
+        var turn: Task<Void, any Error>?
+        defer { turn?.cancel() }
         while true {
             let transaction = Transaction(self, at: try await version())
             defer { transaction.isOpen = false }
@@ -21,7 +23,13 @@ extension Client {
             } catch let error as MartletError
                 where ["txn_conflict", "txn_aborted", "snapshot_expired"].contains(error.code)
             {
-                if await pauses.wait() { continue }
+                turn?.cancel()
+                if await pauses.wait() {
+                    // Transactions that only read a key have no conflicts with each other there.
+                    let keys = try error.conflictingKeys().filter(transaction.hasWritten)
+                    if let key = keys.min() { turn = try await conflictTurns.begin(key) }
+                    if !pauses.isOver { continue }
+                }
                 try Task.checkCancellation()
                 throw error
             }
@@ -97,6 +105,8 @@ extension Client {
             try checkOpen()
             written[Key(key.keyBytes)] = (.delete(key), nil)
         }
+
+        fileprivate func hasWritten(_ key: Key) -> Bool { written[key] != nil }
 
         fileprivate func commit() async throws {
             isOpen = false

@@ -10,6 +10,7 @@ public struct Client: Sendable {
     public typealias Version = UInt64
 
     let pool: NodePool
+    let conflictTurns = ConflictTurns()
 
     /// Checks the arguments. The first call connects.
     /// - Parameters:

@@ -28,6 +28,8 @@ public struct MartletError: Error, CustomStringConvertible, LocalizedError {
     public private(set) var step: Int?
     /// The write that `Client.repeat` sends again.
     var pending: Client.Write?
+    /// The response, if it reports the keys of a conflict.
+    private var conflict: ClientResponse?
     private(set) var scope: Scope
     private(set) var mayHaveHappened = false
     private(set) var retryAfter = Duration.zero
@@ -83,6 +85,7 @@ public struct MartletError: Error, CustomStringConvertible, LocalizedError {
             problem?.text("code") ?? "not_martlet", problem?.text("detail") ?? foreign,
             status: status)
         key = problem?.bytes("key")
+        conflict = problem?.json("conflicts") == nil ? nil : response
         step = problem?.number("step")
         retryAfter = .seconds(problem?.number("retry_after") ?? UInt16(0))
         mayHaveHappened = status == 500 || code == "outcome_unknown" || response.isSuccess
@@ -96,6 +99,12 @@ public struct MartletError: Error, CustomStringConvertible, LocalizedError {
         case 401, 403, 421, 500: scope = .node
         default: scope = problem == nil ? .node : .request
         }
+    }
+
+    /// The keys that other transactions have changed, as far as the node names them.
+    func conflictingKeys() throws -> [Key] {
+        try conflict?.problem?.objects("conflicts").compactMap { $0.bytes("key") }.map { Key($0) }
+            ?? []
     }
 
     /// It leaves out the advice of the node, which knows nothing of other attempts.

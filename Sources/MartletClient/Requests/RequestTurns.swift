@@ -7,7 +7,7 @@ private import Synchronization
 
 final class RequestTurns: Sendable {
     private struct State {
-        var free = RequestTurns.count
+        var free: Int
         var lastTicket = 0
         /// The tickets in their order, including cancelled ones.
         var queue: Deque<Int> = []
@@ -17,7 +17,9 @@ final class RequestTurns: Sendable {
     /// Enough requests to share the syncs of a node, and far fewer than a process has descriptors.
     static let count = 64
 
-    private let state = Mutex(State())
+    private let state: Mutex<State>
+
+    init(count: Int = RequestTurns.count) { state = Mutex(State(free: count)) }
 
     /// Throws only if the task is cancelled. Otherwise `end` has to follow.
     func begin() async throws {

@@ -14,6 +14,8 @@ package struct RetryPauses {
 
     var remaining: Duration { end.map { max($0 - .now, .milliseconds(1)) } ?? .seconds(Int.max) }
 
+    var isOver: Bool { end.map { $0 <= .now } ?? false }
+
     /// Waits before the next attempt. Returns false if there is no time for one, or if the task is
     /// cancelled.
     package mutating func wait(atLeast least: Duration = .zero) async -> Bool {
