@@ -25,6 +25,12 @@ for name, (result, *arguments) in {
     "PQerrorMessage": (TEXT, POINTER),
     "PQsetNoticeProcessor": (POINTER, POINTER, NoticeHandler, POINTER),
     "PQsendQuery": (NUMBER, POINTER, TEXT),
+    "PQsendQueryParams": (NUMBER, POINTER, TEXT, NUMBER, *[POINTER] * 4, NUMBER),
+    "PQenterPipelineMode": (NUMBER, POINTER),
+    "PQexitPipelineMode": (NUMBER, POINTER),
+    "PQsendFlushRequest": (NUMBER, POINTER),
+    "PQpipelineSync": (NUMBER, POINTER),
+    "PQflush": (NUMBER, POINTER),
     "PQsocket": (NUMBER, POINTER),
     "PQbackendPID": (NUMBER, POINTER),
     "PQisBusy": (NUMBER, POINTER),
@@ -78,6 +84,22 @@ class Session:
     def send(self, statement):
         is_sent = libpq.PQsendQuery(self._connection, statement.encode())
         assert is_sent, libpq.PQerrorMessage(self._connection)
+
+    def run_in_pipeline(self, statement):
+        """Its transaction stays open, without BEGIN, until `end_pipeline`."""
+        assert libpq.PQenterPipelineMode(self._connection)
+        assert libpq.PQsendQueryParams(self._connection, statement.encode(), 0, *[None] * 4, 0)
+        assert libpq.PQsendFlushRequest(self._connection) and not libpq.PQflush(self._connection)
+        return self.receive()
+
+    def end_pipeline(self):
+        """The outcome of its commit."""
+        assert libpq.PQpipelineSync(self._connection)
+        outcome = self.outcome()
+        # The end of the pipeline is a result of its own after an error.
+        self.receive()
+        assert libpq.PQexitPipelineMode(self._connection)
+        return outcome
 
     def receive(self):
         """The rows of the last statement that was sent."""

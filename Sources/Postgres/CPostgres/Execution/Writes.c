@@ -267,12 +267,15 @@ static void add_handle_column(PlannerInfo *root, Index index, RangeTblEntry *ent
     add_row_identity_var(root, ctid, index, "ctid");
 }
 
-// An INSERT gets the arbiters of ON CONFLICT, which Queries.c has left in the query. Other commands
-// get whether they are volatile.
+// The first number says whether the statement waits for table locks before it runs. For an INSERT
+// the arbiters of ON CONFLICT follow, which Queries.c has left in the query. Other commands get
+// whether they are volatile.
 static List *plan_modify(PlannerInfo *root, ModifyTable *plan, Index index UNUSED,
                          int subplan UNUSED) {
-    if (plan->operation != CMD_INSERT) return list_make1_int(has_volatile_function(root));
-    return root->parse->onConflict ? (List *)root->parse->onConflict->arbiterWhere : NIL;
+    List *numbers = list_make1_int(may_notice_late_wait(root));
+    if (plan->operation != CMD_INSERT) return lappend_int(numbers, has_volatile_function(root));
+    const OnConflictExpr *clause = root->parse->onConflict;
+    return list_concat(numbers, clause ? (List *)clause->arbiterWhere : NIL);
 }
 
 static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *numbers,
@@ -280,9 +283,11 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *nu
     if (flags & EXEC_FLAG_EXPLAIN_ONLY) return;
     refuse_after_local_write();
     EState *estate = node->ps.state;
-    Writer *writer = open_writer(target->ri_RelationDesc, estate, estate->es_output_cid);
+    Relation relation = target->ri_RelationDesc;
+    Writer *writer = open_writer(relation, estate, estate->es_output_cid);
     target->ri_FdwState = writer;
-    require(martlet_begin_writing(writer->table->description.id));
+    begin_writing(writer->table,
+                  linitial_int(numbers) || has_early_trigger(relation, node->operation));
     writer->node = node;
     if (node->operation != CMD_DELETE) {
         martlet_note_storing_statement();
@@ -290,14 +295,13 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *nu
         writer->expected = expect_checks(target, writer->table, event);
     }
     if (node->operation != CMD_INSERT) {
-        writer->candidates = open_candidates(node, writer->ref, linitial_int(numbers));
+        writer->candidates = open_candidates(node, writer->ref, lsecond_int(numbers));
         ExecSetExecProcNode(outerPlanState(node), claim_next_row);
         return;
     }
     writer->arbiters = palloc(sizeof(int) * list_length(numbers));
     ListCell *cell;
-    foreach (cell, numbers) writer->arbiters[writer->arbiter_count++] = lfirst_int(cell);
-    Relation relation = target->ri_RelationDesc;
+    for_each_from (cell, numbers, 1) writer->arbiters[writer->arbiter_count++] = lfirst_int(cell);
     if (((ModifyTable *)node->ps.plan)->onConflictAction == ONCONFLICT_UPDATE &&
         (has_user_trigger(relation, TRIGGER_TYPE_AFTER, TRIGGER_TYPE_INSERT) ||
          has_user_trigger(relation, TRIGGER_TYPE_BEFORE, TRIGGER_TYPE_UPDATE) ||
@@ -322,7 +326,7 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
     Writer *writer = open_writer(target->ri_RelationDesc, node->ps.state,
         GetCurrentCommandId(true));
     target->ri_FdwState = writer;
-    require(martlet_begin_writing(writer->table->description.id));
+    begin_writing(writer->table, true);
     martlet_note_storing_statement();
     writer->batch_size = batch_rows;
     if (is_lone_copy(target->ri_TrigDesc)) require(martlet_writer_postpone_checks(writer->ref));
@@ -337,22 +341,14 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
     writer->first_check = count_pending_checks();
 }
 
-// Whether the transaction ends with the client's writing statement. A procedure, or a query that
-// calls a function, may do anything between a write and the commit.
-static bool is_lone_write(void) {
-    CommandTag tag = ActivePortal ? ActivePortal->commandTag : CMDTAG_UNKNOWN;
-    return !IsTransactionBlock() && (tag == CMDTAG_INSERT || tag == CMDTAG_UPDATE ||
-                                     tag == CMDTAG_DELETE || tag == CMDTAG_COPY);
-}
-
-static void end_modify(EState *estate UNUSED, ResultRelInfo *target) {
+static void end_modify(EState *estate, ResultRelInfo *target) {
     Writer *writer = target->ri_FdwState;
     if (!writer) return;
     // The last part is committed too, so that a further COPY does not depend on it.
     if (writer->copied > writer->batch_size) commit_part(writer);
     require(martlet_writer_finish(writer->ref, false));
     if (writer->checks_references) run_pending_checks(writer->first_check, false);
-    if (!is_lone_write()) require(martlet_confirm_writing());
+    end_writing(estate);
     martlet_close(writer->ref);
 }
 

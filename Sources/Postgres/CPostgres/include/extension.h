@@ -151,6 +151,13 @@ Candidates *open_candidates(ModifyTableState *node, MartletRef writer, bool is_v
 TupleTableSlot *next_candidate(Candidates *rows);
 int64 candidate_handle(const Candidates *rows, TupleTableSlot *slot);
 
+// Arrivals.c
+// Whether a write could tell that it waits for a table lock only at its first request.
+bool may_notice_late_wait(PlannerInfo *root);
+bool has_early_trigger(Relation relation, CmdType command);
+void begin_writing(const Table *table, bool waits_first);
+void end_writing(const EState *estate);
+
 // Writes.c
 void add_write_callbacks(FdwRoutine *routine);
 void set_handle(TupleTableSlot *slot, int64 handle);
@@ -373,6 +380,7 @@ const char *problem_of(const ErrorData *error);
 // Outdated.c
 // Precedes DDL, so that no name of the local catalog alone makes PostgreSQL skip or refuse it.
 void load_named_objects(Node *statement);
+bool handle_creation(const Command *command, Node *statement);
 bool handle_conditional_type_change(const Command *command, Node *statement);
 // Ends a PG_CATCH block. It raises 40001 instead if one of these tables has changed in the cluster.
 pg_attribute_noreturn() void rethrow_unless_outdated(List *relations, MemoryContext context);

@@ -32,7 +32,7 @@ extension SQLTransaction {
         try rely(on: table, at: Stamp(subtransaction: subtransaction))
     }
 
-    /// Call this before such a statement returns to a client that commits later.
+    /// Call this before such a statement does anything that a client could observe.
     package func confirmWriting() throws(SQLError) { try writtenTables.admitArrivals() }
 
     package func releaseTableLocks(from subtransaction: UInt32 = 0) throws(SQLError) {

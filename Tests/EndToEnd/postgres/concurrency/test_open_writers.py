@@ -7,6 +7,7 @@ from relay import Relay
 from sessions import LEVELS, REFRESH, request
 
 NEXT = "INSERT INTO t (v) SELECT max(v) + 1 FROM t RETURNING v"
+APPEND = "INSERT INTO log VALUES (1)"
 # Each begins with another kind of request, and the last one with none.
 WRITES = [
     NEXT,
@@ -15,9 +16,21 @@ WRITES = [
     "UPDATE t SET v = 7 WHERE id = 1",
     "COPY t (v) FROM PROGRAM 'seq 2'",
     "DELETE FROM t WHERE v < 0; INSERT INTO done VALUES (1)",
-    "INSERT INTO log VALUES (1)",
+    APPEND,
 ]
 LOCK = "BEGIN; LOCK t, log IN SHARE MODE"
+# Functions, triggers and a rule that wait for the advisory lock 1.
+PAUSES = f"""
+    CREATE FUNCTION pause() RETURNS int LANGUAGE sql AS 'SELECT 1 FROM pg_advisory_xact_lock(1)';
+    CREATE FUNCTION work() RETURNS int LANGUAGE plpgsql AS 'BEGIN {APPEND}; RETURN pause(); END';
+    CREATE PROCEDURE job() LANGUAGE sql AS 'SELECT work()';
+    CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql
+        AS 'BEGIN PERFORM pause(); RETURN NULL; END';
+    CREATE TRIGGER hold AFTER INSERT ON done FOR EACH ROW EXECUTE FUNCTION hold();
+    CREATE TRIGGER hold BEFORE UPDATE ON t EXECUTE FUNCTION hold();
+    CREATE TEMP TABLE scratch (v int);
+    CREATE VIEW front AS TABLE log;
+    CREATE RULE hold AS ON INSERT TO front DO ALSO SELECT pause()"""
 
 
 @pytest.fixture(autouse=True)
@@ -103,15 +116,64 @@ def test_guards_with_different_versions_fail_only_one_writer(sql, schema, level)
     assert [sql.outcome(NEXT) for _ in range(5)].count("40001") <= 1
 
 
-@pytest.mark.parametrize("call", ["SELECT work()", "DO 'BEGIN PERFORM work(); END'"])
-def test_lock_fails_a_function_that_has_written(sql, peer, other, call):
-    body = "BEGIN INSERT INTO log VALUES (1); PERFORM pg_advisory_xact_lock(1); END"
-    sql.run(f"CREATE FUNCTION work() RETURNS void LANGUAGE plpgsql AS '{body}'; {call}")
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "SELECT work()",
+        "DO 'BEGIN PERFORM work(); END'",
+        "CALL job()",
+        "INSERT INTO log VALUES (1); SELECT pause()",
+        "WITH w AS (INSERT INTO log VALUES (1) RETURNING v) SELECT pause() FROM w",
+        "INSERT INTO log VALUES (1) RETURNING pause()",
+        "INSERT INTO log VALUES (1), (pause())",
+        "INSERT INTO log SELECT (SELECT pause())",
+        "BEGIN; INSERT INTO log VALUES (1), (pause()); COMMIT",
+        "INSERT INTO scratch VALUES (work())",
+        "INSERT INTO front VALUES (1)",
+        "INSERT INTO done VALUES (1)",
+        "COPY done FROM PROGRAM 'seq 2'",
+        "UPDATE t SET v = 2",
+    ],
+)
+def test_lock_fails_a_statement_that_is_running(sql, peer, other, statement):
+    sql.run(PAUSES)
+    sql.run(statement)
     peer.run("BEGIN; SELECT pg_advisory_xact_lock(1)")
-    assert peer.blocks(sql, call)
-    other.run(f"{LOCK}; COMMIT")
+    assert peer.blocks(sql, statement)
+    other.run(f"{LOCK}; LOCK done; COMMIT")
     peer.run("COMMIT")
     assert sql.outcome() == "40001"
+
+
+@pytest.mark.parametrize("write", [NEXT, APPEND, f"{APPEND} RETURNING v", "EXECUTE append"])
+def test_lock_fails_an_open_pipeline_and_no_later_one(sql, other, write):
+    other.run(f"PREPARE append AS {APPEND}; {write}")
+    other.run_in_pipeline(write)
+    sql.run(f"{LOCK}; COMMIT")
+    assert other.end_pipeline() == "40001"
+    other.run_in_pipeline(write)
+    assert other.end_pipeline() == []
+
+
+@pytest.mark.parametrize("write", ["INSERT INTO t VALUES (7)", "COPY t (id) FROM PROGRAM 'echo 7'"])
+def test_writer_waits_before_it_reads_the_clock(sql, other, proxy, write):
+    sql.run("ALTER TABLE t ADD at timestamptz DEFAULT clock_timestamp()")
+    sql.run("DELETE FROM t")
+    other.run(f"{REFRESH}; {LOCK}")
+    start_waiting(sql, proxy, write)
+    while_locked = other.value("SELECT clock_timestamp()")
+    other.run("COMMIT")
+    sql.receive()
+    assert sql.value(f"SELECT at > '{while_locked}' FROM t") == "t"
+
+
+def test_lone_insert_sends_only_its_commit(sql, proxy):
+    sql.run("CREATE SEQUENCE ids CACHE 100")
+    sql.run("CREATE TABLE events (n int DEFAULT nextval('ids'), id uuid DEFAULT gen_random_uuid())")
+    sql.run("INSERT INTO events DEFAULT VALUES")
+    proxy.faults += [Relay.forward] * 10
+    sql.run("INSERT INTO events DEFAULT VALUES")
+    assert {path.startswith("/v1/txns") for _, path, _, _ in proxy.disturbed} == {True}
 
 
 def test_undone_write_is_no_conflict(sql, other):

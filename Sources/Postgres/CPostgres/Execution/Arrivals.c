@@ -1,0 +1,71 @@
+// Decides when a writing statement looks for the table locks of other servers; see WrittenTables.
+//
+// PostgreSQL waits for a table lock before the statement runs. Here that would cost a request, so
+// the check is left to a later one wherever neither the statement nor its client can tell.
+#include "extension.h"
+
+#include "catalog/pg_proc.h"
+#include "catalog/pg_trigger.h"
+#include "tcop/pquery.h"
+#include "utils/fmgroids.h"
+
+// The usual defaults of keys do not depend on the moment. A sequence either has a cached number or
+// sends a request, which waits for the lock.
+static bool depends_on_moment(Oid function, void *context UNUSED) {
+    return func_volatile(function) == PROVOLATILE_VOLATILE && function != F_GEN_RANDOM_UUID &&
+           function != own_function("nextval", (Oid[]){REGCLASSOID}, 1) &&
+           function != own_function("next_identity", (Oid[]){REGCLASSOID, INTERNALOID}, 2);
+}
+
+static bool has_dependent_call(Node *node, void *context) {
+    // Queries.c leaves the arbiters of ON CONFLICT in the query as a list of numbers.
+    if (!node || IsA(node, IntList)) return false;
+    if (IsA(node, Query)) return query_tree_walker((Query *)node, has_dependent_call, context, 0);
+    return check_functions_in_node(node, depends_on_moment, context) ||
+           expression_tree_walker(node, has_dependent_call, context);
+}
+
+bool may_notice_late_wait(PlannerInfo *root) {
+    // A write in WITH ends only with its query, whose client may fetch the rows in parts.
+    if (root->parent_root) return true;
+    ListCell *cell;
+    foreach (cell, lcons(root, list_copy(root->glob->subroots)))
+        if (has_dependent_call((Node *)lfirst_node(PlannerInfo, cell)->parse, NULL)) return true;
+    return false;
+}
+
+// The row triggers of UPDATE and DELETE run only after the request that has read their row.
+bool has_early_trigger(Relation relation, CmdType command) {
+    int event = command == CMD_INSERT   ? TRIGGER_TYPE_INSERT
+                : command == CMD_UPDATE ? TRIGGER_TYPE_UPDATE
+                                        : TRIGGER_TYPE_DELETE;
+    for (int i = 0; relation->trigdesc && i < relation->trigdesc->numtriggers; i++) {
+        const Trigger *trigger = &relation->trigdesc->triggers[i];
+        if (!trigger->tgisinternal && trigger->tgtype & event &&
+            (command == CMD_INSERT || !TRIGGER_FOR_ROW(trigger->tgtype)))
+            return true;
+    }
+    return false;
+}
+
+// History: (1) an insert reads the clock; (2) it waits for a lock, whose holder sums all rows up to
+// a later time; (3) it commits a row that no sum contains. So such a statement waits first.
+void begin_writing(const Table *table, bool waits_first) {
+    require(martlet_begin_writing(table->description.id));
+    if (waits_first) require(martlet_confirm_writing());
+}
+
+// Whether the commit follows this plan before the client gets a result or other code runs. A
+// temporary table may have deferred triggers.
+static bool is_commit_next(const PlannedStmt *plan) {
+    if (IsTransactionBlock() || is_inside_utility_hook() ||
+        MyXactFlags & XACT_FLAGS_ACCESSEDTEMPNAMESPACE)
+        return false;
+    // Only a simple query hides its portal. In the extended protocol a pipeline may go on.
+    return ActivePortal && !ActivePortal->visible && ActivePortal->strategy == PORTAL_MULTI_QUERY &&
+           list_length(ActivePortal->stmts) == 1 && linitial(ActivePortal->stmts) == plan;
+}
+
+void end_writing(const EState *estate) {
+    if (!is_commit_next(estate->es_plannedstmt)) require(martlet_confirm_writing());
+}
