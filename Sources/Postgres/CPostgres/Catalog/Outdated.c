@@ -41,7 +41,23 @@ static void load_new_name(Oid schema, const char *name, bool may_skip) {
         load_name(schema, name);
 }
 
-static void load_new_relation(RangeVar *name, bool may_skip) {
+// The name of a new table or sequence, and whether its statement has IF NOT EXISTS.
+static RangeVar *new_name_in(Node *statement, bool *may_skip) {
+    if (IsA(statement, CreateStmt)) {
+        *may_skip = ((CreateStmt *)statement)->if_not_exists;
+        return ((CreateStmt *)statement)->relation;
+    }
+    if (IsA(statement, CreateSeqStmt)) {
+        *may_skip = ((CreateSeqStmt *)statement)->if_not_exists;
+        return ((CreateSeqStmt *)statement)->sequence;
+    }
+    *may_skip = ((CreateTableAsStmt *)statement)->if_not_exists;
+    return ((CreateTableAsStmt *)statement)->into->rel;
+}
+
+static void load_new_relation(Node *statement) {
+    bool may_skip;
+    RangeVar *name = new_name_in(statement, &may_skip);
     if (is_created_in_martlet(name))
         load_new_name(RangeVarGetCreationNamespace(name), name->relname, may_skip);
 }
@@ -137,21 +153,9 @@ void load_named_objects(Node *statement) {
     // PostgreSQL refuses DDL in a transaction that only reads.
     if (XactReadOnly || RecoveryInProgress() || creating_extension) return;
     switch (nodeTag(statement)) {
-    case T_CreateStmt: {
-        const CreateStmt *create = (CreateStmt *)statement;
-        load_new_relation(create->relation, create->if_not_exists);
-        break;
-    }
-    case T_CreateTableAsStmt: {
-        const CreateTableAsStmt *create = (CreateTableAsStmt *)statement;
-        load_new_relation(create->into->rel, create->if_not_exists);
-        break;
-    }
-    case T_CreateSeqStmt: {
-        const CreateSeqStmt *create = (CreateSeqStmt *)statement;
-        load_new_relation(create->sequence, create->if_not_exists);
-        break;
-    }
+    case T_CreateStmt:
+    case T_CreateTableAsStmt:
+    case T_CreateSeqStmt: load_new_relation(statement); break;
     case T_IndexStmt: {
         const IndexStmt *index = (IndexStmt *)statement;
         load_if_unknown(index->relation);
@@ -165,6 +169,40 @@ void load_named_objects(Node *statement) {
     case T_DropStmt: load_for_drop((DropStmt *)statement); break;
     default: break;
     }
+}
+
+typedef struct {
+    const Command *command;
+    Node *statement;
+    bool is_handled;
+} Creation;
+
+static void create_relation(void *argument) {
+    Creation *creation = argument;
+    void *copy = copyObject(creation->statement);
+    const Command *command = creation->command;
+    creation->is_handled = IsA(copy, CreateStmt)      ? handle_create_table(command, copy)
+                           : IsA(copy, CreateSeqStmt) ? handle_create_sequence(command, copy)
+                                                      : handle_create_table_as(command, copy);
+}
+
+// History: (1) B finds a name free; (2) A commits a table with it; (3) B's IF NOT EXISTS meets that
+// table, its sequence or its rows. So B undoes its attempt, and loads the table.
+bool handle_creation(const Command *command, Node *statement) {
+    bool may_skip;
+    RangeVar *name = new_name_in(statement, &may_skip);
+    Creation creation = {command, statement, false};
+    if (may_skip && is_created_in_martlet(name)) {
+        ErrorData *error = try_step(create_relation, &creation);
+        if (!error) return creation.is_handled;
+        effects = NULL;
+        if (error->sqlerrcode != ERRCODE_DUPLICATE_TABLE) ReThrowError(error);
+        Oid schema = RangeVarGetCreationNamespace(name);
+        load_name(schema, name->relname);
+        if (!is_name_in_use(schema, name->relname)) ReThrowError(error);
+    }
+    create_relation(&creation);
+    return creation.is_handled;
 }
 
 // The name of the type that a statement with IF EXISTS or IF NOT EXISTS changes, or NIL.

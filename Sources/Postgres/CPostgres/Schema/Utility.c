@@ -209,10 +209,10 @@ static bool handle(const Command *command, Node *statement) {
     refuse_unsupported(statement);
     if (handle_conditional_type_change(command, statement)) return true;
     switch (nodeTag(statement)) {
-    case T_CreateStmt: return handle_create_table(command, (void *)copyObject(statement));
-    case T_CreateTableAsStmt: return handle_create_table_as(command, (void *)copyObject(statement));
+    case T_CreateStmt:
+    case T_CreateTableAsStmt:
+    case T_CreateSeqStmt: return handle_creation(command, statement);
     case T_AlterTableStmt: return handle_alter_table(command, (void *)copyObject(statement));
-    case T_CreateSeqStmt: return handle_create_sequence(command, (void *)copyObject(statement));
     case T_AlterSeqStmt: return handle_alter_sequence(command, (void *)copyObject(statement));
     case T_AlterForeignServerStmt: return handle_alter_server(command, (void *)statement);
     case T_VacuumStmt: return handle_vacuum(command, (void *)copyObject(statement));

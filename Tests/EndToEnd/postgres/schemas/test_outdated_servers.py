@@ -1,7 +1,8 @@
 """A server that has missed a migration neither skips nor refuses a statement because of that."""
 
 import pytest
-from sessions import REFRESH
+from relay import Relay
+from sessions import REFRESH, request
 
 RELATIONS = """SELECT relname FROM pg_class WHERE relnamespace = current_schema::regnamespace
     UNION SELECT indexname FROM pg_indexes WHERE schemaname = current_schema"""
@@ -22,6 +23,38 @@ def test_conditions_follow_the_cluster(sql, other, level, kind, rest):
             other.run(f"ROLLBACK; {second}")
         assert (("x",) in other.run(RELATIONS)) == (second == create)
         assert sorted(sql.run(f"{REFRESH}; {RELATIONS}")) == sorted(other.run(RELATIONS))
+
+
+@pytest.mark.parametrize(
+    "template",
+    [
+        "CREATE TABLE IF NOT EXISTS {} (id int PRIMARY KEY, v int UNIQUE)",
+        "CREATE TABLE IF NOT EXISTS {} (id serial)",
+        "CREATE TABLE IF NOT EXISTS {} AS SELECT 1 AS v",
+        "CREATE SEQUENCE IF NOT EXISTS {}",
+    ],
+)
+def test_simultaneous_creation_is_skipped_or_repeated(sql, other, proxy, template):
+    """The other server creates the object before each request of the statement in turn."""
+
+    def overtake(relay):
+        outcomes.append(other.outcome(create))
+        relay.forward()
+
+    for position in range(100):
+        create, outcomes = template.format(f"x{position}"), []
+        proxy.faults[:] = [Relay.forward] * position + [overtake]
+        outcome = sql.outcome(create)
+        if not outcomes:
+            break
+        assert outcome in ([], "40001") and outcomes == [[]], position
+        sql.run(f"{create}; TABLE x{position}")
+    assert position > 3 and outcome == []
+
+
+def test_lasting_obstacle_of_a_creation_asks_for_no_repetition(sql, schema):
+    assert request("PUT", f"/v1/kv/{schema}/t/1", "{}").status == 200
+    assert sql.outcome("CREATE TABLE IF NOT EXISTS t (v int)") == "42P07"
 
 
 def test_skipped_creation_loads_the_table_for_its_role(sql, other, schema):
