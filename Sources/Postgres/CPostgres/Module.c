@@ -40,6 +40,7 @@ void _PG_init(void) {
                              NULL, &fills_defaults, true, PGC_USERSET, 0, NULL, NULL, NULL);
     MarkGUCPrefixReserved("martlet");
     install_transaction_hooks();
+    install_lease_hooks();
     install_query_hooks();
     install_statistics_hook();
     install_inlining_hook();

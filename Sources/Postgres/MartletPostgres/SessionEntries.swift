@@ -62,8 +62,10 @@ func beginWriting(_ number: Int64) -> Bool {
 }
 
 @_cdecl("martlet_confirm_writing")
-func confirmWriting() -> Bool {
-    succeeds { backend throws(SQLError) in try backend.current?.transaction.confirmWriting() }
+func confirmWriting(_ trustsAdvance: Bool) -> Bool {
+    succeeds { backend throws(SQLError) in
+        try backend.current?.transaction.confirmWriting(trustsAdvance: trustsAdvance)
+    }
 }
 
 @_cdecl("martlet_require_current")

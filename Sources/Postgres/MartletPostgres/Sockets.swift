@@ -26,6 +26,8 @@ final class Sockets: Transport {
     var lockTimeoutMilliseconds: Int { Int(martlet_host_lock_timeout_milliseconds()) }
     var isInterrupted: Bool { martlet_host_is_interrupted() }
 
+    func announceLease() { martlet_host_announce_lease() }
+
     func uniqueName() -> Bytes {
         let time = UInt64(truncatingIfNeeded: Self.microseconds(of: CLOCK_REALTIME))
         return Bytes((time.hex + UInt64.random(in: .min ... .max).hex).utf8)

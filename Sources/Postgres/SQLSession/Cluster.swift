@@ -23,6 +23,8 @@ package protocol Transport: AnyObject {
     /// The beginning of a file.
     func read(file: Bytes, limit: Int) throws(TransportFailure) -> Bytes
     func pause(milliseconds: Int)
+    /// Tells all sessions of this server that the guards of a table may have a new version.
+    func announceLease()
     /// Letters and digits that no session has used before. Later names mostly sort after earlier.
     func uniqueName() -> Bytes
 }
@@ -71,6 +73,8 @@ package final class Cluster {
     /// of each description. Equal descriptions in two schemas only cost a further request.
     weak var writtenTables: WrittenTables?
     var guardVersions: [Fingerprint: UInt64] = [:]
+    /// The tables whose guards have recently cost a request of their own, with the newest last.
+    var expectedTables: [Table] = []
     /// Whether an open transaction has outlasted its first request since the last one was lost.
     var keepsTransactions = false
     /// The number of writes so far of which a copy has had no outcome.

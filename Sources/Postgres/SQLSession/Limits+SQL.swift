@@ -101,6 +101,11 @@ extension Limits {
     /// Further ones count as reads of the whole table. Each keeps the results of its view.
     static let sqlUnlockedScans = 8
     static let sqlUnlockedRanges = 64
+    /// Tables whose guards a session compares in advance. Each costs the node one more read.
+    static let sqlExpectedTables = 4
+    /// How long such a comparison counts. A table lock within this time fails the writer instead of
+    /// delaying it, and a slower transaction hardly notices one more request.
+    static let sqlAdvanceMilliseconds = 1_000
     /// The pause between two reads of a leased guard.
     static let sqlLeasePollMilliseconds = 50
     /// Rows in a batch of a larger index. A concurrent write to one of them repeats the batch.

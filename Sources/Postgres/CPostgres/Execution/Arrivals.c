@@ -4,10 +4,20 @@
 // the check is left to a later one wherever neither the statement nor its client can tell.
 #include "extension.h"
 
+#include "catalog/pg_foreign_data_wrapper.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_trigger.h"
+#include "storage/sinval.h"
 #include "tcop/pquery.h"
 #include "utils/fmgroids.h"
+#include "utils/inval.h"
+
+// An invalidation of this catalog announces a lease. Every database has it, and plans rarely use
+// it. Shared memory of the extension's own would need shared_preload_libraries.
+#define LEASE_SIGNAL ForeignDataWrapperRelationId
+
+// Whether a session of this server may have taken a lease since the last transaction of this one.
+static bool has_seen_lease;
 
 // The usual defaults of keys do not depend on the moment. A sequence either has a cached number or
 // sends a request, which waits for the lock.
@@ -52,7 +62,7 @@ bool has_early_trigger(Relation relation, CmdType command) {
 // a later time; (3) it commits a row that no sum contains. So such a statement waits first.
 void begin_writing(const Table *table, bool waits_first) {
     require(martlet_begin_writing(table->description.id));
-    if (waits_first) require(martlet_confirm_writing());
+    if (waits_first) require(martlet_confirm_writing(false));
 }
 
 // Whether the commit follows this plan before the client gets a result or other code runs. A
@@ -66,6 +76,31 @@ static bool is_commit_next(const PlannedStmt *plan) {
            list_length(ActivePortal->stmts) == 1 && linitial(ActivePortal->stmts) == plan;
 }
 
+// History: (1) B confirms a guard in advance; (2) A locks that table on the same server, and ends;
+// (3) B inserts a row, and its commit fails although it has waited for A. So B reads the guard.
 void end_writing(const EState *estate) {
-    if (!is_commit_next(estate->es_plannedstmt)) require(martlet_confirm_writing());
+    if (is_commit_next(estate->es_plannedstmt)) return;
+    AcceptInvalidationMessages();
+    require(martlet_confirm_writing(!has_seen_lease));
+}
+
+// The message is sent at once, because a rollback changes the version of the guards too.
+void martlet_host_announce_lease(void) {
+    SharedInvalidationMessage message = {
+        .rc = {.id = SHAREDINVALRELCACHE_ID, .dbId = InvalidOid, .relId = LEASE_SIGNAL}};
+    SendSharedInvalidMessages(&message, 1);
+}
+
+// PostgreSQL names no relation if the session has missed messages.
+static void note_lease(Datum argument UNUSED, Oid relation) {
+    has_seen_lease |= relation == LEASE_SIGNAL || !OidIsValid(relation);
+}
+
+static void forget_leases(XactEvent event, void *argument UNUSED) {
+    if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT) has_seen_lease = false;
+}
+
+void install_lease_hooks(void) {
+    CacheRegisterRelcacheCallback(note_lease, 0);
+    RegisterXactCallback(forget_leases, NULL);
 }

@@ -26,6 +26,7 @@ bool martlet_host_lock(uint64_t hash, int strength, int milliseconds, int socket
 void martlet_host_unlock(uint64_t hash, int strength);
 bool martlet_host_is_excluded(uint64_t hash, int strength);
 int martlet_host_lock_capacity(void);
+void martlet_host_announce_lease(void);
 // The result is valid until the next call. It reports an error like martlet_host_lock.
 bool martlet_host_evaluate(const MartletFormula *formula, const MartletCell *cells, int count,
                            MartletCell *result);
@@ -50,7 +51,7 @@ void martlet_release_locks(void);
 bool martlet_lock_table(int64_t table, bool is_strict, bool waits);
 // See WrittenTables.
 bool martlet_begin_writing(int64_t table);
-bool martlet_confirm_writing(void);
+bool martlet_confirm_writing(bool trusts_advance);
 bool martlet_has_strict_table_lock(void);
 bool martlet_has_strict_row_lock(void);
 bool martlet_release_table_locks(uint32_t subtransaction);

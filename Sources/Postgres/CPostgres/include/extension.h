@@ -157,6 +157,7 @@ bool may_notice_late_wait(PlannerInfo *root);
 bool has_early_trigger(Relation relation, CmdType command);
 void begin_writing(const Table *table, bool waits_first);
 void end_writing(const EState *estate);
+void install_lease_hooks(void);
 
 // Writes.c
 void add_write_callbacks(FdwRoutine *routine);

@@ -50,6 +50,8 @@ final class ClusterTransaction {
             let known = hasModes ? comparisons(of: table, for: strength) : nil
             if known == nil { try cluster.writtenTables?.admitArrivals() }
             let arrivals = cluster.writtenTables?.takeArrivals() ?? []
+            let expected = cluster.writtenTables?.expectedGuards(beside: arrivals) ?? .init()
+            let guards = arrivals.map(\.comparison) + expected.guards
             var reads: [HTTPCall] = []
             if let table, known == nil {
                 reads = [.entry(table.descriptionKey)]
@@ -58,7 +60,7 @@ final class ClusterTransaction {
             func members(_ json: inout JSONWriter) {
                 json.locks(keys, as: hasModes ? strength : .exclusive)
                 guard let known else { return }
-                json.objects("compare", known + arrivals.map(\.comparison)) { $0.write(to: &$1) }
+                json.objects("compare", known + guards) { $0.write(to: &$1) }
             }
             let (start, isFirst) = (held.lastNumber, id == nil)
             if !isFirst { held.note(keys, as: strength) }
@@ -66,6 +68,7 @@ final class ClusterTransaction {
                 isFirst
                 ? try begin(near: keys[0], isOwned: true, members, then: reads)
                 : try cluster.exchange([step(isRecent: hasModes, members)] + reads)
+            cluster.writtenTables?.note(expected, isConfirmed: replies[0].status < 300)
             if !isFirst, try hasEnded(by: replies[0]) {
                 try cluster.writtenTables?.admit(arrivals)
                 continue

@@ -33,7 +33,11 @@ extension SQLTransaction {
     }
 
     /// Call this before such a statement does anything that a client could observe.
-    package func confirmWriting() throws(SQLError) { try writtenTables.admitArrivals() }
+    /// - Parameter trustsAdvance: a guard that an earlier statement has confirmed is not read.
+    package func confirmWriting(trustsAdvance: Bool) throws(SQLError) {
+        guard trustsAdvance else { return try writtenTables.admitArrivals() }
+        try writtenTables.admitUnconfirmedArrivals()
+    }
 
     package func releaseTableLocks(from subtransaction: UInt32 = 0) throws(SQLError) {
         unlockedReads.rollBack(subtransaction: subtransaction)

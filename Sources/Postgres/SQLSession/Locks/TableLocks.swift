@@ -154,6 +154,8 @@ final class TableLocks {
     private func takeGuards(of table: Table, seconds: Int) throws(SQLError) -> Bool {
         let key = table.guardKey(0)
         var replaced: StoredRow?
+        // A request that has failed may have taken the lease too.
+        defer { cluster.transport.announceLease() }
         while true {
             let found = try cluster.newest([key, table.descriptionKey])
             guard found[1]?.value == table.text,

@@ -4,6 +4,9 @@
 /// instead. Every lease writes the guards of its table. The first writing statement notes their
 /// version before it reads anything, and the commit compares it. That version is usually the one
 /// that the session already knows, and the statement's first request confirms it on the way.
+///
+/// An insert without a key sends no request. So the session expects such a table again, and the
+/// earlier statements of a transaction confirm its version in advance.
 internal import Base
 
 final class WrittenTables {
@@ -15,6 +18,12 @@ final class WrittenTables {
         var comparison: Comparison {
             Comparison(key: table.guardKey(0), expectation: .version(version))
         }
+    }
+
+    /// Guards that are compared in advance, and the time until which that spares a request.
+    struct Advance {
+        var guards: [Comparison] = []
+        var expiry = 0
     }
 
     private enum State: Equatable {
@@ -38,6 +47,7 @@ final class WrittenTables {
     /// Frees the locked rows, which the holder of a lease may need.
     private let beforePause: () -> Void
     private var entries: [Entry] = []
+    private var advance = Advance()
 
     init(on cluster: Cluster, beforePause: @escaping () -> Void) {
         (self.cluster, self.beforePause) = (cluster, beforePause)
@@ -55,6 +65,7 @@ final class WrittenTables {
             state = .arriving(version)
         } else {
             state = .open(try awaitGuards(of: table))
+            expect(table)
         }
         entries.append(Entry(table: table, subtransaction: subtransaction, state: state))
     }
@@ -79,6 +90,36 @@ final class WrittenTables {
     }
 
     func admitArrivals() throws(SQLError) { try admit(takeArrivals()) }
+
+    /// The same at the end of a statement, if no session of this server has taken a lease during
+    /// the transaction. A lease of another server since the confirmation fails the commit.
+    func admitUnconfirmedArrivals() throws(SQLError) {
+        let confirmed = cluster.transport.milliseconds < advance.expiry ? advance.guards : []
+        let arrivals = takeArrivals().filter { !confirmed.contains($0.comparison) }
+        try admit(arrivals)
+        for arrival in arrivals { expect(arrival.table) }
+    }
+
+    /// The guards that a request confirms in advance. The caller reports its outcome to `note`.
+    /// - Parameter arrivals: the tables of the request itself, which need not be expected again.
+    func expectedGuards(beside arrivals: [Arrival]) -> Advance {
+        cluster.expectedTables.removeAll { table in arrivals.contains { $0.table === table } }
+        // The token may have no rights in another schema.
+        let guards = cluster.expectedTables
+            .filter { $0.schema == arrivals.first?.table.schema && !contains($0) }
+            .compactMap { table in
+                cluster.guardVersions[table.fingerprint].map { Arrival(table: table, version: $0) }
+            }
+        let expiry = cluster.transport.milliseconds + Limits.sqlAdvanceMilliseconds
+        return Advance(guards: guards.map(\.comparison), expiry: expiry)
+    }
+
+    /// A failure makes no statement wait, because the transaction may never write these tables.
+    func note(_ expected: Advance, isConfirmed: Bool) {
+        guard !expected.guards.isEmpty else { return }
+        advance = isConfirmed ? expected : Advance()
+        if !isConfirmed { cluster.expectedTables = [] }
+    }
 
     /// A commit that is the first request of its statement may wait for a lock and then succeed.
     func forgetArrivals() {
@@ -120,6 +161,13 @@ final class WrittenTables {
 
     private func position(of table: Table) -> Int? {
         entries.firstIndex { $0.table.rowPrefix == table.rowPrefix }
+    }
+
+    /// The first table of a transaction has no earlier statement that could confirm it.
+    private func expect(_ table: Table) {
+        guard let first = entries.first, first.table !== table else { return }
+        let others = cluster.expectedTables.filter { $0.descriptionKey != table.descriptionKey }
+        cluster.expectedTables = Array(others.suffix(Limits.sqlExpectedTables - 1)) + [table]
     }
 
     private func awaitGuards(of table: Table) throws(SQLError) -> UInt64 {

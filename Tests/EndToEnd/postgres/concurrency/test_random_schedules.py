@@ -17,6 +17,7 @@ STEPS = [
     "UPDATE t SET v = v + 1 WHERE id = {k} RETURNING v",
     "DELETE FROM t WHERE id = {k} + 1 RETURNING v",
     "INSERT INTO log VALUES ({n})",
+    "UPDATE t SET v = {n} WHERE id = 1; INSERT INTO log VALUES ({n})",
     "INSERT INTO log SELECT count(*) FROM log RETURNING v",
     "SAVEPOINT s; INSERT INTO log VALUES (0); ROLLBACK TO s",
     "SAVEPOINT s; LOCK t IN SHARE MODE; ROLLBACK TO s",
