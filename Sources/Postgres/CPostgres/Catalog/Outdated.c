@@ -35,12 +35,6 @@ static void load_if_unknown(RangeVar *name) {
         if (!is_known(name)) load_name(lfirst_oid(cell), name->relname);
 }
 
-// Without IF NOT EXISTS, the creation itself finds a name that only the cluster has.
-static void load_new_name(Oid schema, const char *name, bool may_skip) {
-    if (name && schema_cluster(schema) && (may_skip || is_name_in_use(schema, name)))
-        load_name(schema, name);
-}
-
 // The name of a new table or sequence, and whether its statement has IF NOT EXISTS.
 static RangeVar *new_name_in(Node *statement, bool *may_skip) {
     if (IsA(statement, CreateStmt)) {
@@ -58,8 +52,10 @@ static RangeVar *new_name_in(Node *statement, bool *may_skip) {
 static void load_new_relation(Node *statement) {
     bool may_skip;
     RangeVar *name = new_name_in(statement, &may_skip);
-    if (is_created_in_martlet(name))
-        load_new_name(RangeVarGetCreationNamespace(name), name->relname, may_skip);
+    if (!is_created_in_martlet(name)) return;
+    Oid schema = RangeVarGetCreationNamespace(name);
+    // Without IF NOT EXISTS, the creation itself finds a name that only the cluster has.
+    if (may_skip || is_name_in_use(schema, name->relname)) load_name(schema, name->relname);
 }
 
 // Asks the cluster even about a name that this server knows. Returns the schema that has it.
@@ -143,7 +139,7 @@ static void load_for_alteration(const AlterTableStmt *alter) {
 static void load_for_rename(const RenameStmt *rename) {
     ObjectType kind = rename->renameType;
     if (is_shared_kind(kind))
-        load_new_name(load_existing(rename->relation), rename->newname, false);
+        load_name(load_existing(rename->relation), rename->newname);
     else if (kind == OBJECT_TABCONSTRAINT ||
              (kind == OBJECT_COLUMN && is_shared_kind(rename->relationType)))
         load_if_unknown(rename->relation);
@@ -160,7 +156,8 @@ void load_named_objects(Node *statement) {
         const IndexStmt *index = (IndexStmt *)statement;
         load_if_unknown(index->relation);
         Oid schema = get_rel_namespace(RangeVarGetRelid(index->relation, NoLock, true));
-        load_new_name(schema, index->idxname, index->if_not_exists);
+        // An index has no key of its own, so only the other descriptions show its name.
+        if (index->idxname) load_name(schema, index->idxname);
         break;
     }
     case T_AlterSeqStmt: load_sequence(((AlterSeqStmt *)statement)->sequence); break;

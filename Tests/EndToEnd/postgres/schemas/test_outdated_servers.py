@@ -84,6 +84,14 @@ def test_renamed_index_takes_a_name_that_another_server_has_freed(sql, other):
     assert sorted(sql.run(f"{REFRESH}; {RELATIONS}")) == [("j",), ("t",)]
 
 
+@pytest.mark.parametrize("statement", ["CREATE INDEX i ON u (v)", "ALTER INDEX j RENAME TO i"])
+def test_index_takes_no_name_that_another_server_has_used(sql, other, statement):
+    sql.run("CREATE TABLE t (v int); CREATE TABLE u (v int); CREATE INDEX j ON u (v)")
+    other.run(REFRESH)
+    sql.run("CREATE INDEX i ON t (v)")
+    assert other.outcome(statement) == "42P07"
+
+
 def test_column_that_another_server_has_dropped_is_added(sql, other):
     sql.run("CREATE TABLE t (id int, v int)")
     other.run(REFRESH)
