@@ -171,6 +171,8 @@ final class ScriptedTransport: Transport {
 
     func pause(milliseconds: Int) { self.milliseconds += milliseconds }
 
+    func pauseForLease(milliseconds: Int) { pause(milliseconds: milliseconds) }
+
     func announceLease() {}
 
     func uniqueName() -> Bytes {

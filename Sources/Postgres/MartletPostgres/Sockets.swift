@@ -40,6 +40,12 @@ final class Sockets: Transport {
         }
     }
 
+    func pauseForLease(milliseconds duration: Int) {
+        martlet_host_report_table_wait()
+        pause(milliseconds: duration)
+        martlet_host_report_wait(false)
+    }
+
     func read(file: Bytes, limit: Int) throws(TransportFailure) -> Bytes {
         // A named pipe must not block the backend.
         let descriptor = Glibc.open(

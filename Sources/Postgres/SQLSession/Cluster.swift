@@ -23,6 +23,8 @@ package protocol Transport: AnyObject {
     /// The beginning of a file.
     func read(file: Bytes, limit: Int) throws(TransportFailure) -> Bytes
     func pause(milliseconds: Int)
+    /// A pause that the server shows as a wait for the lock of a table.
+    func pauseForLease(milliseconds: Int)
     /// Tells all sessions of this server that the guards of a table may have a new version.
     func announceLease()
     /// Letters and digits that no session has used before. Later names mostly sort after earlier.

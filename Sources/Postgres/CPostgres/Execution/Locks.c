@@ -145,6 +145,10 @@ void martlet_host_report_wait(bool is_waiting) {
         pgstat_report_wait_end();
 }
 
+void martlet_host_report_table_wait(void) {
+    pgstat_report_wait_start(PG_WAIT_LOCK | LOCKTAG_RELATION);
+}
+
 ErrorData *take_lock_error(void) {
     ErrorData *error = lock_error;
     lock_error = NULL;

@@ -32,6 +32,7 @@ bool martlet_host_evaluate(const MartletFormula *formula, const MartletCell *cel
                            MartletCell *result);
 // Shows a wait in the cluster in pg_stat_activity.
 void martlet_host_report_wait(bool is_waiting);
+void martlet_host_report_table_wait(void);
 
 // The session and its transaction.
 void martlet_last_error(MartletError *error);

@@ -207,7 +207,7 @@ extension Cluster {
                 hint: "Repeat the transaction when the other one has ended.")
         }
         prepare()
-        transport.pause(milliseconds: Limits.sqlLeasePollMilliseconds)
+        transport.pauseForLease(milliseconds: Limits.sqlLeasePollMilliseconds)
     }
 
     /// Waits until commits can compare a guard. Restores one that has expired or was deleted.

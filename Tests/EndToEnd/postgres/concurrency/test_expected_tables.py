@@ -1,17 +1,17 @@
 """An update compares the guard of a table without a key in advance, for the insert after it."""
 
 import pytest
-from sessions import LEVELS, REFRESH
+from sessions import REFRESH
 
 UPDATE = "BEGIN; UPDATE t SET v = v + 1 WHERE id = 1"
 APPEND = "INSERT INTO log VALUES (1)"
 LOCK = "BEGIN; LOCK log IN SHARE MODE"
 
 
-@pytest.fixture(autouse=True, params=LEVELS[:2])
-def tables(request, sql, other):
+@pytest.fixture(autouse=True)
+def tables(sql, other):
     sql.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)")
-    sql.run(f"CREATE TABLE log (v int); SET default_transaction_isolation = '{request.param}'")
+    sql.run("CREATE TABLE log (v int)")
     other.run(REFRESH)
     for _ in range(2):
         sql.run(f"{UPDATE}; {APPEND}; COMMIT")

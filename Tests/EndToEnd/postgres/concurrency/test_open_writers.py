@@ -83,6 +83,16 @@ def test_writer_waits_before_it_reads(sql, other, proxy):
     assert sql.outcome() == [("4",)]
 
 
+def test_server_shows_the_wait_for_a_lock_of_another(sql, peer, other):
+    other.run(LOCK)
+    sql.send(NEXT)
+    event = f"SELECT wait_event_type, wait_event FROM pg_stat_get_activity({sql.pid})"
+    until(lambda: sql.has_result() or peer.run(event) == [("Lock", "relation")])
+    assert not sql.has_result()
+    other.run("COMMIT")
+    sql.receive()
+
+
 @pytest.mark.parametrize("write", WRITES)
 def test_statement_does_not_pass_a_lock(sql, other, write):
     other.run(f"SET lock_timeout = 20; {write}")
