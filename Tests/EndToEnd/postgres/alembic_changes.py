@@ -176,12 +176,12 @@ CHANGES = {
     "partial_index": Change(index=index("large", "size", postgresql_where=sa.text("size > 3"))),
     "expression_index": Change(index=index("lower_name", sa.text("lower(name)"))),
     "gin_index": Change(new=column("new", JSONB), index=index("g", "new", postgresql_using="gin")),
+    "nulls_not_distinct": Change(unique=unique("id", name="u", postgresql_nulls_not_distinct=True)),
 }
 
 # PostgreSQL makes these changes, and the extension refuses them.
 REFUSED = {
     "deferrable_unique": Change(unique=unique("name", name="one_name", deferrable=True)),
-    "nulls_not_distinct": Change(unique=unique("id", name="u", postgresql_nulls_not_distinct=True)),
     "exclusion": Change(
         "op.create_exclude_constraint('apart', 'items', ('name', '='), using='btree')", "pass"
     ),
