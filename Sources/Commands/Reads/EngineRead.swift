@@ -61,21 +61,19 @@ package enum EngineRead: Hashable, Sendable {
         case .get(let key):
             // Hot path: every raw GET, which needs no separate view.
             let lookup = try EngineRead.find(RawSpace.key(key), engine, view, tier)
-            guard EngineRead.hasExpiry(lookup) else {
+            guard let byteCount = EngineRead.byteCount(ifExpiring: lookup) else {
                 return try EngineRead.outcome(of: key, consume lookup)
             }
-            // The record is read first, then the value again. Without a view the opposite order
-            // would apply a later record to a value that was already overwritten.
-            let found = try EngineRead.find(TimeRecord.key(of: time.group), engine, view, tier)
-            guard let record = try TimeRecord(found) else { return nil }
-            return try EngineRead.outcome(
-                of: key, EngineRead.find(RawSpace.key(key), engine, view, tier),
-                by: ExpiryRule(time, record))
+            let outcome = try EngineRead.expiring(key, engine, view, at: time, tier: tier)
+            if case .raw(.found) = outcome { return outcome }
+            // The value was read twice.
+            noteDiscarded(byteCount: 2 * byteCount, isWanted)
+            return outcome
         case .compare(let block, let range):
             return try EngineRead.compare(
                 block, in: range, of: view ?? engine.view(), at: time.wall, isWanted)
         case .newest(let key):
-            return try EngineRead.newest(key, engine, view, at: time, tier: tier)
+            return try EngineRead.newest(key, engine, view, at: time, tier: tier, isWanted)
         case .atVersion(let transaction, let version):
             return try EngineRead.atVersion(
                 transaction, version, view ?? engine.view(), tier: tier, time.group.records,
@@ -147,9 +145,22 @@ package enum EngineRead: Hashable, Sendable {
         return try engine.get(.raw, key, tier: tier)
     }
 
-    private static func hasExpiry(_ lookup: Lookup) -> Bool {
-        guard case .found(let record) = lookup else { return false }
-        return record.withUnsafeBytes { RawRecord.expiry(of: $0) != nil }
+    /// The size of a raw record; nil unless it has an expiry.
+    private static func byteCount(ifExpiring lookup: Lookup) -> Int? {
+        guard case .found(let record) = lookup else { return nil }
+        return record.withUnsafeBytes { RawRecord.expiry(of: $0) == nil ? nil : $0.count }
+    }
+
+    /// Reads the record of the time first, and then the raw value. Without a view the opposite
+    /// order would apply a later record to a value that was already overwritten.
+    private static func expiring(
+        _ key: Key, _ engine: any KeyValueEngine, _ view: (any EngineView)?, at time: ReadTime,
+        tier: ReadTier
+    ) throws(StorageError) -> Outcome? {
+        let found = try find(TimeRecord.key(of: time.group), engine, view, tier)
+        guard let record = try TimeRecord(found) else { return nil }
+        return try outcome(
+            of: key, find(RawSpace.key(key), engine, view, tier), by: ExpiryRule(time, record))
     }
 
     /// Scans raw keys; nil if it was cancelled because the result is no longer needed.

@@ -99,7 +99,7 @@ package struct ReplicaRead: Hashable, Sendable {
         if let named, oldest(from: named) > named {
             throw .refused(.versionExpired(oldest: oldest(from: named).rawValue))
         }
-        let proof = try prove(footprint, above: safePoint, in: source)
+        let proof = try prove(footprint, above: safePoint, in: source, isWanted)
         guard proof.complete > .zero, named != nil || oldest(from: proof.complete) == proof.complete
         else { throw .refused(.replicaTooStale("it has no complete version of these keys")) }
         let version = try choose(by: proof)
@@ -145,7 +145,8 @@ package struct ReplicaRead: Hashable, Sendable {
     // MARK: Proofs
 
     private func prove(
-        _ footprint: Transaction.Footprint, above safePoint: Timestamp, in source: Source
+        _ footprint: Transaction.Footprint, above safePoint: Timestamp, in source: Source,
+        _ isWanted: () -> Bool
     ) throws(Ending) -> Proof {
         let record = try source.closedVersion()
         var proof = Proof(complete: max(record.version, safePoint), isNewest: false)
@@ -153,7 +154,7 @@ package struct ReplicaRead: Hashable, Sendable {
             footprint.keys.allSatisfy({ $0 == key })
         {
             // A lock that may write the key has an intent, which is stored as its newest version.
-            let newest = try source.newestVersion(of: key)
+            let newest = try source.newestVersion(of: key, isWanted)
             if newest != .newest {
                 return Proof(
                     complete: max(proof.complete, newest), isNewest: true, isOfNewestRecord: true)
@@ -213,12 +214,13 @@ package struct ReplicaRead: Hashable, Sendable {
         }
 
         /// Zero if the key has no record.
-        func newestVersion(of key: Key) throws(Ending) -> Timestamp {
+        func newestVersion(of key: Key, _ isWanted: () -> Bool) throws(Ending) -> Timestamp {
             try get { () throws(StorageError) -> Timestamp? in
                 switch try view.newest(of: Key(VersionedSpace.prefix(of: key)), tier: tier) {
                 case .notCached: return nil
                 case .missing: return .zero
                 case .found(let stored):
+                    noteDiscarded(byteCount: stored.count, isWanted)
                     return stored.suffix(VersionGroup.orderCount).withUnsafeBytes {
                         VersionedSpace.version($0)
                     }

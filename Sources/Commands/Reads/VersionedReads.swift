@@ -11,27 +11,30 @@ extension EngineRead {
     /// decides whether the value has expired, as in the raw space.
     static func newest(
         _ key: Key, _ engine: any KeyValueEngine, _ view: (any EngineView)?, at time: ReadTime,
-        tier: ReadTier
+        tier: ReadTier, _ isWanted: () -> Bool
     ) throws(StorageError) -> Outcome? {
         let reader = VersionReader(
             view ?? engine.latest, at: .newest, wall: WallTime(milliseconds: 0), tier: tier)
-        switch try reader.get(key) {
+        switch try reader.get(key, isWanted) {
         case .notCached: return nil
         case .locked: return .commitStep(.blocked)
         case .missing: return .transaction(TransactionOutcome(version: .zero, results: [.missing]))
         case .found(let value):
             if let expiresAt = value.expiresAt {
+                var discarded = value.value.count
+                defer { noteDiscarded(byteCount: discarded, isWanted) }
                 // Other regions know the time of versions only from a timestamp.
                 guard time.group == .first else { return .commitStep(.blocked) }
                 // The record and the value must be from the same state.
                 guard let view else {
-                    return try newest(key, engine, engine.view(), at: time, tier: tier)
+                    discarded = 0
+                    return try newest(key, engine, engine.view(), at: time, tier: tier, isWanted)
                 }
                 guard let record = try TimeRecord(view.get(.raw, TimeRecord.key, tier: tier)) else {
                     return nil
                 }
                 switch ExpiryRule(time, record).state(expiresAt) {
-                case .valid: break
+                case .valid: discarded = 0
                 case .unrecorded: return .expiryUnrecorded
                 case .expired:
                     return .transaction(TransactionOutcome(version: .zero, results: [.missing]))

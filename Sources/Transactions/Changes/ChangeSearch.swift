@@ -172,11 +172,11 @@ package struct ChangeSearch {
             guard found != .notCached else { return .notCached }
             guard case .found(let record) = found else { continue }
             var change = try record.withUnsafeBytes { decode($0, at: position) }.get()
-            if query.detail.hasPrevious, try !addPrevious(to: &change) { return .notCached }
+            let isComplete = query.detail.hasPrevious ? try addPrevious(to: &change) : true
             // The whole record was copied, also if the change leaves out its value.
             let copied = record.count + (change.previous?.value.count ?? 0)
-            let looks = reader.tier == .cached ? copied / Limits.bytesPerLook : 0
-            guard (0..<looks).allSatisfy({ _ in reader.isWanted() }) else { return .unwanted }
+            if reader.tier == .cached { noteDiscarded(byteCount: copied, reader.isWanted) }
+            guard isComplete else { return .notCached }
             byteCount += change.byteCount
             guard byteCount <= query.byteLimit || page.changes.isEmpty && query.needsProgress else {
                 page.next = position

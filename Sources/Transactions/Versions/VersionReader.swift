@@ -15,6 +15,14 @@ package enum VersionLookup: Hashable, Sendable {
     case notCached
 }
 
+/// Counts the work of a record that a read has copied, and that its result will not contain. A read
+/// that is no longer wanted ends at its next look. History: (1) a value of 4 MiB expires, (2) a
+/// batch reads its key 500 times, (3) the results are empty, so the event loop never yields.
+@inline(__always)
+package func noteDiscarded(byteCount: Int, _ isWanted: () -> Bool) {
+    for _ in 0..<(byteCount / Limits.bytesPerLook) where !isWanted() { return }
+}
+
 package struct VersionReader {
     package let view: any EngineView
     /// Later versions are not seen.
@@ -47,8 +55,10 @@ package struct VersionReader {
         self.isWanted = isWanted
     }
 
-    // Hot path: every GET of a versioned key.
-    package func get(_ key: Key) throws(StorageError) -> VersionLookup {
+    package func get(_ key: Key) throws(StorageError) -> VersionLookup { try get(key, isWanted) }
+
+    // Hot path: every GET of a versioned key. Its closure does not escape, and needs no allocation.
+    package func get(_ key: Key, _ isWanted: () -> Bool) throws(StorageError) -> VersionLookup {
         if version == .newest {
             let group = Key(VersionedSpace.prefix(of: key))
             switch try view.newest(of: group, tier: tier) {
@@ -61,7 +71,10 @@ package struct VersionReader {
                         UnsafeRawBufferPointer(rebasing: stored[..<end]),
                         VersionedSpace.version(UnsafeRawBufferPointer(rebasing: stored[end...])))
                 }
-                return try valid(result, key)
+                let lookup = try valid(result, key)
+                if case .found = lookup { return lookup }
+                noteDiscarded(byteCount: end, isWanted)
+                return lookup
             }
         }
         var result = Result<VersionLookup, DecodeError>.success(.missing)

@@ -89,13 +89,10 @@ extension Region {
             var found = Outcome.raw(.missing)
             if raw.needsCurrentValue, let key = raw.writtenKey {
                 let view = GroupView(round.changes, over: shard.engine.latest)
-                guard
-                    let cached = try EngineRead.get(key).run(
-                        on: shard.engine, view, at: timeOfCondition(at: now), tier: .cached)
+                guard let cached = try shard.readCondition(key, view, at: timeOfCondition(at: now))
                 else { return false }
                 found = cached
             }
-            shard.conditionBytes += found.byteCount
             shard.work.beginMember(of: round.group)
             decide(
                 write, current: found.value, recordsTime: found.isUnrecorded,

@@ -64,6 +64,7 @@ extension Region {
             return looksLeft >= 0
         }
         let ruling = try prewrite.decide(with: reader, safePoint: safePoint)
+        shard.noteDecision(of: prewrite.work, looks: settings.looksInline - looksLeft)
         if case .notCached = ruling { shard.counters.readsCold += 1 }
         guard looksLeft >= 0, case .stepped(let decision) = ruling else { return nil }
         shard.conditionBytes += decision.batch.byteCount + decision.outcome.byteCount

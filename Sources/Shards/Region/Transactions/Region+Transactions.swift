@@ -113,15 +113,7 @@ extension Region {
             return looksLeft >= 0
         }
         shard.unbilledWork += looks - looksLeft
-        // A patch or a condition may read much and write nothing, and a run has thousands of them.
-        let excess = looks - looksLeft - Limits.looksOfSmallPatch
-        if excess > 0, transaction.scansJSON {
-            shard.conditionBytes += excess * Limits.scannedBytesPerLook
-        } else if excess > Limits.looksUncharged {
-            let operations = transaction.comparisons.count + transaction.then.count
-            let copied = excess - Limits.looksUncharged - 2 * operations
-            shard.conditionBytes += max(0, copied) * Limits.bytesPerLook
-        }
+        shard.noteDecision(of: transaction, looks: looks - looksLeft)
         return looksLeft < 0 ? .notCached : ruling
     }
 

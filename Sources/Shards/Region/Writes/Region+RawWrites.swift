@@ -30,10 +30,8 @@ extension Region {
             return readElsewhere(read, .decide(write), at: now, on: &shard)
         }
         do {
-            switch try read.run(on: shard.engine, at: time, tier: .cached) {
-            case .raw(.found(let value)):
-                shard.conditionBytes += value.value.count
-                decide(write, current: value, at: now, on: &shard)
+            switch try shard.readCondition(key, at: time) {
+            case .raw(.found(let value)): decide(write, current: value, at: now, on: &shard)
             case .expiryUnrecorded:
                 decide(write, current: nil, recordsTime: true, at: now, on: &shard)
             case .some: decide(write, current: nil, at: now, on: &shard)

@@ -60,6 +60,34 @@ extension ShardState {
         }
     }
 
+    /// Reads the value for the condition of a raw write from memory, and charges the turn.
+    mutating func readCondition(
+        _ key: Key, _ view: (any EngineView)? = nil, at time: ReadTime
+    ) throws(StorageError) -> Outcome? {
+        var looks = 0
+        let outcome = try EngineRead.get(key).run(on: engine, view, at: time, tier: .cached) {
+            looks += 1
+            return true
+        }
+        // Every read begins with one look.
+        conditionBytes += (looks - 1) * Limits.bytesPerLook + (outcome?.byteCount ?? 0)
+        return outcome
+    }
+
+    /// Charges the turn for a decision. A patch or a condition may read much and write nothing, and
+    /// a run has thousands of them.
+    @inline(__always)
+    mutating func noteDecision(of transaction: Transaction, looks: Int) {
+        let excess = looks - Limits.looksOfSmallPatch
+        if excess > 0, transaction.scansJSON {
+            conditionBytes += excess * Limits.scannedBytesPerLook
+        } else if excess > Limits.looksUncharged {
+            let operations = transaction.comparisons.count + transaction.then.count
+            let copied = excess - Limits.looksUncharged - 2 * operations
+            conditionBytes += max(0, copied) * Limits.bytesPerLook
+        }
+    }
+
     @inline(__always)
     mutating func noteRead(byteCount: Int) {
         readBytes += byteCount
