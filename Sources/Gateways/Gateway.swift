@@ -375,23 +375,18 @@ package struct Gateway {
                 return
             }
         }
+        if byteCount > TurnBudget.answerBytesInline,
+            encodesElsewhere(&outcomes, of: exchange, into: &effects)
+        {
+            return
+        }
         turn.spend(answerBytes: byteCount)
         let known =
             byteCount >= Limits.sharedAnswerBytes
             ? largeValues.fingerprint(of: outcomes, for: exchange.request.answer.lane) : nil
-        var response = API.respond(
+        let response = API.respond(
             to: exchange.request, with: outcomes, served: exchange.reads.served, known: known,
             requestID: exchange.context.requestID)
-        if max(byteCount, response.body.count) > HeldResponses.tiny, exchange.onlyReads {
-            let isDropped =
-                byteCount >= Limits.sharedAnswerBytes
-                && outcomes.first?.refusal == .overloaded(resource: .largeAnswers)
-            response.repetition = Response.Repetition(
-                startedAt: exchange.context.startedAt,
-                within: max(now.instant, exchange.deadline).since(now.instant),
-                shortage: isDropped ? .memory : nil)
-        }
-        let failure = outcomes.lazy.compactMap(\.failure).first
-        answer(exchange.context, response, failure: failure, at: now, into: &effects)
+        answer(exchange, response, from: outcomes, byteCount: byteCount, at: now, into: &effects)
     }
 }

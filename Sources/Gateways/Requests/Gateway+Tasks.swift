@@ -5,6 +5,7 @@ internal import Messages
 enum TaskResult: Sendable {
     case planned(LargeCommit.Planned)
     case encoded(LargeEvents)
+    case responded(EncodedResponse)
 }
 
 extension Gateway {
@@ -12,6 +13,7 @@ extension Gateway {
         switch result.content as? TaskResult {
         case .planned(let commit): begin(commit, at: now, into: &effects)
         case .encoded(let events): deliver(events, at: now, into: &effects)
+        case .responded(let encoded): send(encoded, at: now, into: &effects)
         case nil: invariant(false, "a gateway gets the results of its own tasks")
         }
     }

@@ -79,11 +79,7 @@ extension Gateway {
         at now: Now
     ) -> Bool {
         guard turn.canDeferAnswer(byteCount: byteCount) else {
-            if exchange.onlyReads {
-                counters.answersRefused += 1
-                let refusal = Outcome.refused(.overloaded(resource: .largeAnswers))
-                outcomes = exchange.request.commands.map { _ in refusal }
-            }
+            dropReads(&outcomes, of: exchange)
             return false
         }
         exchange.answer = outcomes

@@ -8,12 +8,19 @@
 ///   of a request waits.
 /// - Responses cost their bytes. Above `Limits.answerBytesPerTurn`, a large response waits. These
 ///   responses keep their order, and hold at most `Limits.unansweredBytes`.
+/// - A response that is too large for any turn waits for a thread, in a queue of its own.
 ///
 /// While work is queued, `nextDeadline` has passed, so that the host begins another turn at once.
 package import Base
 internal import DequeModule
 
 package struct TurnBudget: Sendable {
+    /// Bytes of keys and values above which a thread encodes a response. A single value has less.
+    package static let answerBytesInline = Limits.valueBytes + Limits.answerBytesPerTurn
+    /// Bytes that may wait for that thread before the event loop encodes the response to a write
+    /// itself, which holds back further requests. Reads leave most of this to writes.
+    private static let encodingBytesMax = 4 * Limits.unansweredBytes
+
     private let weightLimit: Int
     private var weight = 0
     private var runs: Deque<CommandExchange.Handle> = []
@@ -22,6 +29,8 @@ package struct TurnBudget: Sendable {
     private var answers: Deque<(exchange: CommandExchange.Handle, byteCount: Int)> = []
     /// The sum of the bytes in `answers`.
     private var queuedBytes = 0
+    /// The bytes of the responses that a thread has to encode.
+    private var encodingBytes = 0
 
     /// When work was deferred last; the next turn is due from then on.
     private var deferredAt = Instant.origin
@@ -85,4 +94,15 @@ package struct TurnBudget: Sendable {
         queuedBytes -= next.byteCount
         return next.exchange
     }
+
+    /// Returns false if too much waits for the thread. The last response may exceed the limit.
+    package mutating func beginEncoding(byteCount: Int, isRepeatable: Bool) -> Bool {
+        guard encodingBytes < (isRepeatable ? Limits.unansweredBytes : Self.encodingBytesMax) else {
+            return false
+        }
+        encodingBytes += byteCount
+        return true
+    }
+
+    package mutating func endEncoding(byteCount: Int) { encodingBytes -= byteCount }
 }

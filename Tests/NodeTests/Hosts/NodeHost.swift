@@ -41,6 +41,8 @@ struct NodeHost: ~Copyable {
     /// What each read on a reader thread reports.
     var readCost = ReadCost()
     var sender = Sender()
+    /// The work for other threads, if a test runs it itself; nil runs it at once.
+    var heldTasks: [GatewayTask]?
     private(set) var stopped: Set<ReadToken> = []
     private(set) var reads: [(ReadToken, EngineRead, (any EngineView)?, ReadTime)] = []
     private var events: [(UnitAddress.Unit, Event)] = []
@@ -202,6 +204,7 @@ struct NodeHost: ~Copyable {
         case .sendFromLog, .sendSnapshot, .stopSnapshots, .discardSnapshot, .changed,
             .commandStores, .readBody, .stream, .placement, .access:
             break
+        case .compute(let task) where heldTasks != nil: heldTasks?.append(task)
         case .compute(let task): events.append((.gateway, .computed(task.run())))
         case .news(let one): news.append(one)
         case .released(let exchange): released.append(exchange)

@@ -42,6 +42,41 @@ import Transactions
         #expect(text.utf8.count > 1 << 20 && !text.contains("old") && text.contains(#""key":"0""#))
     }
 
+    @Test(arguments: [#""op":"get""#, #""op":"touch","persist":true"#])
+    func expiredValuesUseUpTheTurn(operation: String) {
+        var host = NodeHost()
+        let value = String(repeating: "v", count: 1 << 20)
+        for number in 0..<8 { _ = host.run(.put, "/v1/raw/kv/\(number)?ttl_seconds=1", value) }
+        host.pass(.seconds(2))
+        // This read records the time, so that the later ones need no entry.
+        _ = host.run(.get, "/v1/raw/kv/0")
+        let operations = (0..<8).map { #"{\#(operation),"key":"\#($0)"}"# }
+        let body = #"{"ops":[\#(operations.joined(separator: ","))]}"#
+        let exchange = host.send(.post, "/v1/raw/batch", body, [.contentType: "application/json"])
+        for _ in 0..<3 where host.reads.isEmpty { host.endTurn() }
+        let isOnLoop = host.reads.isEmpty
+        #expect(!isOnLoop)
+        host.settle()
+        let text = host.responses[exchange]?.first?.text ?? ""
+        #expect(text.contains("results") && !text.contains("vvv"))
+    }
+
+    @Test(arguments: [false, true]) func aThreadEncodesTheLargestResponses(isLeft: Bool) throws {
+        var host = Self.host(valueBytes: 3 << 20, count: 1)
+        host.heldTasks = []
+        let body = #"{"ops":[{"op":"get","key":"0"},{"op":"get","key":"0"}]}"#
+        let exchange = host.send(.post, "/v1/batch", body, [.contentType: "application/json"])
+        host.settle()
+        #expect(host.responses[exchange] == nil)
+        if isLeft { host.handle(.gateway, .cancelled(exchange)) }
+        let task = try #require(host.heldTasks?.first)
+        host.handle(.gateway, .computed(task.run()))
+        let sizes = host.responses[exchange]?.map { $0.body.count >> 20 }
+        let isIdle = host.core.units.gateway.isIdle
+        #expect(sizes == (isLeft ? nil : [6]))
+        #expect(host.released.contains(exchange) == isLeft && isIdle)
+    }
+
     @Test func falseConditionsOnLargeValuesUseUpTheTurn() {
         var host = Self.host(valueBytes: 1 << 20, count: 8)
         let puts = (0..<8).map { #"{"op":"put","key":"\#($0)","value":"","if_version":"1"}"# }

@@ -42,6 +42,17 @@ import Testing
         #expect(next == first && turn.canSendLargeAnswer && turn.nextDeadline == .distantFuture)
     }
 
+    @Test mutating func readsLeaveRoomForWritesInTheQueueOfTheThread() {
+        let full = Limits.unansweredBytes
+        let taken = [true, true, false, false, false, false].map {
+            turn.beginEncoding(byteCount: full, isRepeatable: $0)
+        }
+        #expect(taken == [true, false, true, true, true, false])
+        turn.endEncoding(byteCount: 4 * full)
+        let isTaken = turn.beginEncoding(byteCount: 2 * full, isRepeatable: true)
+        #expect(isTaken)
+    }
+
     @Test mutating func deferredAnswersHoldABoundedNumberOfBytes() {
         turn.deferAnswer(of: first, byteCount: 100, at: now)
         turn.deferAnswer(of: second, byteCount: Limits.unansweredBytes - 100, at: now)
