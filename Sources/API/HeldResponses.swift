@@ -9,7 +9,7 @@ package struct HeldResponses: Sendable {
     /// needs memory too. The number of exchanges is limited, and each costs as much itself.
     package static let tiny = 1 << 10
 
-    private let limit: Int
+    package let limit: Int
     package private(set) var bytes = 0
     /// The number of responses that share each large body, by the address of its first byte. Arrays
     /// with shared storage have the same address, and no other array can have it while one of them

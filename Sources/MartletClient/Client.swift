@@ -28,6 +28,7 @@ public struct Client: Sendable {
         }
         let environment = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
         var options = ClientOptions()
+        options.responseBytesMax = ClientOptions.responseBytesOfNode
         if let token = try token ?? environment["MARTLET_TOKEN_FILE"].map(Self.secret(inFile:)) {
             let words = token.split(whereSeparator: \.isWhitespace)
             guard words.count == 1, String(words[0]).isOneWord else {

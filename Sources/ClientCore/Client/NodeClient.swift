@@ -52,6 +52,7 @@ package struct NodeClient {
         self.rules = rules
         let text = url ?? ClientFile.value(of: .url) ?? NodeAddresses.urlDefault
         var options = ClientOptions()
+        options.responseBytesMax = ClientOptions.responseBytesOfNode
         options.connectTimeout = min(timeout, NodeClient.connectTimeoutMax)
         options.trust = rules.trusted.trust
         options.authorization = try rules.token.authorization()

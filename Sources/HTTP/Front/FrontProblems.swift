@@ -83,6 +83,14 @@ enum FrontProblems {
             "The unsent responses have reached their memory limit. Repeat the request later.")
     }
 
+    static func responseNeverFits(_ byteCount: Int, limit: Int) -> Problem {
+        Problem(
+            .answerTooLarge,
+            "The response would have \(byteCount) bytes, and this node sends at most \(limit) at "
+                + "once. Read fewer values in one request, or binary ones with encoding=base64.",
+            limit: limit, actual: byteCount)
+    }
+
     /// A 429 promises that nothing was done. History with it here: (1) a transaction commits, (2)
     /// its large response finds no room, (3) the client repeats it, and it takes effect twice.
     static func responseWasDropped() -> Problem {

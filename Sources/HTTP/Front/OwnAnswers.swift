@@ -27,15 +27,22 @@ extension FrontState {
 
     /// Replaces a response for which there is not enough memory.
     func shed(_ answer: Response, ofSafeMethod isSafe: Bool) -> Response {
-        var refusal = shed(answer.requestID, isRead: isSafe || answer.repetition != nil)
+        let isRead = isSafe || answer.repetition != nil
+        var refusal = shed(answer.requestID, isRead: isRead, byteCount: answer.body.count)
         refusal.closesConnection = answer.closesConnection
         return refusal
     }
 
-    func shed(_ requestID: Bytes?, isRead: Bool) -> Response {
+    func shed(_ requestID: Bytes?, isRead: Bool, byteCount: Int) -> Response {
         counters.answersShed += 1
         let problem =
-            isRead ? FrontProblems.responsesTakeTooMuchMemory() : FrontProblems.responseWasDropped()
+            if !isRead {
+                FrontProblems.responseWasDropped()
+            } else if byteCount > responses.limit {
+                FrontProblems.responseNeverFits(byteCount, limit: responses.limit)
+            } else {
+                FrontProblems.responsesTakeTooMuchMemory()
+            }
         let requestID = requestID ?? names.next()
         log.write(problem, requestID)
         return Response(problem, requestID: requestID)

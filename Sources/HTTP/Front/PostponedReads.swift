@@ -37,7 +37,8 @@ extension Front {
         guard response.repetition != nil || !postponed.isEmpty else { return false }
         let exchange = connection.exchange(stream)
         let index = postponed.lastIndex { $0.exchange == exchange }
-        guard let repetition = response.repetition,
+        // No wait makes room for a body above the whole limit.
+        guard let repetition = response.repetition, response.body.count <= state.responses.limit,
             repetition.shortage != nil
                 || !state.responses.admits(response.body, isPreferred: isPreferred),
             index.map({ !isOverdue(postponed[$0]) }) ?? (postponed.count < PostponedRead.countMax),
@@ -89,7 +90,9 @@ extension Front {
     /// Called once per tick.
     func refuseOverdueReads() {
         for read in postponed.filter({ !$0.isAtCore && isOverdue($0) }) {
-            respond(read.exchange, read.refusal ?? state.shed(read.requestID, isRead: true))
+            let refusal =
+                read.refusal ?? state.shed(read.requestID, isRead: true, byteCount: read.byteCount)
+            respond(read.exchange, refusal)
         }
         shortages = []
         repeatRead()

@@ -95,6 +95,8 @@ package struct ClientOptions: Sendable {
     package var responseTimeout = Duration.seconds(30)
     /// Maximum size of a response body. A larger one fails the exchange.
     package var responseBytesMax = 64 << 20
+    /// That size for a client that reads keys. It is above all that a node sends.
+    package static let responseBytesOfNode = 2 * Limits.responseBytes
     /// Maximum number of HTTP/1.1 connections that are kept for reuse.
     package var idleConnections = 8
     /// Whether a cancelled task stops waiting for its response. The request itself continues until

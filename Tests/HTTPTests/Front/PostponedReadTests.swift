@@ -25,9 +25,11 @@ import Testing
         return client
     }
 
-    private func respond(within seconds: Int = 30, since: UInt64 = 0) throws {
+    private func respond(
+        within seconds: Int = 30, since: UInt64 = 0, byteCount: Int = Limits.valueBytes
+    ) throws {
         var response = Response(
-            status: 200, contentType: .bytes, body: Bytes(repeating: 7, count: Limits.valueBytes))
+            status: 200, contentType: .bytes, body: Bytes(repeating: 7, count: byteCount))
         response.repetition = Response.Repetition(startedAt: .origin, within: .seconds(seconds))
         response.repetition?.since = since
         try #require(!harness.core.held.isEmpty)
@@ -49,6 +51,15 @@ import Testing
         try respond()
         #expect(try status(older) == 200)
         #expect(harness.front.counters.answersShed == 0)
+        #expect(harness.front.counters.requestsInFlight == 0)
+    }
+
+    @Test func aResponseThatCanNeverFitIsRefusedAtOnce() throws {
+        let client = try harness.connect()
+        client.record = nil
+        try client.send("GET /hold HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        try respond(byteCount: Limits.heldBytesPerCoreMin + 1)
+        #expect(try status(client) == 413)
         #expect(harness.front.counters.requestsInFlight == 0)
     }
 
