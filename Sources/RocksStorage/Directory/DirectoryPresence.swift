@@ -103,6 +103,9 @@ package final class DirectoryPresence: Sendable {
             let reason = SystemFailure("access", folder).reason
             return "\(folder) cannot be written (\(reason)); correct its owner, mode or mount"
         }
+        if let denied = try naming(deniedFile) {
+            return "\(denied) cannot be opened (Permission denied); correct its owner or mode"
+        }
         if let loss = try findLoss() { return "\(loss); \(Self.rescue)" }
         var harmed = harmedMark(isEncrypted: engine.dataKeys != nil)
         for database in [log.database.pointer, engine.database.pointer] where harmed == nil {
@@ -120,6 +123,29 @@ package final class DirectoryPresence: Sendable {
         return try state.withLock { state throws(StorageError) in
             try naming { () throws(SystemFailure) in try obstacleInLog(&state) }
         }
+    }
+
+    /// An open file remains usable when its owner or mode changes, but a start opens it again.
+    private func deniedFile() throws(SystemFailure) -> String? {
+        var files = [(folder: path, name: "LOCK")]
+        for folder in Self.folders.map({ "\(path)/\($0)" }) {
+            files += try SystemFiles.names(in: folder).map { (folder, $0) }
+        }
+        for (folder, name) in files {
+            guard let mode = Self.accessOfStart(to: name) else { continue }
+            let file = "\(folder)/\(name)"
+            if access(file, mode) != 0, errno == EACCES || errno == EPERM { return file }
+        }
+        return nil
+    }
+
+    /// Returns nil for a file that a start does not need.
+    private static func accessOfStart(to name: String) -> Int32? {
+        if ["LOCK", SyncedMark.name].contains(name) { return R_OK | W_OK }
+        let isRead =
+            ["CURRENT", "IDENTITY", OwnerMark.name].contains(name) || name.hasPrefix("MANIFEST-")
+            || [".sst", ".log"].contains(name.drop(while: \.isNumber))
+        return isRead ? R_OK : nil
     }
 
     /// A file system may keep the size of a file and lose its contents, as in tikv#19963. None of

@@ -92,7 +92,8 @@ final class RestartCheck: @unchecked Sendable {
         } catch .corrupt(let damage) {
             return RestartProblem("\(damage); \(DirectoryPresence.rescue)")
         } catch {
-            return RestartProblem("its files cannot be listed (\(error.reason)); see dmesg")
+            return RestartProblem(
+                "its files cannot be read (\(error.reason)); check their owner and mode, and dmesg")
         }
     }
 

@@ -7,6 +7,7 @@ import pytest
 from harness import MIB, SMALL, Node, until
 
 KEYS = 3
+MODES = {"unreadable": 0, "unwritable": 0o400}
 
 
 def harm(path, how):
@@ -14,6 +15,8 @@ def harm(path, how):
         path.unlink()
     elif how == "truncated":
         os.truncate(path, path.stat().st_size // 2)
+    elif how in MODES:
+        path.chmod(MODES[how])
     elif path.suffix != ".sst":
         # The manual says that the check does not read tables.
         with path.open("r+b") as file:
@@ -43,10 +46,13 @@ def stopped(tmp_path_factory):
         yield node
 
 
-@pytest.mark.parametrize("how", ["deleted", "truncated", "zeroed"])
+@pytest.mark.parametrize("how", ["deleted", "truncated", "zeroed", *MODES])
 def test_a_store_that_is_called_fit_for_a_restart_returns(stopped, tmp_path, how):
     node = Node(tmp_path, *SMALL)
     node.secret = stopped.secret
+    if os.geteuid() == 0:
+        command = ["setpriv", "--bounding-set=-all", "--inh-caps=-all", *node.command()]
+        node.command = lambda: command
 
     def start_copy():
         shutil.rmtree(node.data, ignore_errors=True)
@@ -58,6 +64,8 @@ def test_a_store_that_is_called_fit_for_a_restart_returns(stopped, tmp_path, how
         start_copy()
         names = sorted(path.relative_to(node.data) for path in node.data.rglob("*"))
         assert any(name.suffix == ".sst" for name in names)
+        # The files of the reserve are all alike.
+        names = [name for name in names if name.parent.name != "reserve" or name.name == "0"]
         unreported = []
         for name in names:
             node.kill()
