@@ -8,6 +8,9 @@ internal import Base
 struct CSVFirstRow {
     /// The weight of the evidence for a header, and for a row of data.
     private var (header, data) = (0, 0)
+    /// Whether the row begins with a usual name of a column, as `id,10,20,50` does. No number of
+    /// cells that resemble data removes the doubt then.
+    private var beginsWithName = false
 
     /// Strong evidence, such as a word above numbers, suffices alone. Weak evidence does not.
     private static let (strong, weak) = (2, 1)
@@ -31,6 +34,7 @@ struct CSVFirstRow {
             } else if Self.columnWords.contains(cell.lastWord), index == 0 || wordCount > 1 {
                 // A single such word in a later column may be a value, as in `Paris,city`.
                 header += Self.strong
+                if index == 0 { beginsWithName = !below.contains(cell) }
             } else if first.isLabel(at: index), below.mostly({ $0.isUnlike(cell) }) {
                 header += Self.weak
             } else if !cell.isNullWord {
@@ -41,7 +45,7 @@ struct CSVFirstRow {
 
     /// Nil if the evidence is weak or contradictory.
     var isHeader: Bool? {
-        if data > header { return false }
+        if data > header, !beginsWithName { return false }
         return header >= Self.strong && header > 2 * data ? true : nil
     }
 

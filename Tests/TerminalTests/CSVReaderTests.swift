@@ -138,6 +138,7 @@ import Testing
             ("team,0,1,2\nHawks,0.5,0.6,0.7", true), ("place,1/22/20,1/23/20\nRome,0,3", true),
             ("1,2,3\n4,5,6", false), ("0,5,9\n0.5,0.1,0.2", false),
             ("Paris,city\nKent,county", nil), ("Ohio,2018\nUtah,12", nil),
+            ("id,10,20,50\n1,3,4,5\n2,6,7,8", nil), ("city,10,20\ntown,3,4\ncity,6,7", false),
             ("Hat,TRUE\nCap,FALSE", false), ("Ada,1815\nAlan,1912", false),
             ("ada@a.org,Ada\nbob@b.org,Bob", false), ("unknown,1,2.5\n3,4,5.5\n6,7,8.5", false),
         ] as [(String, Bool?)]) func allColumnsDecideOnTheHeader(_ text: String, _ verdict: Bool?)
