@@ -13,6 +13,7 @@ struct ImportChoice {
     /// The column whose name suggests a key, if there is one.
     private var columns: [String] = []
 
+    static let usedPrefixCode = "prefix_not_empty"
     /// Members of entries, pages, backups and the exports of etcd. Such files are no tables.
     private static let reservedNames = [
         "key_base64", "value_base64", "entries", "next_cursor", "prefix", "kvs", "martlet_backup",
@@ -56,7 +57,7 @@ struct ImportChoice {
             ImportOptions.word("prefix", prefix) + (options.rowNumbers ? " --replace --prune" : "")
         throw CommandFailure(
             Diagnosis(
-                .error, "prefix_not_empty",
+                .error, Self.usedPrefixCode,
                 "\(CSVReader.shown([prefix])), the prefix from the file's name, already has keys",
                 advice: advice.command(because: "keeps both; or\(update), to update that table") {
                     $0 = options

@@ -18,7 +18,7 @@ struct ImportLoad {
     private(set) var replaced: ReplacedValues
     let stored: StoredKeys
     private var server: NodeClient { stored.server }
-    private let numbered: NumberedRows?
+    private let protected: ProtectedRows?
     private var entries: [ImportEntry] = []
     private var entryBytes = 0
     /// The cluster's clock, once an entry has needed it.
@@ -29,11 +29,10 @@ struct ImportLoad {
     private static let batchBytes = 512 << 10
     private static let batchOperations = 1_000
 
-    init(into stored: StoredKeys, _ advice: ImportAdvice) {
+    init(into stored: StoredKeys, _ advice: ImportAdvice, isChosen: Bool) {
         self.stored = stored
-        let options = advice.options
-        numbered = options.rowNumbers && !options.replace ? NumberedRows(advice, in: stored) : nil
-        replaced = ReplacedValues(below: options.keyPrefix, in: stored)
+        protected = ProtectedRows(advice, in: stored, isChosen: isChosen)
+        replaced = ReplacedValues(below: advice.options.keyPrefix, in: stored)
     }
 
     /// Returns true if the batch is full and has to be flushed.
@@ -48,7 +47,7 @@ struct ImportLoad {
         let stored = stored
         try await stored.repeating { () async throws(CommandFailure) in
             // Protected rows replace nothing.
-            try await replaced.read(numbered == nil ? entries : [])
+            try await replaced.read(protected == nil ? entries : [])
         }
         try await stored.repeating { () async throws(CommandFailure) in try await send() }
         entries.removeAll(keepingCapacity: true)
@@ -57,7 +56,7 @@ struct ImportLoad {
 
     /// Writes each entry that has not expired. A second attempt changes nothing.
     private mutating func send() async throws(CommandFailure) {
-        try await numbered?.check(entries)
+        try await protected?.check(entries)
         let hasTime = entries.contains { if case .at = $0.expiry { true } else { false } }
         if hasTime, clock == nil { clock = try await ClusterClock(of: server) }
         let (body, sent) = batch(at: clock?.now ?? .current)
@@ -76,7 +75,7 @@ struct ImportLoad {
                 }
             }
             // Another import may have written these rows since the first check.
-            try await numbered?.check(existing)
+            try await protected?.check(existing)
         }
         for entry in sent {
             if keys.insert(entry.key) {
@@ -103,7 +102,7 @@ struct ImportLoad {
             json.member("op", "put")
             json.twin("key", "key_base64", entry.key, alwaysBase64: true)
             json.twin("value", "value_base64", entry.value, alwaysBase64: true)
-            if numbered != nil { json.member("if_absent", true) }
+            if protected != nil { json.member("if_absent", true) }
             if let timeToLive { json.member("ttl_seconds", timeToLive) }
             json.endObject()
             sent.append(entry)

@@ -33,7 +33,9 @@ package struct ImportRun {
             try await run.run(source)
         } catch var failure {
             if let diagnosis = failure.diagnosis {
-                let advice = ImportAdvice(source: source, options: run.options)
+                // A chosen prefix that has keys gets a neighbour, and no folder below it.
+                let isUsed = diagnosis.code == ImportChoice.usedPrefixCode
+                let advice = ImportAdvice(source: source, options: isUsed ? options : run.options)
                 failure.diagnosis = await withEmptyPrefix(diagnosis, advice)
             }
             throw failure
@@ -63,11 +65,11 @@ package struct ImportRun {
         var entries = try ImportEntries(source, options: options, shouldCheck: isChosen)
         if isChosen, !json { printLine("chosen options:\(options.words)") }
         var columns = ImportedColumns()
-        var load = ImportLoad(into: stored, entries.advice)
+        var load = ImportLoad(into: stored, entries.advice, isChosen: isChosen)
         let remaining: RemainingKeys
         do throws(CommandFailure) {
             try await copy(&entries, to: &load, &columns)
-            remaining = try await RemainingKeys(after: load, entries.advice)
+            remaining = try await RemainingKeys(after: load, entries.advice, isChosen: isChosen)
         } catch {
             // Only the error advises an import, because the others would meet the same error.
             for var warning in repetition(load, entries.advice) + entries.warnings {

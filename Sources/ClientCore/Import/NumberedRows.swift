@@ -1,7 +1,4 @@
-/// Keeps an import with row numbers from mixing its rows with those of another file.
-///
-/// Every file has a first row, so equal numbers do not mean the same row as equal keys do. A
-/// repeated import finds its own values, and continues.
+/// Finds and deletes the rows that an earlier, longer file has left after those of an import.
 internal import Base
 internal import Settings
 internal import Terminal
@@ -18,36 +15,20 @@ struct NumberedRows {
         self.stored = stored
     }
 
-    /// Fails if one of the keys has another value.
-    func check(_ entries: [ImportEntry]) async throws(CommandFailure) {
-        let results: [AnswerObject]
-        do throws(CommandFailure) {
-            results = try await stored.read(entries.map(\.key))
-        } catch var failure where failure.status == .notAllowed {
-            failure.diagnosis?.advice =
-                "--replace   # needs no right to read, but overwrites the rows of other files"
-            throw failure
-        }
-        for (entry, result) in zip(entries, results) {
-            try result.check(line: entry.line)
-            if let value = result.object("entry")?.bytes("value"), value != entry.value {
-                throw refusal(entry)
-            }
-        }
-    }
-
     /// Finds the rows that continue the table. It asks for the next numbers instead of scanning,
     /// because other keys with the prefix may consist of digits too.
     func surplus(after lastRow: Int) async throws(CommandFailure) -> (count: Int, lastRow: Int) {
         var found = (count: 0, lastRow: lastRow)
         while true {
-            let numbers = (found.lastRow + 1)...(found.lastRow + Self.batchRows)
-            let results = try await stored.repeating { () async throws(CommandFailure) in
-                let results = try await stored.read(numbers.map(key))
-                for result in results { try result.check() }
-                return results
+            let numbers = Array((found.lastRow + 1)...(found.lastRow + Self.batchRows))
+            let existing = try await stored.repeating { () async throws(CommandFailure) in
+                var existing: [Int] = []
+                try await stored.read(numbers.map(key)) { index, result throws(CommandFailure) in
+                    try result.check()
+                    if result["entry"] != nil { existing.append(numbers[index]) }
+                }
+                return existing
             }
-            let existing = zip(numbers, results).filter { $1["entry"] != nil }.map(\.0)
             guard let last = existing.last else { return found }
             found = (found.count + existing.count, last)
         }
@@ -71,17 +52,5 @@ struct NumberedRows {
     private func key(ofRow number: Int) -> Bytes {
         let keys = RowKeys(columns: [], digits: advice.options.padKeys)
         return Bytes((advice.options.keyPrefix ?? "").utf8) + keys.key(ofRow: number)
-    }
-
-    private func refusal(_ entry: ImportEntry) -> CommandFailure {
-        let reason =
-            "keeps both; for a new version of the same file, keep the prefix and add --replace "
-            + "--prune"
-        return CommandFailure(
-            Diagnosis(
-                .error, "row_exists",
-                "line \(entry.line) would replace another row, \(CSVReader.shown(entry.key))",
-                advice: advice.command(because: reason) { $0.keyPrefix = advice.ownPrefix }),
-            .dataWrong)
     }
 }

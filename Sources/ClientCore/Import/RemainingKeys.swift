@@ -14,7 +14,11 @@ struct RemainingKeys {
     private let advice: ImportAdvice
 
     /// Counts the keys, and with `--prune` deletes the rows of a longer version of the input.
-    init(after load: ImportLoad, _ advice: ImportAdvice) async throws(CommandFailure) {
+    /// - Parameter isChosen: whether the prefix is from the file's name. Another import may have
+    ///   chosen it at the same time.
+    init(
+        after load: ImportLoad, _ advice: ImportAdvice, isChosen: Bool
+    ) async throws(CommandFailure) {
         stored = load.stored
         self.advice = advice
         // A failed export leaves an empty file, which must not empty the table.
@@ -23,8 +27,8 @@ struct RemainingKeys {
         if advice.options.prune { deleted = try await rows.delete(after: load.imported) }
         do throws(CommandFailure) {
             switch load.replaced.state {
-            case .empty: count = advice.options.keyPrefix == nil ? nil : 0
-            case .used: try await examine(load, rows)
+            case .empty where !isChosen: count = advice.options.keyPrefix == nil ? nil : 0
+            case .empty, .used: try await examine(load, rows)
             case .unasked, .limited, .unreadable: break
             }
         } catch {

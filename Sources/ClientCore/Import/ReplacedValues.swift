@@ -47,7 +47,8 @@ struct ReplacedValues {
                 guard let hidden else { break }
                 return state = .unreadable("the token may not read \(CSVReader.shown(hidden.key))")
             }
-            for (entry, result) in zip(entries, try await stored.read(entries.map(\.key))) {
+            try await stored.read(entries.map(\.key)) { index, result throws(CommandFailure) in
+                let entry = entries[index]
                 try result.check(line: entry.line)
                 version = version ?? result.text("version")
                 // Of several entries with one key, the last remains.

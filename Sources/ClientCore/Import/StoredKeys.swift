@@ -12,6 +12,9 @@ struct StoredKeys {
     private static let prefixesMax = 20
     /// Stands in advice for a prefix that the user has to choose.
     private static let prefixToChoose = "EMPTY_PREFIX/"
+    /// The number of the largest values that every node can send in one response, in base64.
+    private static let fewKeys = Limits.batchAnswerBytes / Limits.valueBytes
+    private static let tooLarge = "answer_too_large"
 
     /// The prefixes that the token may read, as far as it says. A refused attempt would appear in
     /// the audit log, although an import needs only the right to write.
@@ -60,16 +63,27 @@ struct StoredKeys {
         return Self.prefixToChoose
     }
 
-    /// Returns the result of a `get` for each key. Values that did not fit into one response are
-    /// requested again.
-    func read(_ keys: [Bytes]) async throws(CommandFailure) -> [AnswerObject] {
-        var results: [AnswerObject] = []
-        while results.count < keys.count {
-            let part = try await batch("get", keys[results.count...], changes: .nothing)
-            let fitting = part.prefix { $0.object("error")?.text("code") != "answer_too_large" }
-            results += part.prefix(max(1, fitting.count))
+    /// Visits the result of a `get` for each key, with the key's index. Values that did not fit
+    /// into one response are requested again. Only one response is kept, because the stored values
+    /// of a batch may have gigabytes.
+    func read(
+        _ keys: [Bytes], _ visit: (Int, AnswerObject) throws(CommandFailure) -> Void
+    ) async throws(CommandFailure) {
+        var (index, countMax) = (0, keys.count)
+        while index < keys.count {
+            let part: [AnswerObject]
+            do throws(CommandFailure) {
+                part = try await batch("get", keys[index...].prefix(countMax), changes: .nothing)
+            } catch  where error.diagnosis?.code == Self.tooLarge && countMax > Self.fewKeys {
+                countMax = Self.fewKeys
+                continue
+            }
+            let fitting = part.prefix { $0.object("error")?.text("code") != Self.tooLarge }
+            for result in part.prefix(max(1, fitting.count)) {
+                try visit(index, result)
+                index += 1
+            }
         }
-        return results
     }
 
     /// Applies one operation to each of the keys, and returns as many results.
@@ -89,7 +103,7 @@ struct StoredKeys {
         json.endArray()
         json.endObject()
         let response = try await server.call(
-            "POST", server.target("batch"),
+            "POST", server.target("batch", ["encoding=base64"]),
             headers: [ClientHeader("content-type", "application/json")], body: json.bytes,
             changes: changes)
         let results = try AnswerObject(response.body, of: server.origin).objects("results")

@@ -70,6 +70,47 @@ def test_values_that_exceed_one_response_are_counted(martlet, shell, tmp_path):
     assert json.loads(shell(f"{martlet} import f --json").text)["replaced"] == 5
 
 
+@pytest.mark.parametrize("cores", ["1", "8"])
+def test_more_values_than_a_core_can_send_are_counted(cores, start, shell, tmp_path):
+    node = start("--cores", cores)
+    for key in range(17):
+        node.succeed("PUT", f"/v1/kv/{key}", bytes(4 << 20))
+    (tmp_path / "f").write_text("key,value\n" + "".join(f"{key},1\n" for key in range(17)))
+    assert json.loads(shell(f"martlet kv import f --json --url {node.url}").text)["replaced"] == 17
+
+
+def import_beside(write, node, shell, status):
+    """Imports f.csv without options, and calls `write` between its last check and its batch."""
+
+    def is_post(request):
+        if request.command == "POST" and len(proxy.writes) == 1:
+            write()
+        return request.command == "POST"
+
+    with Proxy(node) as proxy:
+        proxy.is_write = is_post
+        done = shell(f"MARTLET_URL={proxy.url} martlet kv import f.csv", status)
+        proxy.shutdown()
+    return done
+
+
+@pytest.mark.parametrize(("column", "key"), [("id", "1"), ("n", "0000000001")])
+def test_two_imports_that_choose_one_prefix_replace_no_row(column, key, node, shell, tmp_path):
+    (tmp_path / "f.csv").write_text(f"{column},name\n1,mine\n")
+    (tmp_path / "f.tsv").write_text(f"{column}\tname\n1\tother\n")
+    refusal = import_beside(lambda: shell("martlet kv import f.tsv"), node, shell, 65)
+    shell(advice(refusal, "prefix_not_empty"))
+    assert "other" in shell(f"martlet kv get f/{key}").text
+    assert "mine" in shell(f"martlet kv get f-2/{key}").text
+
+
+def test_two_imports_that_choose_one_prefix_report_the_mixture(node, shell, tmp_path):
+    (tmp_path / "f.csv").write_text("id,name\n1,mine\n")
+    (tmp_path / "f.tsv").write_text("id\tname\n2\tother\n")
+    done = import_beside(lambda: shell("martlet kv import f.tsv"), node, shell, 0)
+    assert codes(done) == ["other_keys"]
+
+
 @pytest.mark.parametrize("options", ["", "--replace", "--replace --pad-keys 1"])
 def test_the_rows_of_a_longer_version_are_named_and_pruned(martlet, options, shell, tmp_path):
     (tmp_path / "f").write_text("name\n" + "x\n" * 2200)
