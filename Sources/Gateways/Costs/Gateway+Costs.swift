@@ -53,7 +53,10 @@ extension Gateway {
     // MARK: Calls
 
     /// The bill of a step. Steps that follow the response belong to the cluster.
-    func bill(of owner: Parcel.Owner) -> Bill {
+    func bill(of owner: Parcel.Owner, for step: Command) -> Bill {
+        if case .feed(let group) = owner, case .feed(.changes) = step {
+            return bill(ofPageFor: group)
+        }
         let request: CommandExchange.Handle? =
             switch owner {
             case .commit(let commit): commits.exchange(of: commit)
@@ -62,6 +65,17 @@ extension Gateway {
             default: nil
             }
         return request.flatMap { requests[$0]?.context.bill } ?? Bill()
+    }
+
+    /// A token pays for the past changes that only its own watches read. History otherwise: (1) a
+    /// client repeats a request with an old `since`, (2) each reads thousands of changes, (3) the
+    /// load of the token shows nothing, and its limit never applies.
+    private func bill(ofPageFor group: ChangeFeed.GroupNumber) -> Bill {
+        let members = feed.watchesCatchingUp(in: group)
+        guard let first = members.first, let own = watches[first]?.context.bill,
+            members.allSatisfy({ watches[$0]?.context.bill.payer == own.payer })
+        else { return Bill() }
+        return own
     }
 
     // Hot path: every reply.

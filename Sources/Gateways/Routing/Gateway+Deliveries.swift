@@ -58,7 +58,7 @@ extension Gateway {
         // The time of the start matters only for reads with a consistency option.
         var parcel = Parcel([step], of: owner, .step, until: deadline, at: .origin)
         parcel.route = routing.regions.route(of: step)
-        (parcel.bill, parcel.unbilledSince) = (bill(of: owner), deliveries.now)
+        (parcel.bill, parcel.unbilledSince) = (bill(of: owner, for: step), deliveries.now)
         return deliveries.send(parcel, by: routing, into: &effects)
     }
 

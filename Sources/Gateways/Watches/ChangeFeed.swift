@@ -149,6 +149,12 @@ package struct ChangeFeed: Sendable {
         groups[number]?.arrivals.filter { places[$0]?.group == number } ?? []
     }
 
+    /// The members of a group if none of them has completed a round; otherwise empty.
+    func watchesCatchingUp(in number: GroupNumber) -> [ExchangeID] {
+        let new = arrivals(of: number)
+        return new.count >= groups[number]?.members.count ?? 0 ? new : []
+    }
+
     /// The members of a group, divided into those that watch the same keys.
     func audiences(of number: GroupNumber) -> [[ExchangeID]] {
         var indices: [[KeyRange]: Int] = [:]
