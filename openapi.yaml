@@ -1999,6 +1999,7 @@ paths:
         - { $ref: '#/components/parameters/UntilTime' }
         - { $ref: '#/components/parameters/EventName' }
         - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/EventLevel' }
       responses:
         '200':
           description: The events, newest first.
@@ -3025,6 +3026,12 @@ components:
       description: Lists only the events of this name.
       schema: { type: string }
       example: unclean_start
+    EventLevel:
+      name: level
+      in: query
+      description: The lowest level that is listed, `notice` (the default) or `warning`.
+      schema: { type: string, pattern: '^(notice|warning)$' }
+      example: warning
     ProfileSeconds:
       name: seconds
       in: query

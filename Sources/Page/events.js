@@ -59,12 +59,17 @@ export class Events {
     try {
       /** @type {{events: Recorded[], missing_stores: string[]}} */
       const { events, missing_stores: missing } = await request("GET", "v1/events", { limit });
+      // The notices of one night can fill the list, and would hide an outage before them.
+      if (events.length === EVENTS_KEPT) {
+        events.push(...(await request("GET", "v1/events", { limit, level: "warning" })).events);
+      }
       const known = this.#lines.size;
       for (const event of events) this.#lines.set(JSON.stringify(event), lineOf(event));
       const hasReturned = this.#missing.some((store) => !missing.includes(store));
       this.#hasGap = !this.#hasGap && (hasReturned || this.#lines.size - known === limit);
-      this.#lines = new Map(
-        [...this.#lines].sort(([, a], [, b]) => b.time - a.time).slice(0, EVENTS_KEPT));
+      const sorted = [...this.#lines].sort(([, a], [, b]) => b.time - a.time);
+      const problems = sorted.filter(([, line]) => line.level !== "neutral");
+      this.#lines = new Map([...sorted.slice(0, EVENTS_KEPT), ...problems.slice(0, EVENTS_KEPT)]);
       [this.#missing, this.#failure] = [missing, ""];
     } catch (error) {
       this.#failure = messageOf(error);
@@ -102,8 +107,8 @@ export class Events {
         : empty("No events."),
       this.#failure && note(this.#failure),
       this.#missing.length > 0 && note(`No answer from ${named("store", this.#missing)}.`),
-      (lines.length > EVENTS_SHOWN || this.#lines.size === EVENTS_KEPT) && note(
-        `This list shows up to ${EVENTS_SHOWN} of the last ${whole(EVENTS_KEPT)} events. `,
+      (lines.length > EVENTS_SHOWN || this.#lines.size >= EVENTS_KEPT) && note(
+        `This list shows up to ${EVENTS_SHOWN} of the last ${whole(EVENTS_KEPT)} events or problems. `,
         html("code", {}, "martlet events --until 8h"), " shows older ones."));
   }
 }

@@ -24,6 +24,11 @@ extension Router {
             String(decoding: $0, as: UTF8.self)
         }
         inquiry.includesWatches = try fields.flag(.watches) ?? false
+        let level = try fields.text(.level) { String(decoding: $0, as: UTF8.self) }
+        guard level == nil || level == "notice" || level == "warning" else {
+            throw fields.mistake(.invalidArgument, .level, "Must be notice or warning.")
+        }
+        inquiry.omitsNotices = level == "warning"
         return .stores(
             .inquire(inquiry, of: try fields.askedStore()), pretty: try fields.isPretty())
     }

@@ -203,7 +203,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             Row("/v1/quotas/{name}", .service, .role(.admin), put: .pretty, delete: .pretty)
         case .events:
             Row(
-                "/v1/events", .service, .role(.operator), get: [Fields.inquiryNames, Names(.event)])
+                "/v1/events", .service, .role(.operator),
+                get: [Fields.inquiryNames, Names(.event, .level)])
         case .log:
             Row(
                 "/v1/debug/log", .service, .role(.operator), get: Names(.pretty, .store),

@@ -18,6 +18,8 @@ struct EventsCommand: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("List only the events of this name.", valueName: "name"))
     var event: String?
+    @Flag(help: "List only warnings and errors.")
+    var problems = false
     @OptionGroup var filter: InquiryOptions
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
@@ -26,7 +28,8 @@ struct EventsCommand: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect()
-        let target = Bytes(("/v1/events" + filter.query(["event": event])).utf8)
+        let query = filter.query(["event": event, "level": problems ? "warning" : nil])
+        let target = Bytes(("/v1/events" + query).utf8)
         let body = try await server.call("GET", target, json: output.isJSON).body
         if output.isDocument { return try output.emitDocument(body) }
         let answer = try AnswerObject(body, of: server.origin)

@@ -10,6 +10,7 @@ extension Inquiry {
         bytes.appendField(4, optionalVarint: until?.milliseconds)
         bytes.appendField(5, optionalBytes: name.map { Bytes($0.utf8) })
         bytes.appendField(6, bool: includesWatches)
+        bytes.appendField(10, bool: omitsNotices)
         guard let logChange else { return }
         bytes.appendField(7, optionalVarint: logChange.seconds)
         bytes.appendField(8, text: logChange.level ?? "")
@@ -32,6 +33,7 @@ extension Inquiry {
             case 8: change.level = try reader.text(field)
             case 9:
                 change.slowMilliseconds = min(try reader.varint(field), Limits.slowMillisecondsMax)
+            case 10: omitsNotices = try reader.bool(field)
             default: try reader.skip(field)
             }
         }

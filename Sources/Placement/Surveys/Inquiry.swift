@@ -19,6 +19,8 @@ package struct Inquiry: Hashable, Sendable {
     /// The name of a token or an event, or the id of the request to cancel.
     package var name: String?
     package var includesWatches = false
+    /// Whether a list of events has only warnings and errors.
+    package var omitsNotices = false
     /// nil if the settings of the log are only read.
     package var logChange: LogChange?
 

@@ -229,6 +229,7 @@ extension EventHistory.Place {
     ) throws(EventFiles.Failure) -> [Finding] {
         func isWanted(_ event: StoredEvent) -> Bool {
             inquiry.covers(event.finding.time, name: event.name)
+                && !(inquiry.omitsNotices && event.isNotice)
         }
         var findings = unwritten.reversed().compactMap { StoredEvent(complete($0)) }
             .filter(isWanted).map(\.finding)

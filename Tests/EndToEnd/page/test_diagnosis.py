@@ -1,5 +1,6 @@
 """Events, requests, quotas and round trips."""
 
+import json
 import re
 
 from harness import until
@@ -86,3 +87,22 @@ def test_a_quota_is_set_raised_and_removed(page, start):
     page.click("#quotas button", "Remove")
     page.click("dialog button", "Remove")
     page.wait("#quotas", "No prefix has a quota")
+
+
+def test_the_notices_of_a_night_hide_no_outage(page, new_cluster):
+    cluster = new_cluster(2)
+    node = cluster[1]
+    file = node.data / "events/current"
+    until(lambda: file.exists() and '"started"' in file.read_text(), "the first event")
+    node.kill()
+    node.start()
+    node.stop()
+    last = file.read_text().splitlines()[-1]
+    notices = [json.loads(last) | {"event": "slow_requests", "count": n} for n in range(1200)]
+    with file.open("a") as history:
+        print(*map(json.dumps, notices), last, sep="\n", file=history)
+    cluster.start([node])
+    until(lambda: cluster[0].get("/v1/events?event=unclean_start")["events"], "the event")
+    page.open(f"{cluster[0].url}/ui/")
+    page.wait("#events .notice", "unclean_start")
+    assert "unclean_start" in cluster.command("events", "--problems")
