@@ -274,7 +274,8 @@ extension Region {
             traceLocks(of: work, at: version)
         }
         recordBound(for: version)
-        shard.noteWritten(keys: decision.writes.count, byteCount: decision.writes.storedBytes)
+        shard.noteWritten(
+            keys: decision.writes.count, byteCount: decision.writes.storedBytes + record.count)
         joinNext(write, .transaction(outcome), at: now, on: &shard)
     }
 
