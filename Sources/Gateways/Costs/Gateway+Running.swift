@@ -61,6 +61,8 @@ extension Gateway {
 
     package func isRunning(_ id: RunningRequestID) -> Bool { context(of: id) != nil }
 
+    package func isProfile(_ id: RunningRequestID) -> Bool { context(of: id)?.route == .profile }
+
     // MARK: Early ends
 
     mutating func cancel(_ id: RunningRequestID, at now: Now, into effects: inout Effects) {

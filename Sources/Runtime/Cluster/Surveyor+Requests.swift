@@ -14,7 +14,7 @@ extension Surveyor {
             guard let id = inquiry.name.flatMap(RunningRequestID.init), id.core < cores.count else {
                 return done([])
             }
-            Self.cancel(id, on: cores[id.core], done: done)
+            Self.cancel(id, on: cores[id.core], diagnosis.profiler, done: done)
         case .slowRequests:
             let slow = first.services.access.slow.all.reversed().filter {
                 inquiry.covers($0.startedAt, name: $0.token)
@@ -37,11 +37,14 @@ extension Surveyor {
     }
 
     private static func cancel(
-        _ id: RunningRequestID, on core: Core, done: @escaping @Sendable ([Finding]?) -> Void
+        _ id: RunningRequestID, on core: Core, _ profiler: Profiler,
+        done: @escaping @Sendable ([Finding]?) -> Void
     ) {
         core.loop.execute {
             guard core.units.gateway.isRunning(id) else { return done([]) }
+            let isProfile = core.units.gateway.isProfile(id)
             core.post([Delivery(to: .gateway, .interrupted(id))])
+            if isProfile { profiler.interrupt() }
             done([Finding(at: Clocks.wall(), json: Bytes(#"{"id":"\#(id.text)"}"#.utf8))])
         }
     }

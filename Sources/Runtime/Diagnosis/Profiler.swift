@@ -13,7 +13,8 @@ package final class Profiler: Sendable {
     private static let isBusy = Atomic(false)
 
     private let queue = DispatchQueue(label: "profiler")
-    private let stopping = DispatchSemaphore(value: 0)
+    private let interruption = DispatchSemaphore(value: 0)
+    private let isStopped = Atomic(false)
 
     /// Must be called before the process has a second thread.
     package static func prepare() { profiler_prepare() }
@@ -23,6 +24,8 @@ package final class Profiler: Sendable {
             throw Problem(
                 .overloaded, "This node is taking another profile. Try again when that has ended.")
         }
+        // The previous profile may have ended before its interruption arrived.
+        while interruption.wait(timeout: .now()) == .success {}
         queue.async {
             let result = Result { () throws(Problem) in try self.sample(seconds: seconds) }
             Self.isBusy.store(false, ordering: .releasing)
@@ -31,7 +34,13 @@ package final class Profiler: Sendable {
     }
 
     /// Ends this and every later profile at once, so that none delays the end of the node.
-    func stop() { stopping.signal() }
+    func stop() {
+        isStopped.store(true, ordering: .sequentiallyConsistent)
+        interrupt()
+    }
+
+    /// Ends the current profile, so that another can begin.
+    func interrupt() { interruption.signal() }
 
     private func sample(seconds: Int) throws(Problem) -> Bytes {
         if let reason = profiler_load() {
@@ -43,7 +52,9 @@ package final class Profiler: Sendable {
         let (start, file) = (Clocks.now(), profiler_start())
         guard file >= 0 else { throw Self.failure(String(cString: strerror(errno))) }
         defer { close(file) }
-        if stopping.wait(timeout: .now() + .seconds(seconds)) == .success { stopping.signal() }
+        if !isStopped.load(ordering: .sequentiallyConsistent) {
+            _ = interruption.wait(timeout: .now() + .seconds(seconds))
+        }
         profiler_stop()
         let duration = Clocks.monotonic().since(start.instant)
         var samples = Bytes(repeating: 0, count: max(0, lseek(file, 0, SEEK_END)))

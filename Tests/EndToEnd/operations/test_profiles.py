@@ -102,3 +102,14 @@ def test_a_hundred_profiles_fail_no_request(new_cluster):
     with busy(node):
         for _ in range(100):
             take(node)
+
+
+def test_a_cancelled_profile_makes_room_for_the_next(start):
+    node = start()
+    with node.connect() as client:
+        client.connection.request("GET", f"{PROFILE}?seconds=60")
+        [running] = until(lambda: node.get("/v1/requests")["requests"], "the profile")
+        node.succeed("DELETE", f"/v1/requests/{running['id']}")
+        assert client.connection.getresponse().status == 409
+    path = f"{PROFILE}?seconds=1"
+    until(lambda: node.send("GET", path).status == 200, "the next profile", patience(20), 0.1)
