@@ -40,6 +40,7 @@ extension Inquiry {
         topic = try reader.require(known, "a known topic of an inquiry")
         guard let seconds else { return }
         change.seconds = min(seconds, Limits.logChangeSecondsMax)
+        if change.level == "" { change.level = nil }
         logChange = change
     }
 }

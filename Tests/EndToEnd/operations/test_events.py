@@ -247,3 +247,8 @@ def test_stopped_writes_appear_in_health_and_events(start):
     node.succeed("DELETE", "/v1/debug/failpoints/data.write")
     until(lambda: events(node, "writes_resumed") and node.is_ready(), "the end of the stop")
     assert node.send("GET", "/v1/raw/kv/a").body == b"1"
+
+
+def test_a_reset_of_the_log_has_no_expiry_on_any_store(cluster):
+    stores = cluster[0].succeed("PUT", LOG, {})["stores"]
+    assert [each.get("expires_at") for each in stores] == [None] * 3
