@@ -246,6 +246,7 @@ struct NodeParts {
 
     func shutDown() async throws {
         diagnosis.stopTimers()
+        cores.first?.services.access.slow.endPeriod()
         peers.stop()
         engine.stopCompacting()
         try await threads.shutDown()

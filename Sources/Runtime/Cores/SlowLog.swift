@@ -32,7 +32,8 @@ final class SlowLog: Sendable {
         requests.withLock { $0.amend(id, by: cost) }
     }
 
-    private func endPeriod() {
+    /// Is also called when the node stops, because a restart often follows slow requests.
+    func endPeriod() {
         guard let (count, slowest) = requests.withLock({ $0.endPeriod() }) else { return }
         var fields = Self.fields(of: slowest, event: "slow_requests")
         fields["count"] = "\(count)"

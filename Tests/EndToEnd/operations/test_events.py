@@ -252,3 +252,11 @@ def test_stopped_writes_appear_in_health_and_events(start):
 def test_a_reset_of_the_log_has_no_expiry_on_any_store(cluster):
     stores = cluster[0].succeed("PUT", LOG, {})["stores"]
     assert [each.get("expires_at") for each in stores] == [None] * 3
+
+
+def test_a_stop_records_the_slow_requests_of_its_last_minute(start):
+    node = start("--slow-request", "0ms")
+    node.succeed("PUT", "/v1/raw/kv/a", b"1")
+    node.stop()
+    node.start()
+    assert events(node, "slow_requests")
