@@ -98,6 +98,8 @@ final class TraceExporter: Sendable {
             outcome = Self.outcome(of: response)
             note(failure: response.status / 100 == 2 ? nil : "status \(response.status)")
         } catch {
+            // The collector has answered and may have the spans, so a repetition would double them.
+            if case .responseTooLarge = error { outcome = .accepted(rejectedSpans: .max) }
             if !Task.isCancelled { note(failure: "\(error)") }
         }
         return queue.withLock { $0.finish(outcome) }

@@ -27,14 +27,16 @@ class Receiver(http.server.BaseHTTPRequestHandler):
         # A node that has stopped has closed the connection.
         with contextlib.suppress(OSError):
             self.send_response(status)
-            self.send_header("Content-Length", "0")
+            self.send_header("Content-Length", str(len(self.server.body)))
             self.end_headers()
+            self.wfile.write(self.server.body)
 
 
 @pytest.fixture
 def collector():
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Receiver) as server:
         server.url = f"http://127.0.0.1:{server.server_port}"
+        server.body = b""
         server.statuses, server.received, server.answers = [], queue.Queue(), threading.Event()
         server.answers.set()
         threading.Thread(target=server.serve_forever, args=[0.02]).start()
@@ -173,3 +175,11 @@ def test_wrong_settings_prevent_the_start_and_show_no_secret(collector, tmp_path
         )  # fmt: skip
         assert ended.returncode in (64, 78) and text in ended.stderr, ended.stderr
         assert "s3cret" not in ended.stderr
+
+
+def test_a_response_that_is_too_large_causes_no_repetition(start, collector):
+    collector.body = bytes(70_000)
+    node = start("--otlp-endpoint", collector.url)
+    node.send("PUT", "/v1/raw/kv/a", "1", SAMPLED)
+    until(lambda: node.metric(DROPPED, "collector") or collector.received.qsize() > 1, "the end")
+    assert collector.received.qsize() == 1
