@@ -301,12 +301,17 @@ func useSequence(
             pointer.pointee.id = try exported(
                 Sequences.create(local, as: state, in: transaction, at: stamp))
         case SEQUENCE_CHANGE: try Sequences.change(local, to: state, in: transaction, at: stamp)
+        case SEQUENCE_CHANGE_OWNER:
+            try backend.sequences.changeOwner(of: local, in: transaction, at: stamp)
         case SEQUENCE_DROP: try Sequences.define(local, as: nil, in: transaction, at: stamp)
         default: throw SQLError(.internalError, "unknown use of a sequence")
         }
         (pointer.pointee.value, pointer.pointee.is_called) = state
     }
 }
+
+@_cdecl("martlet_forget_sequences")
+func forgetSequences() { Backend.shared.sequences.forget() }
 
 @_cdecl("martlet_list_sequences")
 func listSequences(

@@ -30,7 +30,7 @@ struct CommitBody {
         var (held, prefixes) = (Set<Key>(), Set<Key>())
         for entry in buffer.entries {
             switch entry {
-            case .write, .expect, .purge, .parent, .removal: break
+            case .write, .expect, .purge, .parent, .removal, .owner: break
             case .clear(let prefix): prefixes.insert(prefix)
             case .watch(let prefix, let version):
                 watched[prefix] = min(watched[prefix] ?? version, version)

@@ -20,6 +20,7 @@ extension SQLTransaction {
 
     private func commit(isPart: Bool) throws(SQLError) {
         if isPart { try writtenTables.admitArrivals() } else { writtenTables.forgetArrivals() }
+        try Sequences.storeOwners(in: self)
         if buffer.hasWrites, let begunMigration {
             // New guards would end the lease of another transaction.
             for (_, table) in begunMigration.originals.sorted(by: { $0.key < $1.key })
@@ -95,7 +96,12 @@ extension SQLTransaction {
         throw .guardChange
     }
 
-    private var canCommitAtSnapshot: Bool { isolation != .readCommitted && !hasTableLocks }
+    /// `nextval` and `setval` ignore snapshots, so their writes must not count as conflicts.
+    private var canCommitAtSnapshot: Bool {
+        isolation != .readCommitted && !hasTableLocks
+            && begunMigration?.sequenceLocks.isEmpty != false
+            && changedCounters.allSatisfy { buffer.change(of: $0) == nil }
+    }
 
     /// Commits the entries from a position of the buffer on, and keeps the earlier ones.
     /// - Returns: false if they depend on the earlier ones, and so have to stay in the buffer.
@@ -265,18 +271,7 @@ extension SQLTransaction {
         return probe
     }
 
-    private func commitAtSnapshot(_ original: CommitBody, _ guards: GuardChoice) throws(SQLError) {
-        var plan = original
-        // The cluster would take the transaction's own `nextval` for a conflict. A counter that is
-        // left behind does no harm, because a new sequence resets it.
-        plan.writes.removeAll {
-            $0.value == nil && changedCounters.contains($0.key) && !SequenceDefinition.isKey($0.key)
-        }
-        guard !plan.writes.contains(where: { changedCounters.contains($0.key) }) else {
-            throw SQLError(
-                .featureNotSupported, "the transaction changes a sequence that it has used",
-                hint: "Change the sequence in a transaction of its own.")
-        }
+    private func commitAtSnapshot(_ plan: CommitBody, _ guards: GuardChoice) throws(SQLError) {
         // Every other expectation stems from a read at the snapshot or later.
         let unconfirmed = plan.comparisons.filter {
             tables[$0.key] != nil && $0.expectation != .absent && !confirmed.contains($0)

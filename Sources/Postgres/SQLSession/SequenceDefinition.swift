@@ -4,11 +4,11 @@
 /// out the right numbers. A sequence without a stored definition has those of its column.
 package import Base
 
-package struct SequenceDefinition: Sendable {
+package struct SequenceDefinition: Equatable, Sendable {
     package let schema: Bytes
     package let name: Bytes
     /// The table that owns the sequence, or no bytes.
-    package let table: Bytes
+    package var table: Bytes
     /// The bytes of its integer type.
     package let width: Int64
     package let start, increment, min, max: Int64
@@ -72,11 +72,9 @@ package struct SequenceDefinition: Sendable {
 
     private static let keySuffix = Bytes("/.definition".utf8)
 
-    static func isKey(_ key: Key) -> Bool { key.bytes.suffix(keySuffix.count) == keySuffix[...] }
-
     /// The name in a key without its prefix; nil for a counter.
     fileprivate static func name(inKey rest: Bytes) -> Bytes? {
-        guard isKey(Key(rest)) else { return nil }
+        guard rest.suffix(keySuffix.count) == keySuffix[...] else { return nil }
         let stem: Bytes = rest.dropLast(keySuffix.count)
         let segment: Bytes = stem.last == ascii(".") ? stem.dropLast() : stem + "_seq".utf8
         return Encoding.name(ofSegment: segment)

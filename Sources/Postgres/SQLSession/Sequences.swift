@@ -2,6 +2,7 @@
 ///
 /// Like PostgreSQL's, they ignore transactions. Only a sequence that the transaction has created or
 /// altered is counted in its buffer, because the commit would overwrite the stored counter.
+/// `OWNED BY` alone leaves the counter in the cluster.
 ///
 /// With `CACHE 1`, a later statement has to get a later number. So a block of numbers ends with its
 /// statement, which gives back the unused ones.
@@ -147,12 +148,7 @@ package struct Sequences {
         let stored = try Stored(local, in: transaction)
         guard var count = stored.count else { throw Self.invalid(local.counterKey) }
         if let change {
-            guard stored.definition.parameters == local.parameters else {
-                throw SQLError(
-                    .objectNotInPrerequisiteState,
-                    "another server has changed sequence \(quoted(local.name))",
-                    hint: "Run CALL martlet.refresh(), then repeat the statement.")
-            }
+            try stored.requireParameters(of: local)
             if let version = stored.rows[0]?.version {
                 try transaction.buffer.append(
                     .expect(local.counterKey, .version(version)), at: change)
@@ -184,8 +180,7 @@ package struct Sequences {
         }
         transaction.changedCounters.formUnion([local.counterKey, local.key])
         let own = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
-        let unchanged = stored.rows[1].map { KeyDemand.value($0.value) } ?? .absent
-        try own.buffer.append(.expect(local.key, unchanged), at: stamp)
+        try own.buffer.append(.expect(local.key, stored.sameDefinition), at: stamp)
         try Self.define(stored.definition, as: state, in: own, at: stamp)
         try own.commit()
     }
@@ -212,6 +207,42 @@ package struct Sequences {
         var new = local
         (new.cache, new.id) = (local.cache ?? stored.cache, stored.id)
         try define(new, as: state, in: transaction, at: stamp)
+        // The commit would otherwise restore the owner of an earlier statement.
+        if transaction.buffer.ownedSequences.contains(where: { $0.name == new.name }) {
+            try transaction.buffer.append(.owner(new), at: stamp)
+        }
+    }
+
+    /// `OWNED BY` without other clauses. A rollback undoes it, but no later `nextval` or `setval`.
+    /// As `setval` writes the definition too, the owner stays apart from that until the commit.
+    package mutating func changeOwner(
+        of local: SequenceDefinition, in transaction: SQLTransaction, at stamp: Stamp
+    ) throws(SQLError) {
+        blocks[local.counterKey] = nil
+        if transaction.buffer.change(of: local.counterKey) == nil {
+            try transaction.lock(local, at: stamp)
+        }
+        var stored = try Stored(local, in: transaction)
+        guard stored.count != nil else { throw Self.invalid(local.counterKey) }
+        try stored.requireParameters(of: local)
+        stored.definition.table = local.table
+        try transaction.buffer.append(.owner(stored.definition), at: stamp)
+    }
+
+    static func storeOwners(in transaction: SQLTransaction) throws(SQLError) {
+        for owned in transaction.buffer.ownedSequences {
+            var stored = try Stored(owned, in: transaction)
+            let exists = stored.count != nil && stored.definition.id == owned.id
+            if transaction.buffer.change(of: owned.key) == nil {
+                guard exists else { throw .conflict(on: owned.key) }
+                try transaction.buffer.append(.expect(owned.counterKey, .present), at: Stamp())
+                try transaction.buffer.append(
+                    .expect(owned.key, stored.sameDefinition), at: Stamp())
+            }
+            guard exists else { continue }
+            stored.definition.table = owned.table
+            try transaction.buffer.append(.write(owned.key, stored.definition.text), at: Stamp())
+        }
     }
 
     /// Stores a sequence with the transaction, or without a state deletes it.
@@ -240,6 +271,7 @@ private struct Stored {
     var definition: SequenceDefinition
 
     var count: Int64? { rows[0].flatMap { Int64(canonical: $0.value) } }
+    var sameDefinition: KeyDemand { rows[1].map { .value($0.value) } ?? .absent }
 
     init(_ local: SequenceDefinition, in transaction: SQLTransaction) throws(SQLError) {
         try self.init(local, rows: try transaction.newest([local.counterKey, local.key], of: nil))
@@ -250,5 +282,13 @@ private struct Stored {
         definition.cache = nil
         guard let row = rows[1] else { return }
         definition = try SequenceDefinition(schema: local.schema, stored: row)
+    }
+
+    func requireParameters(of local: SequenceDefinition) throws(SQLError) {
+        guard definition.parameters != local.parameters else { return }
+        throw SQLError(
+            .objectNotInPrerequisiteState,
+            "another server has changed sequence \(quoted(local.name))",
+            hint: "Run CALL martlet.refresh(), then repeat the statement.")
     }
 }

@@ -59,6 +59,8 @@ package struct WriteBuffer: Sendable {
         case parent(TableLink, Key)
         /// Requires that no child has these values. The version precedes the search for them.
         case removal(TableLink, [SQLCell], since: UInt64)
+        /// Notes the table that owns a sequence, which the commit puts into its newest definition.
+        indirect case owner(SequenceDefinition)
     }
 
     /// The last change of a key by this transaction.
@@ -75,12 +77,14 @@ package struct WriteBuffer: Sendable {
     private var bytes = 0
     /// The keys of the `parent` entries.
     private(set) var parents: Set<Key> = []
+    /// The sequences of the `owner` entries.
+    private(set) var ownedSequences: [SequenceDefinition] = []
     /// Grows whenever the written values may have changed.
     private(set) var revision = 0
 
     package init() {}
 
-    package var hasWrites: Bool { !writes.isEmpty || !clears.isEmpty }
+    package var hasWrites: Bool { !writes.isEmpty || !clears.isEmpty || !ownedSequences.isEmpty }
     var entries: [Entry] { log.map(\.entry) }
 
     /// The expectations, without repetitions.
@@ -110,6 +114,7 @@ package struct WriteBuffer: Sendable {
             clears.append((prefix, log.count))
             revision += 1
         case .parent(_, let key): parents.insert(key)
+        case .owner(let sequence): ownedSequences.append(sequence)
         case .expect, .hold, .watch, .purge, .removal: break
         }
         bytes += Self.size(of: entry)
@@ -147,6 +152,7 @@ package struct WriteBuffer: Sendable {
                 sortedKeys.remove(at: firstIndex(notBefore: key))
             case .clear: clears.removeLast()
             case .parent(_, let key): parents.remove(key)
+            case .owner: ownedSequences.removeLast()
             case .expect, .hold, .watch, .purge, .removal: break
             }
         }
@@ -219,6 +225,7 @@ package struct WriteBuffer: Sendable {
             Limits.sqlBytesPerEntry + key.bytes.count
         case .removal(let link, let values, _):
             Limits.sqlBytesPerEntry + link.parentKey(values).bytes.count
+        case .owner(let sequence): Limits.sqlBytesPerEntry + sequence.text.count
         }
     }
 

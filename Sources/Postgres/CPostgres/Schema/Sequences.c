@@ -90,13 +90,18 @@ static void store_sequence(Oid oid, MartletSequence *sequence, MartletSequenceUs
     if (OidIsValid(table)) sequence->table = get_rel_name(table);
     use_sequence(sequence, use);
     if (use == SEQUENCE_CREATE) set_label(SEQUENCE_ID, oid, sequence->id);
-    exhaust_local_sequence(oid);
+    if (use != SEQUENCE_CHANGE_OWNER) exhaust_local_sequence(oid);
 }
 
-void discard_last_values(void) {
+bool handle_discard(const Command *command, DiscardStmt *statement) {
+    if (statement->target != DISCARD_ALL && statement->target != DISCARD_SEQUENCES) return false;
+    // PostgreSQL refuses DISCARD ALL inside a transaction block, and then keeps everything.
+    run_locally(command, statement);
+    martlet_forget_sequences();
     hash_destroy(last_values);
     last_values = NULL;
     last_sequence = InvalidOid;
+    return true;
 }
 
 static LastValue *last_value(Oid sequence, HASHACTION action) {
@@ -110,8 +115,9 @@ static LastValue *last_value(Oid sequence, HASHACTION action) {
 static int64 next_value(Oid oid, bool checks_privileges) {
     MartletSequence *sequence = open_sequence(oid, checks_privileges ? ACL_USAGE | ACL_UPDATE : 0);
     if (!sequence) {
+        int64 value = nextval_internal(oid, checks_privileges);
         last_sequence = InvalidOid;
-        return nextval_internal(oid, checks_privileges);
+        return value;
     }
     PreventCommandIfReadOnly("nextval()");
     use_sequence(sequence, SEQUENCE_NEXT);
@@ -259,13 +265,8 @@ bool handle_create_sequence(const Command *command, CreateSeqStmt *statement) {
     return true;
 }
 
-bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement) {
-    if (!is_martlet_sequence(RangeVarGetRelid(statement->sequence, NoLock, true))) return false;
-    Oid oid = RangeVarGetRelidExtended(statement->sequence, ShareRowExclusiveLock, 0,
-                                       RangeVarCallbackOwnsRelation, NULL);
+static void change_parameters(const Command *command, AlterSeqStmt *statement, Oid oid) {
     MartletSequence *old = open_sequence(oid, 0);
-    if (!old) return false;
-    Oid old_table = table_of_sequence(oid);
     use_sequence(old, SEQUENCE_READ_FOR_CHANGE);
     bool restarts = find_option(statement->options, "restart");
     // PostgreSQL compares new limits with this value, and not with that of the exhausted sequence.
@@ -274,7 +275,25 @@ bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement) {
         statement->options = lcons(makeDefElem("restart", value, -1), statement->options);
     run_locally(command, statement);
     share_sequence(oid, statement->options, old->is_called && !restarts, SEQUENCE_CHANGE);
-    if (command->context == PROCESS_UTILITY_SUBCOMMAND) return true;
+}
+
+bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement) {
+    if (!is_martlet_sequence(RangeVarGetRelid(statement->sequence, NoLock, true))) return false;
+    Oid oid = RangeVarGetRelidExtended(statement->sequence, ShareRowExclusiveLock, 0,
+                                       RangeVarCallbackOwnsRelation, NULL);
+    if (!is_martlet_sequence(oid)) return false;
+    Oid old_table = table_of_sequence(oid);
+    // Every other clause makes PostgreSQL copy the sequence, and a rollback discards that copy.
+    bool sets_only_owner =
+        list_length(statement->options) == 1 && find_option(statement->options, "owned_by");
+    bool is_part = command->context == PROCESS_UTILITY_SUBCOMMAND;
+    if (sets_only_owner && !is_part) {
+        run_locally(command, statement);
+        share_sequence(oid, NIL, false, SEQUENCE_CHANGE_OWNER);
+    } else {
+        change_parameters(command, statement, oid);
+    }
+    if (is_part) return true;
     share_owner(old_table);
     share_owner(table_of_sequence(oid));
     return true;

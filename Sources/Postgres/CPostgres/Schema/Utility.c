@@ -218,11 +218,7 @@ static bool handle(const Command *command, Node *statement) {
     case T_VacuumStmt: return handle_vacuum(command, (void *)copyObject(statement));
     case T_CallStmt:
     case T_ExecuteStmt: return handle_arguments(command, copyObject(statement));
-    case T_DiscardStmt: {
-        DiscardMode target = ((DiscardStmt *)statement)->target;
-        if (target == DISCARD_ALL || target == DISCARD_SEQUENCES) discard_last_values();
-        return false;
-    }
+    case T_DiscardStmt: return handle_discard(command, (void *)copyObject(statement));
     case T_RenameStmt: return handle_rename(command, (void *)copyObject(statement));
     case T_IndexStmt: return handle_create_index(command, (void *)copyObject(statement));
     case T_ReindexStmt: return handle_reindex((void *)copyObject(statement));

@@ -106,6 +106,7 @@ bool martlet_change_type(MartletTypeChange *change, uint32_t command);
 
 // Sequences.
 bool martlet_use_sequence(MartletSequence *sequence, MartletSequenceUse use, uint32_t command);
+void martlet_forget_sequences(void);
 bool martlet_list_sequences(const MartletCluster *cluster, const char *schema,
                             MartletSequence *NULLABLE *NONNULL sequences, int *count,
                             MartletTexts *unreadable);

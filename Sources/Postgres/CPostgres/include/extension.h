@@ -306,7 +306,7 @@ void exhaust_local_sequence(Oid oid);
 // Refuses a further sequence for a column.
 void require_no_sequence(Oid table, const char *column);
 void restart_sequences(Oid table);
-void discard_last_values(void);
+bool handle_discard(const Command *command, DiscardStmt *statement);
 bool handle_create_sequence(const Command *command, CreateSeqStmt *statement);
 bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement);
 

@@ -240,6 +240,7 @@ typedef enum {
     SEQUENCE_CREATE,
     SEQUENCE_READ_FOR_CHANGE,
     SEQUENCE_CHANGE,
+    SEQUENCE_CHANGE_OWNER,
     SEQUENCE_DROP,
 } MartletSequenceUse;
 

@@ -40,6 +40,28 @@ def test_reloaded_table_brings_its_sequence(sql, other):
     assert sql.value("SELECT count(DISTINCT id) FROM t") == "3"
 
 
+def test_commit_stores_the_last_owner(sql, schema):
+    sql.run("CREATE TABLE t (id int); CREATE SEQUENCE s")
+    own, free = "ALTER SEQUENCE s OWNED BY t.id", "ALTER SEQUENCE s OWNED BY NONE"
+    for changes, owner in [
+        (f"{own}; SELECT setval('s', 7); ROLLBACK", ""),
+        (f"{own}; {free} CACHE 2; COMMIT", ""),
+        (f"{own}; DROP SEQUENCE s; CREATE SEQUENCE s; COMMIT", ""),
+        (f"{own}; SAVEPOINT a; {free}; SELECT setval('s', 7); ROLLBACK TO a; COMMIT", "t"),
+    ]:
+        sql.run(f"BEGIN; {changes}")
+        stored = request("GET", f"/v1/kv/{schema}/.sequences/s./.definition").json()
+        assert stored["table"] == owner, changes
+
+
+def test_new_owner_does_not_bring_back_a_dropped_sequence(sql, other):
+    sql.run("CREATE TABLE t (id int); CREATE SEQUENCE s")
+    other.run(REFRESH)
+    sql.run("BEGIN; ALTER SEQUENCE s OWNED BY t.id")
+    other.run("DROP SEQUENCE s")
+    assert sql.outcome("COMMIT") == "40001"
+
+
 def test_sequence_of_one_table_serves_another(sql, other):
     sql.run("CREATE TABLE u (id serial); CREATE TABLE t (id int DEFAULT nextval('u_id_seq'))")
     assert other.value(f"{REFRESH}; {INSERT}") == "1"

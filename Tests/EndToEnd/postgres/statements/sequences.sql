@@ -111,3 +111,56 @@ DO $$ BEGIN
   END LOOP;
 END $$;
 SELECT id FROM retried ORDER BY id;
+
+-- OWNED BY alone makes neither nextval nor setval a part of the transaction.
+CREATE TABLE owners (id int);
+CREATE SEQUENCE owned INCREMENT 10;
+BEGIN;
+ALTER SEQUENCE owned OWNED BY owners.id;
+SELECT nextval('owned');
+ROLLBACK;
+BEGIN;
+ALTER SEQUENCE owned OWNED BY owners.id;
+SELECT nextval('owned'), setval('owned', 55);
+ROLLBACK;
+BEGIN ISOLATION LEVEL SERIALIZABLE;
+ALTER SEQUENCE owned OWNED BY NONE;
+SELECT nextval('owned'), setval('owned', 107), nextval('owned');
+COMMIT;
+BEGIN;
+ALTER SEQUENCE owned INCREMENT 100;
+SAVEPOINT a;
+ALTER SEQUENCE owned OWNED BY owners.id;
+SELECT nextval('owned'), setval('owned', 333);
+ROLLBACK TO a;
+COMMIT;
+SELECT nextval('owned'), pg_get_serial_sequence('owners', 'id');
+BEGIN;
+ALTER SEQUENCE owned OWNED BY owners.id;
+DROP TABLE owners;
+COMMIT;
+CREATE SEQUENCE owned;
+
+-- A transaction with a snapshot changes a sequence that it has used.
+BEGIN ISOLATION LEVEL REPEATABLE READ;
+SELECT nextval('owned');
+ALTER SEQUENCE owned INCREMENT 5;
+COMMIT;
+BEGIN ISOLATION LEVEL SERIALIZABLE;
+SELECT nextval('owned'), setval('owned', 9), count(*) FROM retried;
+DROP SEQUENCE owned;
+COMMIT;
+
+-- DISCARD drops the cached numbers, unless it fails. A failed nextval leaves lastval too.
+CREATE SEQUENCE cached CACHE 10;
+CREATE TEMPORARY SEQUENCE ended START 2 MAXVALUE 2;
+SELECT nextval('ended'), nextval('cached');
+SELECT nextval('ended');
+BEGIN;
+DISCARD ALL;
+ROLLBACK;
+SELECT lastval(), nextval('cached');
+DISCARD SEQUENCES;
+SELECT nextval('cached');
+DISCARD ALL;
+SELECT nextval('cached');
