@@ -1,5 +1,5 @@
 // ALTER TABLE. Its actions run one after the other: each changes the foreign table, then the
-// description, and then fills or validates the rows.
+// description, and then fills or validates the rows. Only new types are applied together.
 #include "references.h"
 
 #include "commands/tablecmds.h"
@@ -17,13 +17,16 @@ typedef struct {
     // As in PostgreSQL, foreign keys see the result of all other actions. These are the new keys,
     // and the numbers of the columns with new types and with new values.
     List *foreign_keys, *retyped, *rewritten;
-    bool has_dropped_column;
 } Alteration;
 
+static void run_actions(const Alteration *alteration, List *actions) {
+    AlterTableStmt part = *alteration->statement;
+    part.cmds = actions;
+    run_locally(alteration->command, &part);
+}
+
 static void run_action(const Alteration *alteration, AlterTableCmd *action) {
-    AlterTableStmt single = *alteration->statement;
-    single.cmds = list_make1(action);
-    run_locally(alteration->command, &single);
+    run_actions(alteration, list_make1(action));
 }
 
 static void change_columns(const Alteration *alteration, AlterTableCmd *action) {
@@ -150,36 +153,45 @@ static bool keeps_values(Oid relation, AttrNumber number, AlterTableCmd *action)
             ((encoding == AS_DECIMAL || encoding == AS_PADDED) && keeps_padding));
 }
 
-// Whether an expression that has not been analyzed may read a column that is converted or dropped.
-static bool reads_changed_column(Node *node, Alteration *alteration) {
-    if (!node) return false;
-    if (!IsA(node, ColumnRef))
-        return raw_expression_tree_walker(node, reads_changed_column, alteration);
-    Node *name = llast(((ColumnRef *)node)->fields);
-    AttrNumber number = IsA(name, String) ? get_attnum(alteration->relation, strVal(name)) : 0;
-    return number <= 0 || list_member_int(alteration->retyped, number);
-}
-
-static void change_type(Alteration *alteration, AlterTableCmd *action) {
+// Returns the rows with the values of the new types, or NULL if the stored values can stay.
+static Tuplestorestate *convert_rows(Alteration *alteration, List *actions) {
     Oid relation = alteration->relation;
-    AttrNumber number = get_attnum(relation, action->name);
-    Tuplestorestate *rows = NULL;
-    // PostgreSQL reports a column that does not exist.
-    if (number > 0 && !keeps_values(relation, number, action)) {
-        // In PostgreSQL, USING sees the row as it was before all actions of the statement.
-        if (!is_plain_cast(action) && (alteration->retyped || alteration->has_dropped_column) &&
-            reads_changed_column(castNode(ColumnDef, action->def)->raw_default, alteration))
-            refuse("an expression in USING that reads a converted or dropped column",
-                   "Use two statements.");
+    bool keeps_rows = true;
+    ListCell *cell;
+    foreach (cell, actions) {
+        AlterTableCmd *action = lfirst(cell);
+        AttrNumber number = get_attnum(relation, action->name);
+        // PostgreSQL reports a column that does not exist.
+        if (number <= 0) return NULL;
         if (!is_plain_cast(action) && get_attgenerated(relation, number))
             refuse("USING for a generated column", "Omit USING.");
-        rows = take_rows(relation, number, conversion(alteration, action));
-        alteration->rewritten = lappend_int(alteration->rewritten, number);
+        keeps_rows &= keeps_values(relation, number, action);
+        alteration->retyped = lappend_int(alteration->retyped, number);
     }
-    alteration->retyped = lappend_int(alteration->retyped, number);
-    castNode(ColumnDef, action->def)->raw_default = NULL;
-    drop_obstructing_keys(relation, list_make1(action));
-    change_columns(alteration, action);
+    if (keeps_rows) return NULL;
+    List *values = NIL;
+    foreach (cell, actions) values = lappend(values, conversion(alteration, lfirst(cell)));
+    alteration->rewritten = alteration->retyped;
+    return take_rows(relation, alteration->rewritten, values);
+}
+
+// As in PostgreSQL, each USING sees the old row, and indexes and checks see only the new one. A row
+// with some of the new values might break them.
+static void change_old_columns(Alteration *alteration, List *actions) {
+    Oid relation = alteration->relation;
+    List *types = NIL;
+    ListCell *cell;
+    foreach (cell, actions)
+        if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AlterColumnType)
+            types = lappend(types, lfirst(cell));
+    Tuplestorestate *rows = convert_rows(alteration, types);
+    foreach (cell, list_difference_ptr(actions, types)) change_columns(alteration, lfirst(cell));
+    if (!types) return;
+    foreach (cell, types)
+        castNode(ColumnDef, lfirst_node(AlterTableCmd, cell)->def)->raw_default = NULL;
+    drop_obstructing_keys(relation, types);
+    run_actions(alteration, types);
+    adopt_columns(relation, NULL, NULL);
     copy_key_constraints(relation);
     reword_indexes(parse_indexes(relation));
     if (rows)
@@ -214,12 +226,10 @@ static void perform(Alteration *alteration, AlterTableCmd *action) {
             run_action(alteration, action);
         return;
     }
-    alteration->has_dropped_column |= action->subtype == AT_DropColumn;
     switch (action->subtype) {
     case AT_AddColumn: add_column(alteration, action); break;
     case AT_AddConstraint: add_table_constraint(alteration, action); break;
     case AT_SetNotNull: require_not_null(alteration, list_make1(makeString(action->name))); break;
-    case AT_AlterColumnType: change_type(alteration, action); break;
     case AT_DropConstraint:
         if (!drop_constraint(alteration->relation, action->name, action->behavior))
             change_columns(alteration, action);
@@ -231,7 +241,6 @@ static void perform(Alteration *alteration, AlterTableCmd *action) {
         break;
     case AT_ValidateConstraint:
     case AT_AlterConstraint: break;
-    case AT_DropColumn:
     case AT_ColumnDefault:
     case AT_DropNotNull:
     case AT_SetIdentity:
@@ -255,7 +264,6 @@ static Pass pass_of(const AlterTableCmd *action) {
     case AT_DropIdentity:
     case AT_DropExpression: return DROPS;
     case AT_ColumnDefault: return action->def ? ADDITIONS : DROPS;
-    // USING may read a column that a later action drops.
     case AT_DropColumn:
     case AT_AlterColumnType: return OLD_COLUMNS;
     case AT_AddColumn: return NEW_COLUMNS;
@@ -264,6 +272,17 @@ static Pass pass_of(const AlterTableCmd *action) {
     case AT_AddIdentity: return ADDITIONS;
     default: return OTHER_ACTIONS;
     }
+}
+
+static void run_pass(Alteration *alteration, Pass pass) {
+    List *actions = NIL;
+    ListCell *cell;
+    foreach (cell, alteration->statement->cmds)
+        if (pass_of(lfirst(cell)) == pass) actions = lappend(actions, lfirst(cell));
+    if (pass == OLD_COLUMNS)
+        change_old_columns(alteration, actions);
+    else
+        foreach (cell, actions) perform(alteration, lfirst(cell));
 }
 
 static void finish_foreign_keys(const Alteration *alteration) {
@@ -325,9 +344,7 @@ bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
     ListCell *cell;
     foreach (cell, statement->cmds)
         if (excludes_writers(lfirst(cell))) lock_on_all_servers(alteration.relation);
-    for (Pass pass = DROPS; pass <= OTHER_ACTIONS; pass++)
-        foreach (cell, statement->cmds)
-            if (pass_of(lfirst(cell)) == pass) perform(&alteration, lfirst(cell));
+    for (Pass pass = DROPS; pass <= OTHER_ACTIONS; pass++) run_pass(&alteration, pass);
     finish_foreign_keys(&alteration);
     return true;
 }

@@ -134,15 +134,19 @@ void fill_column(Oid oid, AttrNumber number, bool has_check) {
     if (has_check || is_domain || (is_null && column->is_not_null)) validate_rows(oid);
 }
 
-Tuplestorestate *take_rows(Oid oid, AttrNumber column, Node *value) {
+Tuplestorestate *take_rows(Oid oid, List *columns, List *values) {
     change_table(oid, (MartletChange){.kind = CHANGE_WATCH_ROWS});
     Relation relation = table_open(oid, NoLock);
     Table *table = open_table(relation);
     TupleDesc converted = CreateTupleDescCopy(RelationGetDescr(relation));
-    TupleDescInitEntry(converted, column, NULL, exprType(value), -1, 0);
+    ListCell *column, *value;
+    forboth (column, columns, value, values)
+        TupleDescInitEntry(converted, lfirst_int(column), NULL, exprType(lfirst(value)), -1, 0);
+    Datum *datums = palloc(sizeof(Datum) * converted->natts);
+    bool *nulls = palloc(sizeof(bool) * converted->natts);
     Tuplestorestate *rows = tuplestore_begin_heap(false, false, work_mem);
     EState *estate = CreateExecutorState();
-    ExprState *expression = ExecPrepareExpr((Expr *)redirect_functions(value), estate);
+    List *expressions = ExecPrepareExprList((List *)redirect_functions((Node *)values), estate);
     ExprContext *context = GetPerTupleExprContext(estate);
     TupleTableSlot *slot = context->ecxt_scantuple =
         MakeSingleTupleTableSlot(RelationGetDescr(relation), &TTSOpsVirtual);
@@ -154,10 +158,13 @@ Tuplestorestate *take_rows(Oid oid, AttrNumber column, Node *value) {
         require(martlet_scan_next(scan, &row));
         if (!row.cells) break;
         fill_slot(table, &row, slot);
-        bool is_null;
-        slot->tts_values[column - 1] = ExecEvalExpr(expression, context, &is_null);
-        slot->tts_isnull[column - 1] = is_null;
-        tuplestore_putvalues(rows, converted, slot->tts_values, slot->tts_isnull);
+        memcpy(datums, slot->tts_values, sizeof(Datum) * converted->natts);
+        memcpy(nulls, slot->tts_isnull, sizeof(bool) * converted->natts);
+        forboth (column, columns, value, expressions) {
+            int at = lfirst_int(column) - 1;
+            datums[at] = ExecEvalExpr(lfirst(value), context, &nulls[at]);
+        }
+        tuplestore_putvalues(rows, converted, datums, nulls);
     }
     MemoryContextSwitchTo(outer);
     ExecDropSingleTupleTableSlot(slot);

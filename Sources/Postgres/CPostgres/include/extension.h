@@ -172,8 +172,8 @@ void validate_rows(Oid relation);
 bool has_rows(Oid relation);
 // Gives the rows the default of a new column, and validates them.
 void fill_column(Oid relation, AttrNumber column, bool has_check);
-// Returns the rows of a table with new values in one column. `put_rows` replaces the old ones.
-Tuplestorestate *take_rows(Oid relation, AttrNumber column, Node *value);
+// Returns the rows of a table with new values in some columns. `put_rows` replaces the old ones.
+Tuplestorestate *take_rows(Oid relation, List *columns, List *values);
 void put_rows(Oid relation, Tuplestorestate *rows);
 
 // Constraints.c

@@ -36,6 +36,8 @@ def statement(chance, table, columns):
             f"{alter} ALTER {column} {chance.choice(['SET', 'DROP'])} NOT NULL",
             f"{alter} ALTER {column} TYPE {chance.choice(['bigint', 'numeric(9,1)'])}",
             f"{alter} ALTER {column} TYPE int USING {column} + id",
+            f"{alter} "
+            + ", ".join(f"ALTER {each} TYPE bigint USING {each} + {column}" for each in columns),
             f"CREATE {chance.choice(['', 'UNIQUE'])} INDEX i{number % 2} ON {table} ({column})",
             f"CREATE {chance.choice(['', 'UNIQUE'])} INDEX i{number % 2} ON {table} "
             f"({chance.choice(columns)}) WHERE {column} < {number}",

@@ -68,3 +68,18 @@ DROP INDEX late_b;
 DROP TABLE late, t;
 CREATE TABLE late (a int);
 TABLE late;
+
+-- One statement converts its columns together: no key, check or predicate sees half a row.
+CREATE TABLE spans (a int, b int, note text, PRIMARY KEY (a, b), CHECK (a <> b));
+CREATE UNIQUE INDEX ON spans (note) WHERE a < b;
+INSERT INTO spans VALUES (1, 2, '5'), (3, 2, '5'), (10, 9, '6');
+ALTER TABLE spans ALTER a TYPE int USING b, ALTER b TYPE int USING a;
+ALTER TABLE spans ALTER a TYPE text;
+ALTER TABLE spans ALTER a TYPE text, ALTER b TYPE text;
+SELECT * FROM spans WHERE note IN ('5', '6') AND a < b;
+INSERT INTO spans VALUES ('10', '2', '5');
+ALTER TABLE spans ALTER a TYPE int USING a::int, ALTER missing TYPE int;
+ALTER TABLE spans ALTER note TYPE int USING 1, ALTER note TYPE text;
+ALTER TABLE spans ALTER a TYPE bigint USING (a || b)::int, DROP b;
+ALTER TABLE spans DROP note, ALTER a TYPE int USING a * note::int;
+TABLE spans ORDER BY a;
