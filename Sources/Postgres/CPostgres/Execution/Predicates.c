@@ -7,6 +7,7 @@
 #include "utils/bytea.h"
 #include "utils/float.h"
 #include "utils/guc.h"
+#include "utils/xml.h"
 
 typedef struct {
     MartletFormula source;
@@ -100,10 +101,11 @@ static MartletCell evaluate(const Formula *formula, const MartletCell *cells, in
     return result;
 }
 
-// Casts to text and quote_ident count as immutable, but follow these settings. A write computes the
-// old entry of its row again, and would leave it behind if the result differed.
+// Casts to text, quote_ident and xmlelement count as immutable, but follow these settings. A write
+// computes the old entry of its row again, and would leave it behind if the result differed.
 static bool has_unusual_output(void) {
-    return bytea_output != BYTEA_OUTPUT_HEX || extra_float_digits <= 0 || quote_all_identifiers;
+    return bytea_output != BYTEA_OUTPUT_HEX || extra_float_digits <= 0 || quote_all_identifiers ||
+           xmlbinary != XMLBINARY_BASE64;
 }
 
 bool martlet_host_evaluate(const MartletFormula *formula, const MartletCell *cells, int count,

@@ -193,7 +193,7 @@ static void change_old_columns(Alteration *alteration, List *actions) {
     run_actions(alteration, types);
     adopt_columns(relation, NULL, NULL);
     copy_key_constraints(relation);
-    reword_indexes(parse_indexes(relation));
+    retype_indexes(relation, rows != NULL);
     if (rows)
         put_rows(relation, rows);
     else

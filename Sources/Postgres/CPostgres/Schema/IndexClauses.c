@@ -16,7 +16,6 @@
 #include "parser/parse_relation.h"
 #include "parser/parser.h"
 #include "rewrite/rewriteManip.h"
-#include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
@@ -34,6 +33,7 @@ int fix_syntax(void) {
     static const char *const settings[][2] = {{"standard_conforming_strings", "on"},
                                               {"quote_all_identifiers", "off"},
                                               {"transform_null_equals", "off"},
+                                              {"xmlbinary", "base64"},
                                               {"search_path", "pg_catalog, pg_temp"}};
     int level = fix_settings();
     for (size_t i = 0; i < lengthof(settings); i++)
@@ -125,11 +125,19 @@ bool has_own_locale(const MartletClauses *clauses) {
 // The catalog does not say which functions ignore their collation, so these are the usual ones. The
 // default collation is always deterministic: equal texts have equal bytes.
 static bool ignores_locale(Oid function, void *context UNUSED) {
-    static const Oid known[] = {F_TEXTEQ, F_TEXTNE, F_BPCHAREQ, F_BPCHARNE, F_TEXTLIKE, F_TEXTNLIKE,
-                                F_LENGTH_TEXT, F_JSONB_EXISTS, F_JSONB_OBJECT_FIELD,
-                                F_JSONB_OBJECT_FIELD_TEXT};
+    static const char *const known[] = {
+        "texteq", "textne", "bpchareq", "bpcharne", "textlike", "textnlike", "bpcharlike",
+        "bpcharnlike", "starts_with", "strpos", "position", "length", "char_length",
+        "character_length", "octet_length", "text", "varchar", "bpchar", "textcat", "btrim",
+        "ltrim", "rtrim", "left", "right", "substr", "replace", "split_part", "md5", "array_eq",
+        "array_ne", "arraycontains", "arraycontained", "arrayoverlap", "array_length",
+        "cardinality", "jsonb_exists", "jsonb_exists_any", "jsonb_exists_all", "jsonb_object_field",
+        "jsonb_object_field_text", "jsonb_extract_path", "jsonb_extract_path_text",
+        "json_object_field", "json_object_field_text", "timezone", "date_trunc", "date_part",
+        "extract"};
+    const char *name = get_func_name(function);
     for (size_t i = 0; i < lengthof(known); i++)
-        if (function == known[i]) return true;
+        if (strcmp(name, known[i]) == 0) return true;
     return false;
 }
 
@@ -141,6 +149,14 @@ static bool uses_locale(Node *node, void *context) {
             : exprInputCollation(node) == DEFAULT_COLLATION_OID &&
                   !check_functions_in_node(node, ignores_locale, NULL);
     return is_used || expression_tree_walker(node, uses_locale, context);
+}
+
+// Only the database that writes all entries may call this. An index of an extension before 1.3 has
+// no locale, and a mere new name must not shut out the database that has built it.
+static void adopt_locale(ParsedIndex *index) {
+    Node *formulas = (Node *)list_make2(index->predicate, index->expressions);
+    bool is_used = !index->clauses.method && uses_locale(formulas, NULL);
+    index->clauses.locale = is_used ? database_locale() : NULL;
 }
 
 static void require_immutable(Node *node) {
@@ -229,9 +245,6 @@ static MartletClauses deparse(const ParsedIndex *index) {
         if (clauses.method) continue;
         encodings = lappend(encodings, check_key_expression(lfirst(cell)));
     }
-    if (!clauses.method && !clauses.locale &&
-        uses_locale((Node *)list_make2(index->predicate, index->expressions), NULL))
-        clauses.locale = database_locale();
     clauses.expressions = texts_of(texts);
     clauses.encodings = texts_of(encodings);
     clauses.used_columns = used_columns(index);
@@ -284,6 +297,7 @@ MartletClauses clauses_of(Oid relation, IndexStmt *statement, const char *source
         classes = lappend(classes, check_operator_class(element, exprType(node), method));
     }
     index.clauses.operator_classes = texts_of(classes);
+    adopt_locale(&index);
     return deparse(&index);
 }
 
@@ -339,4 +353,14 @@ void reword_indexes(List *parsed) {
                                                       .name = index->name,
                                                       .clauses = deparse(index)});
     }
+}
+
+void retype_indexes(Oid relation, bool writes_entries) {
+    List *parsed = parse_indexes(relation);
+    ListCell *cell;
+    foreach (cell, writes_entries ? parsed : NIL) {
+        ParsedIndex *index = lfirst(cell);
+        if (has_own_locale(&index->clauses)) adopt_locale(index);
+    }
+    reword_indexes(parsed);
 }

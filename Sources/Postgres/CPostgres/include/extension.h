@@ -270,6 +270,8 @@ bool is_in_index_clause(Oid relation, const char *column);
 // Parses the clauses of a table before a name in them changes. `reword_indexes` stores them again.
 List *parse_indexes(Oid relation);
 void reword_indexes(List *parsed);
+// Stores the clauses again after columns got new types or collations.
+void retype_indexes(Oid relation, bool writes_entries);
 
 // Predicates.c
 // Drops the compiled predicates and expressions, because the catalog may change.

@@ -1,5 +1,6 @@
 """What local tables cannot show of the kinds of indexes, and of a new primary key."""
 
+import json
 import os
 
 import pytest
@@ -82,6 +83,7 @@ def test_database_with_another_locale_does_not_use_an_index(sql, schema):
     sql.run("CREATE TABLE t (s text); CREATE UNIQUE INDEX ON t (lower(s))")
     sql.run('CREATE TABLE u (s text); CREATE UNIQUE INDEX ON u (lower(s COLLATE "C"))')
     sql.run("CREATE INDEX ON u (s) WHERE s IN ('a', 'b') OR s <> '' OR s LIKE 'a%'")
+    sql.run("CREATE UNIQUE INDEX ON u (md5(s)) WHERE char_length(trim(s) || 'a') > 1")
     sql.run("CREATE TABLE p (n int, s text); CREATE UNIQUE INDEX ON p (n) WHERE s ILIKE 'é'")
     sql.run("INSERT INTO t VALUES ('É'); INSERT INTO p VALUES (1, 'É')")
     with Server() as server, Session(server.host) as first:
@@ -94,3 +96,21 @@ def test_database_with_another_locale_does_not_use_an_index(sql, schema):
             other.run("INSERT INTO u VALUES ('É')")
             assert other.run("SELECT s FROM p WHERE n = 1 AND s ILIKE 'é'") == [("É",)]
             assert other.outcome("DELETE FROM p") == "55000"
+
+
+def test_index_gets_a_locale_only_with_new_entries(sql, schema):
+    path = f"/v1/kv/{schema}/.tables/t"
+    sql.run("CREATE TABLE t (n int, s text); CREATE INDEX ON t (n) WHERE s > 'a'")
+    earlier = request("GET", path).json()
+    del earlier["indexes"][0]["locale"]
+    assert request("PUT", path, json.dumps(earlier)).status < 300
+    sql.run(REFRESH)
+    for change, has_locale in [
+        ("RENAME s TO name", False),
+        ("ALTER n TYPE bigint", False),
+        ("ALTER name TYPE varchar(9)", True),
+        ("RENAME name TO s", True),
+        ('ALTER s TYPE text COLLATE "C"', False),
+    ]:
+        sql.run(f"ALTER TABLE t {change}")
+        assert ("locale" in request("GET", path).json()["indexes"][0]) == has_locale, change

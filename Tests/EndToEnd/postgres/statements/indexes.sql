@@ -98,3 +98,6 @@ SET LOCAL quote_all_identifiers = on;
 DELETE FROM printed;
 COMMIT;
 INSERT INTO printed VALUES (4, 'a', 0.30000000000000004, 'a');
+CREATE INDEX ON printed (f) WHERE xmlelement(NAME b, b)::text = '<b>YQ==</b>';
+SET xmlbinary = hex;
+DELETE FROM printed;
