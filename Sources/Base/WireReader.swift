@@ -47,6 +47,17 @@ package struct WireReader: Sendable {
     /// call.
     package mutating func next() throws(DecodeError) -> Field? {
         guard offset < end else { return nil }
+        // The tags of fields 1 to 15 have one byte.
+        let tag = bytes[offset]
+        guard tag >= 8, tag < 0x80, let type = WireType(rawValue: tag & 7) else {
+            return try readLongTag()
+        }
+        offset += 1
+        return Field(number: UInt32(tag >> 3), type: type)
+    }
+
+    @inline(never)
+    private mutating func readLongTag() throws(DecodeError) -> Field {
         let start = offset
         let tag = try readVarint("a field's tag")
         guard let type = WireType(rawValue: UInt8(truncatingIfNeeded: tag & 7)) else {
@@ -129,10 +140,14 @@ package struct WireReader: Sendable {
         }
     }
 
+    @inline(__always)
     private func expect(_ type: WireType, _ field: Field) throws(DecodeError) {
-        guard field.type == type else {
-            throw DecodeError(expected: "field \(field.number) as a \(type)", offset: offset)
-        }
+        guard field.type == type else { throw mismatch(type, field) }
+    }
+
+    @inline(never)
+    private func mismatch(_ type: WireType, _ field: Field) -> DecodeError {
+        DecodeError(expected: "field \(field.number) as a \(type)", offset: offset)
     }
 
     private func expect(byteCount: Int, _ what: String) throws(DecodeError) {
@@ -142,7 +157,15 @@ package struct WireReader: Sendable {
     }
 
     // Hot path: several times for every operation of every command.
+    @inline(__always)
     private mutating func readVarint(_ what: StaticString) throws(DecodeError) -> UInt64 {
+        guard offset < end, bytes[offset] < 0x80 else { return try readLongVarint(what) }
+        defer { offset += 1 }
+        return UInt64(bytes[offset])
+    }
+
+    @inline(never)
+    private mutating func readLongVarint(_ what: StaticString) throws(DecodeError) -> UInt64 {
         let start = offset
         var value: UInt64 = 0
         var shift: UInt64 = 0

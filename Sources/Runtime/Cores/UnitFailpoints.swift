@@ -28,7 +28,8 @@ extension FailpointRegistry {
     /// The response that a failpoint returns in place of the shard; nil if there is none.
     // Hot path: for each envelope.
     func reply(to envelope: Envelope) -> Envelope? {
-        guard case .request(let request) = envelope.body else { return nil }
+        guard isSet(.shardWrite) || isSet(.shardRead), case .request(let request) = envelope.body
+        else { return nil }
         let point: Failpoint = request.commands[0].isWrite ? .shardWrite : .shardRead
         guard let fault = reached(point) else { return nil }
         let outcome = Outcome.refused(Refusal(fault, at: point))

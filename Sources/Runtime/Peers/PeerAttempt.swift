@@ -165,7 +165,8 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
     /// new ones.
     var takesRequests: Bool { connection?.isOpen == true }
 
-    var hasCollected: Bool { !collected.allSatisfy(\.isEmpty) }
+    // Hot path: for each envelope. A key path would be interpreted at run time.
+    var hasCollected: Bool { collected.contains { !$0.isEmpty } }
 
     func use(until time: Instant) {
         if time > usedUntil { usedNanoseconds.store(time.nanoseconds, ordering: .relaxed) }

@@ -138,7 +138,9 @@ final class PeerPort: @unchecked Sendable {
         guard !body.isRequest || attempt.takesRequests else { return .unreachable }
         // An unknown record would end the connection with all its requests. The gateway has already
         // checked the level, and checks it again after this refusal.
-        guard max(body.level, turn.levelMin) <= attempt.level else { return .outdated }
+        guard turn.levelMin <= attempt.level,
+            attempt.level >= .current || body.level <= attempt.level
+        else { return .outdated }
         if !attempt.hasCollected { turn.used.append(attempt) }
         let byteCount = attempt.collect(body, at: turn.now) {
             let queued = turn.queuedBytes ?? countQueuedBytes()
