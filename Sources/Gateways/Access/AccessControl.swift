@@ -113,7 +113,7 @@ package struct AccessControl: Sendable {
             return try check(context, staleness: nil, at: now.instant) { _ in }
         }
         try check(context, staleness: operation.staleness, at: now.instant) {
-            rules.checkedForm(of: operation).forEachDemand($0)
+            rules.forEachCheckedDemand(of: operation, $0)
         }
         guard context.route != .rawValue, let token = context.caller,
             case .commands(var request) = operation, request.isNamed,
@@ -131,12 +131,7 @@ package struct AccessControl: Sendable {
     ) throws(Problem) {
         guard let (isEnforced, outdatedAt) = state else { return }
         let need = context.route.need(context.method)
-        if outdatedAt <= now, !context.route.outlastsCopy(context.method), rules.copiesGrowOld,
-            let copy,
-            !copy.isYounger(thanMilliseconds: staleness(), at: now)
-        {
-            throw copy.outdated(at: now)
-        }
+        if outdatedAt <= now { try checkOldCopy(context, staleness: staleness(), at: now) }
         guard isEnforced else { return }
         guard let token = context.caller else {
             var isOpen = need == .nothing
@@ -148,6 +143,16 @@ package struct AccessControl: Sendable {
         if case .role(let role) = need { lack = token.lack(of: .role(role)) }
         forEachDemand { if lack == nil { lack = token.lack(of: $0) } }
         if let lack { throw .denied(lack, to: token) }
+    }
+
+    @inline(never)
+    private func checkOldCopy(_ context: ExchangeContext, staleness: UInt32?, at now: Instant)
+        throws(Problem)
+    {
+        guard !context.route.outlastsCopy(context.method), rules.copiesGrowOld, let copy,
+            !copy.isYounger(thanMilliseconds: staleness, at: now)
+        else { return }
+        throw copy.outdated(at: now)
     }
 
     /// Whether the caller may see what that role may.

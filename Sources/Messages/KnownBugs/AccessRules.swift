@@ -34,13 +34,13 @@ package struct AccessRules: Sendable {
 
     /// Both branches of a transaction are checked.
     @inline(__always)
-    package func checkedForm(of operation: Operation) -> Operation {
+    package func forEachCheckedDemand(of operation: Operation, _ body: (Demand) -> Void) {
         guard mutations.has(.otherwiseIsUnchecked), case .commands(var request) = operation,
             case .transaction(var transaction)? = request.commands.first
-        else { return operation }
+        else { return operation.forEachDemand(body) }
         transaction.otherwise = []
         request.commands[0] = .transaction(transaction)
-        return .commands(request)
+        Operation.commands(request).forEachDemand(body)
     }
 }
 
