@@ -6,27 +6,35 @@ internal import DequeModule
 package struct SlowRequests: Sendable {
     /// Number of entries. Each has less than 1 KiB.
     package static let countMax = 1_000
+    /// Number of entries that have mostly waited for the limit of their token. Such a token must
+    /// not push the requests of all others out.
+    private static let throttledMax = 100
     /// A slow disk makes all requests slow, and their lines must not add to its load.
     package static let linesPerSecond = 10
     /// The time that one event of the history sums up.
     package static let period = Duration.seconds(60)
 
     private var entries: Deque<RequestSummary> = []
+    private var throttled: Deque<RequestSummary> = []
     private var secondEnd = Instant.origin
     private var lineCount = 0
     private var unreported: (count: Int, slowest: RequestSummary)?
 
     package init() {}
 
-    /// In the order in which they ended.
-    package var all: [RequestSummary] { Array(entries) }
+    package var all: [RequestSummary] { Array(entries) + throttled }
 
     /// - Returns: with `beginsPeriod`, the caller calls `endPeriod` after `period`.
     package mutating func add(
         _ request: RequestSummary, at now: Instant
     ) -> (isLogged: Bool, beginsPeriod: Bool) {
-        if entries.count == Self.countMax { entries.removeFirst() }
-        entries.append(request)
+        if 2 * request.cost.phases[.throttle] > request.cost.busyMicroseconds {
+            if throttled.count == Self.throttledMax { throttled.removeFirst() }
+            throttled.append(request)
+        } else {
+            if entries.count == Self.countMax { entries.removeFirst() }
+            entries.append(request)
+        }
         if secondEnd <= now { (secondEnd, lineCount) = (now + .seconds(1), 0) }
         lineCount += 1
         let (count, slowest) = unreported ?? (0, request)

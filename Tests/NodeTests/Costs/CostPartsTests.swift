@@ -79,6 +79,19 @@ import Testing
         )
     }
 
+    @Test func aThrottledTokenLeavesTheOthersInTheSlowLog() {
+        var log = SlowRequests()
+        for number in 0..<2_000 as Range<UInt64> {
+            let start = WallTime(milliseconds: number)
+            let id = RunningRequestID(store: StoreID(1), start: start, core: 0, number: number)
+            var request = RequestSummary(
+                id: id, requestID: [], startedAt: start, method: .get, route: .count)
+            request.cost.phases[number == 7 ? .sync : .throttle] = 500_000
+            _ = log.add(request, at: .origin)
+        }
+        #expect(log.all.map(\.startedAt.milliseconds) == [7] + Array(1_900..<2_000))
+    }
+
     @Test func aFullQueueDropsFromTheTokenWithTheMostReads() {
         var shares = ReadShares()
         let (greedy, modest) = (Payer(number: 5), Payer(number: 6))
