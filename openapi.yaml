@@ -5100,7 +5100,7 @@ components:
       type: object
       description: |
         Its further members are the parts `status`, `settings`, `metrics`, `stores`, `regions`, `moves`, `load`,
-        `requests`, `slow_requests` and `events`. They are for people, and may change with any release.
+        `requests`, `slow_requests`, `events` and `health`. They are for people, and may change with any release.
       required: [store_id, created_at, missing_parts]
       properties:
         store_id: { type: string }

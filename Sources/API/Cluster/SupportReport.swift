@@ -13,6 +13,8 @@ package struct SupportReport: Sendable {
         case status, settings, metrics, stores, regions, moves, load, requests
         case slowRequests = "slow_requests"
         case events
+        /// The stores again, with what only a survey of all of them shows.
+        case health
     }
 
     package enum Content: Sendable {
@@ -33,7 +35,8 @@ package struct SupportReport: Sendable {
         cluster_id cluster_name store_id stores address role reachable draining disk_full
         system_voter placement_active partial replica_count tolerated_failures
         regions_lacking_replicas repair_paused state leaders bytes target_bytes capacity_bytes
-        free_bytes replaced_in_seconds
+        free_bytes replaced_in_seconds health leader_zone leaders_outside_zone regions_behind
+        writes_stopped cut_off_from slow_links majority_round_trip_seconds round_trips
 
         regions region_id system system_region epoch leader_store_id term commit_index applied_index
         replicas match_index moves from_store_id to_store_id step reason blocked

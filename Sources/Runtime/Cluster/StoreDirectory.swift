@@ -118,13 +118,7 @@ final class StoreDirectory: @unchecked Sendable {
     private func listStores(_ asker: Asker, ifSafeToStop store: StoreID? = nil) {
         reader.stores(about: own) { [self] result in
             guard case .success(.stores(let report)) = result else { return answer(result, asker) }
-            surveyor.countCopies(examiningFiles: store != nil) { [self] copies in
-                var report = report
-                let planned = report.overview.map {
-                    ($0.toleratedFailures, $0.regionsLackingReplicas)
-                }
-                guard let core = switchboard.all.first else { return }
-                report.health = core.inspect { $0.health(by: copies, planned: planned) }
+            surveyor.addHealth(to: report, examiningFiles: store != nil) { [self] report in
                 if let store, let objection = report.health?.objection(toStopping: store) {
                     return answer(.failure(Problem(.storeNeeded, objection)), asker)
                 }

@@ -62,6 +62,19 @@ final class Surveyor: @unchecked Sendable {
         }
     }
 
+    func addHealth(
+        to report: StoresReport, examiningFiles: Bool = false,
+        _ done: @escaping @Sendable (StoresReport) -> Void
+    ) {
+        countCopies(examiningFiles: examiningFiles) { [peers] copies in
+            guard let core = peers.switchboard.all.first else { return }
+            var report = report
+            let planned = report.overview.map { ($0.toleratedFailures, $0.regionsLackingReplicas) }
+            report.health = core.inspect { $0.health(by: copies, planned: planned) }
+            done(report)
+        }
+    }
+
     /// Counts the copies by what their leaders see after this call. Callers share a survey.
     func countCopies(examiningFiles: Bool = false, _ done: @escaping @Sendable (CopyCount) -> Void)
     {

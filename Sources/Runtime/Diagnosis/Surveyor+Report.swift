@@ -43,11 +43,12 @@ extension Surveyor {
             add(.settings, try? .json(Self.settings(of: node, state, in: hub.openView())))
         }
         scraper.collect { add(.metrics, .metrics($0)) }
-        reader.stores(about: reader.own) { result in
+        reader.stores(about: reader.own) { [self] result in
             guard case .success(.stores(let report)) = result else {
-                return [.stores, .moves].forEach { add($0, nil) }
+                return [.stores, .moves, .health].forEach { add($0, nil) }
             }
             add(.stores, .cluster(.stores(report)))
+            addHealth(to: report) { add(.health, .cluster(.stores($0))) }
             let isKnown = !report.isActive || report.overview != nil
             add(.moves, isKnown ? .cluster(.moves(report.overview)) : nil)
         }

@@ -93,6 +93,7 @@ def test_a_bundle_has_every_part_and_nothing_that_was_planted(new_cluster, tmp_p
         assert "martlet_build_info" in report["metrics"] and report["settings"]["cores"] == 1
         assert len(report["stores"]["stores"]) == 2 and report["regions"]["regions"]
     own = files["store-1.json"]
+    assert own["health"]["health"] == node.get("/v1/stores")["health"]
     assert {"token_changed", "quota_changed"} <= {
         each["event"] for each in own["events"] if each.get("subject") == "shop"
     }
