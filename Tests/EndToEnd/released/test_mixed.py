@@ -62,6 +62,9 @@ def test_new_options_wait_for_the_last_upgrade(mixed):
         for request in NEW_REQUESTS:
             assert new.send(*request).code == "store_outdated", request
         assert new.get("/v1/events")["missing_stores"] == [old.id]
+        problems = new.get("/v1/events?level=warning")
+        assert problems["missing_stores"] == [old.id]
+        assert "notice" not in {each["level"] for each in problems["events"]}
         timed = ok(new.send("PUT", "/v1/kv/a", "1", {"Martlet-Timing": "true"}))
         assert timed.headers["Server-Timing"]
     changes = ("GET", "/v1/backup/changes")
