@@ -4,18 +4,20 @@
 /// otherwise: (1) backups fail for a week, (2) the last good one is deleted for its age.
 internal import Base
 internal import Replication
+internal import Settings
 internal import Transactions
 
 struct ArchiveRetention {
     /// A backup must end within a day, so no writer still works on one of this age.
     private static let unfinishedAge = Duration.seconds(2 * 86_400)
 
-    /// They go first and in this order, so that a kill leaves no backup without its objects.
-    private var ends: [String] = []
-    private var others: [String] = []
+    /// Their ends go first and in this order, so that a kill leaves no backup without its objects.
+    private var backups: [ArchivedBackup] = []
+    private var segments: [(timeline: String, segment: ArchivedSegment)] = []
+    private var leftovers: [String] = []
 
     /// Drops one backup that has failed.
-    init(discarding backup: ArchivedBackup) { drop(backup) }
+    init(discarding backup: ArchivedBackup) { backups = [backup] }
 
     /// - Parameter present: a version of the cluster. A timeline from a clock that was ahead must
     ///   not make the current one look old.
@@ -40,10 +42,13 @@ struct ArchiveRetention {
             let (kv, raw) = (oldest(.versioned), oldest(.raw))
             for backup in timeline.backups {
                 let limit = backup.end == nil ? abandoned : backup.space == .raw ? raw : kv
-                if backup.version < limit { drop(backup) }
+                if backup.version < limit { backups.append(backup) }
             }
-            others += timeline.segments.prefix { $0.to < kv }.map { $0.name(in: timeline.folder) }
-            others += timeline.leftovers.filter { $0.version < abandoned }.map(\.name)
+            let folder = timeline.folder
+            for segment in timeline.segments where segment.to < kv {
+                segments.append((timeline: folder, segment: segment))
+            }
+            leftovers += timeline.leftovers.filter { $0.version < abandoned }.map(\.name)
         }
     }
 
@@ -55,19 +60,62 @@ struct ArchiveRetention {
         }
     }
 
-    private mutating func drop(_ backup: ArchivedBackup) {
-        ends.append(backup.endName)
-        others += backup.parts.sorted().map(backup.name(ofPart:))
+    var count: Int { backups.reduce(segments.count + leftovers.count) { $0 + 1 + $1.parts.count } }
+
+    /// Goes on after an object that cannot be deleted, and throws the first failure at the end.
+    func delete(from store: any ObjectStore) async throws(CommandFailure) {
+        try await BlockingCall<Void>.run { () throws(CommandFailure) in
+            try deleteInOrder(from: store)
+        }
     }
 
-    var count: Int { ends.count + others.count }
-
-    func delete(from store: any ObjectStore) async throws(CommandFailure) {
-        try await BlockingCall.run { () throws(CommandFailure) in
-            for name in ends { try store.delete(name) }
-            try BlockingCall<Void>.forEach(others) { (name) throws(CommandFailure) in
-                try store.delete(name)
+    /// A backup whose end stays may still be chosen for a restore. So it keeps its parts, and one
+    /// of the versioned keys also keeps the later segments.
+    private func deleteInOrder(from store: any ObjectStore) throws(CommandFailure) {
+        var failures = DeletionFailures()
+        var names = leftovers
+        var staying: [ArchivedBackup] = []
+        for backup in backups {
+            if let failure = store.attemptDeletion(of: backup.endName) {
+                try failures.add(failure)
+                if backup.space == .versioned, backup.end != nil { staying.append(backup) }
+            } else {
+                names += backup.parts.sorted().map(backup.name(ofPart:))
             }
         }
+        for (timeline, segment) in segments {
+            let isNeeded = staying.contains { (backup: ArchivedBackup) -> Bool in
+                backup.version <= segment.to && backup.folder.hasPrefix(timeline)
+            }
+            if !isNeeded { names.append(segment.name(in: timeline)) }
+        }
+        try BlockingCall<CommandFailure?>.forEach(names) { (name) throws(CommandFailure) in
+            store.attemptDeletion(of: name)
+        } take: { (_, failure) throws(CommandFailure) in
+            if let failure { try failures.add(failure) }
+        }
+        if let failure = failures.first { throw failure }
+    }
+}
+
+private struct DeletionFailures {
+    /// During an outage each deletion takes a minute to fail, so this many end the pruning.
+    private static let outageCountMax = 8
+
+    private(set) var first: CommandFailure?
+    private(set) var outageCount = 0
+
+    mutating func add(_ failure: CommandFailure) throws(CommandFailure) {
+        if first == nil { first = failure }
+        if failure.status == .unreachable || failure.status == .tryAgain { outageCount += 1 }
+        if outageCount >= Self.outageCountMax { throw failure }
+    }
+}
+
+extension ObjectStore {
+    /// Returns nil if the object is gone.
+    fileprivate func attemptDeletion(of name: String) -> CommandFailure? {
+        do throws(CommandFailure) { try delete(name) } catch { return error }
+        return nil
     }
 }
