@@ -22,6 +22,8 @@ struct ArchiveFollower {
     private var loggedAt: ContinuousClock.Instant?
     /// A segment whose write has failed. It may exist, so the next one has to continue it.
     private var unwritten: (segment: Segment, progress: ArchiveProgress)?
+    /// When the backups were last checked. A writer that is behind checks once per flush period.
+    private var checkedAt = ContinuousClock.now
 
     private static let failurePause = Duration.seconds(1)
     private static let logPause = Duration.seconds(60)
@@ -79,6 +81,11 @@ struct ArchiveFollower {
         let name = ArchivedSegment(from: known.cursor.version, to: cursor.version)
         try await writer.archive.write(name.name(in: known.timeline), segment.body)
         unwritten = nil
+        let nextCheck = checkedAt + writer.schedule.flushEvery
+        if !segment.content.hasMore || nextCheck <= ContinuousClock.now {
+            await writer.checkNewestBackups()
+            checkedAt = ContinuousClock.now
+        }
         if writer.current == nil {
             writer.log(
                 "info", "archive_started",

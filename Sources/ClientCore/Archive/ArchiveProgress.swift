@@ -53,6 +53,9 @@ struct ArchiveProgress: Sendable {
     /// Whether one more segment makes the timeline restorable.
     var awaitsSegment: Bool { restorableFrom ?? .zero > cursor.version }
 
+    /// The names of the ends of the newest backups.
+    var newestEnds: [String] { KeySpace.allCases.compactMap { newest[$0]?.endName } }
+
     func isBackupDue(_ space: KeySpace, by schedule: ArchiveSchedule) -> Bool {
         guard let last = newest[space] else { return true }
         return last.version.wall <= cursor.version.earlier(by: schedule.period(of: space)).wall

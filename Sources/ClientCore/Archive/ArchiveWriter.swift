@@ -140,6 +140,27 @@ package final class ArchiveWriter: Sendable {
         }
     }
 
+    /// History without it: (1) another program empties the bucket, (2) new segments are stored,
+    /// (3) the metric stays fresh until the next backup, although nothing can be restored.
+    func checkNewestBackups() async {
+        guard let known = current else { return }
+        let store = archive.store
+        for name in known.newestEnds {
+            // A failed read proves no loss, and must not keep the commits from being stored.
+            let isMissing = try? await BlockingCall<Bool>.run { () throws(CommandFailure) in
+                try store.get(name) == nil
+            }
+            if isMissing == true { return reportLoss(in: known) }
+        }
+    }
+
+    private func reportLoss(in known: ArchiveProgress) {
+        update(known) { $0.noteLoss() }
+        log(
+            "warning", "archive_damaged",
+            "objects are missing, so new backups follow: see martlet archive verify")
+    }
+
     // MARK: Retention
 
     /// History without it: (1) the volume is full, (2) the operator lowers `--keep`, (3) the writer
@@ -173,10 +194,7 @@ package final class ArchiveWriter: Sendable {
         let timelines = try await timelines(of: known.cursor.cluster)
         let own = timelines.first { $0.folder == known.timeline }
         guard own?.ranges.last?.upperBound ?? .zero >= known.cursor.version else {
-            update(known) { $0.noteLoss() }
-            return log(
-                "warning", "archive_damaged",
-                "objects are missing, so new backups follow: see martlet archive verify")
+            return reportLoss(in: known)
         }
         try await deleteOld(of: timelines, at: known.cursor.version)
     }

@@ -162,18 +162,20 @@ def test_retention_waits_for_a_backup_and_survives_a_kill_at_each_deletion(node,
         assert contents(left.export("--at", left.ranges()[0][0]))
 
 
-def test_a_writer_reads_each_end_once_and_reports_nothing_while_backups_fail(start, s3):
+def test_a_writer_reads_old_ends_once_and_reports_nothing_while_backups_fail(start, s3):
     node, reads = start(), []
+    old = Timeline(node.get("/v1/backup/changes")["cluster"]).fill(1)
+    s3.objects = dict(old.objects)
     s3.fault = lambda method, name: method == "GET" and reads.append(name)
     writer = s3.archive.start([node], "--raw-every", "1s")
-    writer.await_that(lambda: len({name for name in reads if name}) >= 4, "several prunings")
+    writer.await_that(lambda: len({name for name in reads if "/raw/" in name}) >= 4, "prunings")
     s3.fault = lambda method, name: method == "PUT" and "/raw/" in name and error(403, "Denied")
-    assert sum("/kv/" in name for name in reads) == 1
+    assert reads.count(old.backup("kv", 0) + "/end") == 1
     await_event(writer, "archive_failed")
     failure = present(node) // SECOND
     until(lambda: present(node) // SECOND > failure, "the next second")
     stop(writer)
-    assert 0 < node.metric(STORED) <= failure < s3.archive.ranges()[0][1] // SECOND
+    assert 0 < node.metric(STORED) <= failure < s3.archive.ranges()[-1][1] // SECOND
 
 
 def test_tokens(new_cluster, archive, tmp_path):

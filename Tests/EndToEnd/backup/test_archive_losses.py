@@ -1,9 +1,11 @@
 """A running writer whose objects cannot be deleted, or are deleted by another program."""
 
 import pytest
-from archives import Archive, Timeline, save, stop
-from backups import contents
+from archives import SECOND, Archive, Timeline, present, save, stop
+from backups import contents, put, state
 from s3_servers import error
+
+STORED = "martlet_archive_stored_timestamp_seconds"
 
 
 @pytest.mark.parametrize("victims", ["segment", "kv/0", "raw/end", "kv/end", "kv/end raw/end"])
@@ -34,3 +36,35 @@ def test_an_undeletable_object_keeps_only_what_it_needs(node, s3, tmp_path, vict
         left = Archive(s3.archive.programs, save(objects, tmp_path / f"state{number}"))
         left.command("verify")
         assert contents(left.export("--at", left.ranges()[0][0]))
+
+
+def test_the_metric_stands_still_until_an_emptied_bucket_has_backups(start, s3):
+    node = start()
+    put(node, "kv", {b"a": b"1"})
+    writer = s3.archive.start([node])
+    for _ in range(2):
+        s3.archive.catch_up(writer, node)
+    with s3.lock:
+        s3.objects.clear()
+        s3.fault = lambda method, name: method == "PUT" and "/kv/" in name and error(403, "Denied")
+    loss = present(node) // SECOND
+    writer.await_that(lambda: sum("/log/" in name for name in list(s3.objects)) >= 4, "flushes")
+    assert 0 < node.metric(STORED) <= loss and not s3.archive.ranges()
+    s3.fault = lambda *_: None
+    writer.await_that(lambda: node.metric(STORED) > loss, "new backups")
+    stop(writer)
+    s3.archive.command("verify")
+    assert contents(s3.archive.export()) == state(node)
+
+
+def test_an_emptied_directory_gets_new_backups(node, archive, tmp_path):
+    writer = archive.start([node])
+    for _ in range(2):
+        archive.catch_up(writer, node)
+    (folder,) = archive.words[0].iterdir()
+    folder.rename(tmp_path / "removed")
+    writer.await_that(lambda: len(list(folder.glob("*/log/*"))) >= 2, "flushes")
+    assert "event=archive_damaged" in writer.messages
+    archive.catch_up(writer, node)
+    stop(writer)
+    archive.command("verify")
