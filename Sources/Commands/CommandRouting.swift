@@ -52,7 +52,7 @@ extension RegionMap {
     /// The region that has the least key of a command. Region 1 has the records of the cluster.
     // Hot path: every request. While there is one region, no stored key is computed.
     package func route(of command: Command) -> RegionRoute {
-        guard count > 1 else { return last.route }
+        guard count > 1 else { return lastRoute }
         if let key = command.rawKey ?? command.rawRange?.start {
             return route(ofStored: RawSpace.key(key))
         }
@@ -73,7 +73,7 @@ extension RegionMap {
 
     /// The region that has all keys of a run; nil if the run spans regions.
     package func route(ofAll run: [Command]) -> RegionRoute? {
-        guard count > 1 else { return last.route }
+        guard count > 1 else { return lastRoute }
         let first = route(ofAll: run[0])
         return run.dropFirst().allSatisfy { route(ofAll: $0) == first } ? first : nil
     }
@@ -105,12 +105,12 @@ extension RegionMap {
 
     /// Whether region 1 lacks some versioned keys. As the system region it lacks all.
     private var dividesVersionedKeys: Bool {
-        last.range.start.bytes.first ?? 0 >= VersionedSpace.prefix
+        count > 1 && last.range.start.bytes.first ?? 0 >= VersionedSpace.prefix
     }
 
     /// The versioned keys of a command; nil while region 1 has all versioned keys.
     private func dividedExtent(of command: Command) -> KeyRange? {
-        guard count > 1, dividesVersionedKeys else { return nil }
+        guard dividesVersionedKeys else { return nil }
         return command.hasSettingsOutcome && last.isSystem ? nil : command.versionedExtent
     }
 }

@@ -55,7 +55,8 @@ extension Command {
     }
 
     package var isQuery: Bool {
-        if case .transaction(let transaction) = self { transaction.query != nil } else { false }
+        guard case .transaction(let transaction) = self else { return false }
+        return transaction.hasLoneOperation && transaction.query != nil
     }
 
     /// Whether the rule needs the current value.

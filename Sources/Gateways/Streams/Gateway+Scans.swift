@@ -46,7 +46,8 @@ extension Gateway {
     mutating func reportPage(
         _ page: borrowing CommandExchange, at now: Now, into effects: inout Effects
     ) {
-        guard case .transaction(let scan)? = page.request.commands.first,
+        guard page.context.route != .value, page.context.route != .rawValue,
+            case .transaction(let scan)? = page.request.commands.first,
             case .scan? = scan.then.first, page.reads.rule == nil, page.answer == nil,
             case .transaction(let found)? = page.batch.outcomes.first
         else { return }

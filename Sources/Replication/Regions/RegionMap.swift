@@ -80,6 +80,9 @@ package struct RegionMap: Sendable {
     /// Region 1, or what is known of it.
     package var last: RegionDescriptor { self[lastPlace] }
 
+    // Hot path: every request. `last.route` would copy the borders.
+    package var lastRoute: RegionRoute { pages[lastPlace.page][lastPlace.offset].route }
+
     package subscript(place: Place) -> RegionDescriptor { pages[place.page][place.offset] }
 
     package func route(ofStored key: Key) -> RegionRoute {
