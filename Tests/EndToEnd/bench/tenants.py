@@ -3,8 +3,10 @@
 #   make bench PARTS=tenants              each of the three cases runs for 4 × ROUNDS × SECONDS
 #
 # The target: with the limit, the p99 at most doubles, and the work is within 20 % of the limit.
-# The counting clients run in a process of their own, and wait as Retry-After says.
+# The counting clients run in a process of their own, and wait as Retry-After says. They stand for
+# other machines, so they get the processor only when the node and the measured client leave it.
 import multiprocessing
+import os
 import statistics
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -29,6 +31,7 @@ def count(url, secret, stop):
                 require(response.status in (200, 429), f"a count: {response}")
                 stop.wait(int(response.headers.get("Retry-After", 0)))
 
+    os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     with ThreadPoolExecutor(CLIENTS) as pool:
         list(pool.map(loop, range(CLIENTS)))
 

@@ -2,6 +2,8 @@
 
 import contextlib
 import os
+import re
+from pathlib import Path
 
 import pytest
 from harness import Client
@@ -10,12 +12,21 @@ RIGHTS = [{"space": "kv", "prefix": "", "read": True}]
 
 
 def lowered_threads(node):
-    count = 0
+    lowered = []
     for thread in os.listdir(f"/proc/{node.process.pid}/task"):
         # A thread of the start may end meanwhile.
         with contextlib.suppress(ProcessLookupError):
-            count += os.getpriority(os.PRIO_PROCESS, int(thread)) > os.nice(0)
-    return count
+            if os.getpriority(os.PRIO_PROCESS, int(thread)) > os.nice(0):
+                lowered.append(thread)
+    return lowered
+
+
+def time_slice(thread):
+    """In nanoseconds; None if the kernel does not show it, or lets no thread choose it."""
+    file = Path(f"/proc/{thread}/sched")
+    version = [int(part) for part in re.findall(r"\d+", os.uname().release)[:2]]
+    found = file.exists() and re.search(r"se\.slice +: +(\d+)", file.read_text())
+    return int(found[1]) if found and version >= [6, 12] else None
 
 
 @pytest.mark.skipif(os.nice(0) == 19, reason="no priority is lower")
@@ -24,9 +35,10 @@ def test_only_the_counts_of_a_limited_token_have_a_lower_priority(new_cluster):
     rows = [{"op": "put", "key": f"rows/{number}", "value": "1"} for number in range(1000)]
     node.succeed("POST", "/v1/txn", {"then": rows})
     # Writes can wait for compactions and snapshots, whose threads exist from the start.
-    assert lowered_threads(node) == 0
+    assert lowered_threads(node) == []
     for name, limits in {"free": {}, "limited": {"work_per_second": 10**6}}.items():
         secret = node.succeed("PUT", f"/v1/tokens/{name}", {"rights": RIGHTS, **limits})["secret"]
         with Client(node.url, secret) as client:
             assert client.succeed("GET", "/v1/count?prefix=rows/")["count"] == len(rows)
-        assert (lowered_threads(node) > 0) == bool(limits)
+        assert bool(lowered_threads(node)) == bool(limits)
+    assert {time_slice(thread) for thread in lowered_threads(node)} <= {4_000_000, None}
