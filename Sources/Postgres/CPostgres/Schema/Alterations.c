@@ -157,6 +157,7 @@ static bool keeps_values(Oid relation, AttrNumber number, AlterTableCmd *action)
 static Tuplestorestate *convert_rows(Alteration *alteration, List *actions) {
     Oid relation = alteration->relation;
     bool keeps_rows = true;
+    List *numbers = NIL;
     ListCell *cell;
     foreach (cell, actions) {
         AlterTableCmd *action = lfirst(cell);
@@ -165,19 +166,23 @@ static Tuplestorestate *convert_rows(Alteration *alteration, List *actions) {
         if (number <= 0) return NULL;
         if (!is_plain_cast(action) && get_attgenerated(relation, number))
             refuse("USING for a generated column", "Omit USING.");
+        if (!is_plain_cast(action) && alteration->retyped)
+            refuse("an expression in USING from the second change of a column on",
+                   "Use two statements.");
         keeps_rows &= keeps_values(relation, number, action);
-        alteration->retyped = lappend_int(alteration->retyped, number);
+        numbers = lappend_int(numbers, number);
     }
+    alteration->retyped = list_concat(alteration->retyped, numbers);
     if (keeps_rows) return NULL;
     List *values = NIL;
     foreach (cell, actions) values = lappend(values, conversion(alteration, lfirst(cell)));
-    alteration->rewritten = alteration->retyped;
-    return take_rows(relation, alteration->rewritten, values);
+    alteration->rewritten = list_concat(alteration->rewritten, numbers);
+    return take_rows(relation, numbers, values);
 }
 
 // As in PostgreSQL, each USING sees the old row, and indexes and checks see only the new one. A row
 // with some of the new values might break them.
-static void change_old_columns(Alteration *alteration, List *actions) {
+static void change_together(Alteration *alteration, List *actions) {
     Oid relation = alteration->relation;
     List *types = NIL;
     ListCell *cell;
@@ -272,6 +277,23 @@ static Pass pass_of(const AlterTableCmd *action) {
     case AT_AddIdentity: return ADDITIONS;
     default: return OTHER_ACTIONS;
     }
+}
+
+// PostgreSQL refuses to change a converted column again. Statements for Martlet 0.3.0 may do so.
+static void change_old_columns(Alteration *alteration, List *actions) {
+    List *group = NIL, *converted = NIL;
+    ListCell *cell;
+    foreach (cell, actions) {
+        AlterTableCmd *action = lfirst(cell);
+        if (list_member(converted, makeString(action->name))) {
+            change_together(alteration, group);
+            group = converted = NIL;
+        }
+        group = lappend(group, action);
+        if (action->subtype == AT_AlterColumnType)
+            converted = lappend(converted, makeString(action->name));
+    }
+    change_together(alteration, group);
 }
 
 static void run_pass(Alteration *alteration, Pass pass) {

@@ -211,3 +211,14 @@ def test_isolation_between_servers(sql, other, level, seen, allows_skew):
     sql.run(f"BEGIN ISOLATION LEVEL {level}; UPDATE t SET v = v + 1 WHERE id = 1")
     other.run("UPDATE t SET v = 5 WHERE id = 1")
     assert sql.error("COMMIT").state == "40001"
+
+
+def test_a_statement_changes_a_converted_column_again(sql):
+    """PostgreSQL refuses that, but 0.3.0 accepted it."""
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, a text UNIQUE, b text, c int)")
+    sql.run("INSERT INTO t VALUES (1, '07', '8', 9)")
+    sql.run("ALTER TABLE t ALTER a TYPE int USING a::int + 1, ALTER a TYPE text")
+    sql.run("ALTER TABLE t ALTER b TYPE int USING b::int, DROP b, ALTER c TYPE text")
+    assert sql.value("SELECT to_json(t) FROM t WHERE a = '8'") == '{"id":1,"a":"8","c":"9"}'
+    unclear = "ALTER TABLE t ALTER c TYPE int USING 1, ALTER c TYPE int USING c + 1"
+    assert sql.outcome(unclear) == "0A000"

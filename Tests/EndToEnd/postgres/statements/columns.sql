@@ -79,7 +79,6 @@ ALTER TABLE spans ALTER a TYPE text, ALTER b TYPE text;
 SELECT * FROM spans WHERE note IN ('5', '6') AND a < b;
 INSERT INTO spans VALUES ('10', '2', '5');
 ALTER TABLE spans ALTER a TYPE int USING a::int, ALTER missing TYPE int;
-ALTER TABLE spans ALTER note TYPE int USING 1, ALTER note TYPE text;
 ALTER TABLE spans ALTER a TYPE bigint USING (a || b)::int, DROP b;
 ALTER TABLE spans DROP note, ALTER a TYPE int USING a * note::int;
 TABLE spans ORDER BY a;
