@@ -108,7 +108,8 @@ export class Events {
       this.#failure && note(this.#failure),
       this.#missing.length > 0 && note(`No answer from ${named("store", this.#missing)}.`),
       (lines.length > EVENTS_SHOWN || this.#lines.size >= EVENTS_KEPT) && note(
-        `This list shows up to ${EVENTS_SHOWN} of the last ${whole(EVENTS_KEPT)} events or problems. `,
+        `This list shows up to ${EVENTS_SHOWN} of the last ${whole(EVENTS_KEPT)} `,
+        "events or problems. ",
         html("code", {}, "martlet events --until 8h"), " shows older ones."));
   }
 }
