@@ -73,11 +73,12 @@ def tenant(node, **limits):
 @contextlib.contextmanager
 def failing(name, actions, *nodes):
     path = f"/v1/debug/failpoints/{name}"
+    earlier = nodes[0].get(path)["hits"]
     with contextlib.ExitStack() as ends:
         for node in nodes:
             node.succeed("PUT", path, {"actions": actions})
             ends.callback(node.succeed, "DELETE", path)
-        yield lambda: nodes[0].get(path)["hits"]
+        yield lambda: nodes[0].get(path)["hits"] - earlier
 
 
 def timing(response):
@@ -326,10 +327,9 @@ def test_four_steps_that_write_and_count_read_at_once(lone, pool):
 
     def reads_in_flight():
         with failing("read.begin", "pause", lone), failing("read.queue", "yield", lone) as hits:
-            before = hits()
             responses = send_many(pool, lone, client.secret, "/v1/txns?timeout_ms=60000", bodies)
-            until(lambda: have_all_waited() and hits() >= before + 4, "the steps wait")
-            found = hits() - before
+            until(lambda: have_all_waited() and hits() >= 4, "the steps wait")
+            found = hits()
         for response in responses:
             client.succeed("POST", f"/v1/txns/{response.result().json()['txn_id']}/rollback")
         return found

@@ -176,9 +176,9 @@ def test_slow_queries_are_limited_and_leave_threads_to_other_reads(start):
     with ThreadPoolExecutor(33) as pool:
         try:
             # The first two steps keep both places of long reads.
-            assert node.send("PUT", point, {"actions": "2*pause->off"}).status == 200
+            earlier = node.succeed("PUT", point, {"actions": "2*pause->off"})["hits"]
             queries = [pool.submit(node.send, "POST", "/v1/query", body) for _ in range(33)]
-            until(lambda: node.get(point)["hits"] >= 2, "two steps have stopped")
+            until(lambda: node.get(point)["hits"] == earlier + 2, "two steps have stopped")
             until(lambda: any(each.done() for each in queries), "a query is refused")
             assert db.count("k") == 1
             assert [each.result().status for each in queries if each.done()] == [429]
