@@ -8,6 +8,7 @@
 // that it ingests, and aborts at a file that a crash has left shorter than its header. The files
 // here do not derive from RocksDB's wrappers, which would pass plaintext through any new method.
 #include "CRocksExtras.h"
+#include "LogEnd.h"
 #include "StoreFiles.h"
 
 #include <algorithm>
@@ -21,8 +22,6 @@ using rocksdb::FileOptions, rocksdb::IODebugContext, rocksdb::IOOptions, rocksdb
     rocksdb::Slice;
 
 constexpr uint64_t header_bytes = CROCKS_HEADER_BYTES;
-// The format of write-ahead logs and manifests, which LogCheck.swift describes.
-constexpr uint64_t log_block_bytes = 32 << 10, record_header_bytes = 7;
 
 bool is_log(const std::string &path) {
     Slice name(path.c_str() + (path.rfind('/') + 1));
@@ -47,9 +46,9 @@ public:
         if (cipher_) size_ = stored_size - header_bytes;
         if (cipher_ && !is_log(path)) return status;
         uint64_t zeros = stored_size;
-        status = find_last_zeros(&zeros);
+        status = find_last_zeros(*file_, &zeros);
         if (!status.ok() || zeros == 0) return status;
-        if (cipher_) return end_log(std::max(zeros, header_bytes) - header_bytes);
+        if (cipher_) return end_log(path, std::max(zeros, header_bytes) - header_bytes);
         return IOStatus::Corruption("the header is damaged, or is not of this store's keys", path);
     }
 
@@ -77,39 +76,11 @@ public:
     void Hint(AccessPattern pattern) override { file_->Hint(pattern); }
 
 private:
-    /// Moves `end` back over the stored zeros that precede it.
-    IOStatus find_last_zeros(uint64_t *end) const {
-        char buffer[4096];
-        while (*end > 0) {
-            uint64_t start = *end - std::min<uint64_t>(*end, sizeof buffer);
-            Slice bytes;
-            IOStatus status = file_->Read(start, *end - start, {}, &bytes, buffer, nullptr);
-            if (!status.ok()) return status;
-            size_t last = bytes.ToStringView().find_last_not_of('\0');
-            *end = last == std::string_view::npos ? start : start + last + 1;
-            if (*end > start) break;
-        }
-        return IOStatus::OK();
-    }
-
-    /// A power failure can leave zeros at the end of a log, which would decrypt to noise. They are
-    /// not simply dropped, because one record in 256 ends with a stored zero. The log ends after
-    /// the last record that begins before them. `SyncedMark` detects the loss of synced records.
-    IOStatus end_log(uint64_t zeros) {
-        // Readers ignore a rest that is too short for a record.
-        if (size_ - zeros < record_header_bytes) return IOStatus::OK();
-        uint64_t end = zeros - zeros % log_block_bytes;
-        const uint64_t block_end = end + log_block_bytes;
-        while (end < zeros && end + record_header_bytes <= block_end) {
-            char header[record_header_bytes];
-            Slice bytes;
-            IOStatus status = Read(end, sizeof header, {}, &bytes, header, nullptr);
-            if (!status.ok() || bytes.size() < sizeof header) return status;
-            end += sizeof header + uint8_t(header[4]) + (uint8_t(header[5]) << 8);
-        }
-        // A record that exceeds its block is damage, which `LogCheck` reports.
-        if (end <= block_end) size_ = end <= size_ ? end : zeros;
-        return IOStatus::OK();
+    /// Stored zeros would decrypt to noise, so they end every kind of log.
+    IOStatus end_log(const std::string &path, uint64_t zeros) {
+        bool may_be_torn = false;
+        IOStatus status = check_may_be_torn(path, &may_be_torn);
+        return status.ok() ? find_log_end(*this, zeros, may_be_torn, &size_) : status;
     }
 
     std::unique_ptr<FSRandomAccessFile> file_;

@@ -34,7 +34,7 @@ crocks_files *crocks_files_create(const uint8_t *keys, size_t key_count) {
     for (size_t i = 0; i < key_count; ++i) ring.emplace_back(keys + i * MARTLET_KEY_BYTES);
     bool is_plain = ring.empty();
     auto below = martlet::make_patient_files(
-        is_plain ? rocksdb::FileSystem::Default() : martlet::make_encrypted_files(ring));
+        is_plain ? martlet::make_plain_files() : martlet::make_encrypted_files(ring));
     // The info log would bypass the encryption, and compactions log keys.
     return new crocks_files{rocksdb::NewCompositeEnv(martlet::make_guarded_files(below, is_plain))};
 }

@@ -10,6 +10,8 @@
 
 namespace martlet {
 
+std::shared_ptr<rocksdb::FileSystem> make_plain_files();
+
 /// The first key encrypts, and all decrypt.
 std::shared_ptr<rocksdb::FileSystem> make_encrypted_files(std::vector<DataKey> keys);
 

@@ -11,7 +11,8 @@
 /// cases therefore count as damage: a length beyond the end although the batch in the record is
 /// complete; zeros before other data; and record types that this store never writes. One case
 /// cannot be detected here: a missing or truncated last record that was acknowledged. `SyncedMark`
-/// detects it for the Raft log.
+/// detects it for the Raft log. A record whose last sectors were never written looks truncated too,
+/// because the file system ends the log there (LogEnd.h).
 ///
 /// The payload contains data of clients, so it is not searched for records; the batch itself
 /// contains its length. History: (1) a complete record behind a truncated one counted as damage,

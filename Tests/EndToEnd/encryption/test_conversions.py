@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from encrypted import MARKER, contents, data_key_ids, run
-from harness import PROGRAM, WAIT_SECONDS, clean_environment
+from harness import PROGRAM, SMALL, WAIT_SECONDS, clean_environment, until
 
 # The command, and whether it finds a plain store.
 CONVERSIONS = [("encrypt", True), ("encrypt", False), ("decrypt", False)]
@@ -117,6 +117,34 @@ def test_zeros_at_the_end_of_a_log_do_not_become_noise(frozen, old):
             log.write_bytes(log.read_bytes() + bytes(5000))
         run(command, frozen.data, *old)
         run("doctor", frozen.data, *key)
+
+
+@pytest.mark.parametrize("is_encrypted", [False, True])
+@pytest.mark.parametrize("is_converted", [False, True])
+def test_a_torn_write_is_dropped_and_written_zeros_are_kept(start, old, is_encrypted, is_converted):
+    node = start(*(old if is_encrypted else []))
+    node.succeed("PUT", "/v1/raw/kv/zeros", bytes(40_000))
+    node.kill()
+    node.start()
+    until(node.is_ready, "readiness")
+    mark = (node.data / "log/SYNCED").read_bytes()
+    node.succeed("PUT", "/v1/raw/kv/torn", os.urandom(100_000))
+    node.kill()
+    # The power has failed before that write was synced.
+    (node.data / "log/SYNCED").write_bytes(mark)
+    log = max(node.data.glob("log/*.log"))
+    log.write_bytes(log.read_bytes()[: 12 * 4096].ljust(log.stat().st_size, b"\0"))
+    if is_converted:
+        run("decrypt" if is_encrypted else "encrypt", node.data, *old)
+    key = old if is_encrypted != is_converted else []
+    node.options = [*SMALL, *key]
+    for _ in range(2):
+        run("doctor", node.data, *key)
+        node.start()
+        until(node.is_ready, "readiness")
+        assert node.send("GET", "/v1/raw/kv/zeros").body == bytes(40_000)
+        assert node.send("GET", "/v1/raw/kv/torn").status == 404
+        node.kill()
 
 
 def test_a_conversion_that_cannot_fit_does_not_begin(frozen, old):
