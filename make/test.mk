@@ -135,7 +135,7 @@ test-runner: build-tests
 ENCRYPTED := MARTLET_TEST_KEY_FILE='$(CURDIR)/.build/test.key'
 
 .build/test.key:
-	mkdir -p $(@D) && printf '%064d\n' 1 > $@
+	mkdir -p $(@D) && umask 077 && printf '%064d\n' 1 > $@
 
 test-encrypted-kills: build-tests .build/test.key
 	$(ENCRYPTED) $(SWIFT_TESTS) --no-parallel $(SELECTED)

@@ -39,6 +39,7 @@ struct DoctorCommand: ParsableCommand {
             for subject in StartChecks.Subject.allCases {
                 findings.append(Checkup(subject.rawValue, checks.verdict(on: subject)))
             }
+            if let verdict = checks.keyFile() { findings.append(Checkup("key", verdict)) }
             if let traces = settings.traces { findings.append(Checkup("traces", traces.verdict)) }
             if let last = findings.last(where: { $0.subject == "data" }), !last.isFailure,
                 let verdict = checks.store()

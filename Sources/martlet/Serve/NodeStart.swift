@@ -48,6 +48,7 @@ struct NodeStart {
             case .failed(let error): throw error
             }
         }
+        if case .warning(let diagnosis)? = checks.keyFile() { warnings.append(diagnosis) }
         let collector = try settings.traces?.makeCollector()
         // Warnings are printed only after all checks have passed, so that an error stands alone.
         if shouldWarn {

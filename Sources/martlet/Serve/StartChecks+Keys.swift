@@ -1,8 +1,12 @@
 /// The master keys of a node that starts.
+internal import Base
 internal import ClientCommands
+internal import ClientCore
+internal import Glibc
 internal import Sealing
 internal import Settings
 private import Synchronization
+internal import Terminal
 
 extension StartChecks {
     /// The outcome of reading the key file. A pipe can be read only once.
@@ -21,5 +25,23 @@ extension StartChecks {
             known = outcome
             return outcome
         }.get()
+    }
+
+    /// Returns nil unless the check of the data has read a key file. The file's group may have
+    /// access, because systemd and Kubernetes pass secrets in that way.
+    func keyFile() -> Assessment? {
+        guard let path = settings.encryptionKeyFile,
+            case .success(let keys?)? = knownKeys.outcome.withLock({ $0 })
+        else { return nil }
+        let fact = "\(describeKeyFile(path)) begins with the key \(keys.current.id.hex)"
+        var status = stat()
+        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
+            status.st_mode & (S_IROTH | S_IWOTH) != 0
+        else { return .fine(fact) }
+        return .warning(
+            Diagnosis(
+                .warning, "encryption_key_exposed",
+                "\(fact), and its mode gives access to every user",
+                advice: "chmod o= \(shellQuoted(path))   # the node's user still has to read it"))
     }
 }

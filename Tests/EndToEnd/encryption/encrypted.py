@@ -25,6 +25,7 @@ def key_id(key):
 
 def key_option(folder, *keys):
     file = folder / ("-".join(map(key_id, keys)) + ".key")
+    file.touch(mode=0o600)
     file.write_text("".join(f"{key}\n" for key in keys))
     return [FLAG, file]
 
