@@ -78,7 +78,10 @@ extension Gateway {
             counters.watchDelay.observe(from: announcedAt, to: now.instant)
             deliver(delivery, through: version, at: now, into: &effects)
         case .failed(let exchange, let failure, let version):
-            guard let request = watches[exchange]?.request else { return }
+            // One that has left the feed in this step may lack commits before this version. It
+            // meets the failure again after them.
+            guard let request = watches[exchange]?.request, watches[exchange]?.stage == .following
+            else { return }
             if let version { watches[exchange]?.version = version }
             let problem: Problem =
                 switch failure {
@@ -107,7 +110,6 @@ extension Gateway {
         guard byteCount <= watches.limits.encodedInlineBytes else {
             return encode(delivery, through: version, commitCount, at: now, into: &effects)
         }
-        let isLarge = byteCount >= Limits.sharedAnswerBytes
         var parts: [(format: WatchFormat, bytes: Bytes)] = []
         for exchange in delivery.watches {
             guard watches[exchange]?.stage == .following,
@@ -116,7 +118,11 @@ extension Gateway {
             let isStream = format.wait == nil
             var part = parts.first { $0.format == format }?.bytes ?? []
             if part.isEmpty {
-                guard !isLarge || !isStream || watches.hasRoom(for: exchange) else {
+                let isLarge =
+                    isStream
+                    ? byteCount >= Limits.sharedAnswerBytes
+                    : watches.limits.mayStreamAnswer(ofChangeBytes: byteCount)
+                guard !isLarge || watches.hasRoom(for: exchange) else {
                     let reached = changes[0].position.version.predecessor
                     pause(exchange, through: reached, at: now, into: &effects)
                     continue

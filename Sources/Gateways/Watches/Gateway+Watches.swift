@@ -36,6 +36,7 @@ extension Gateway {
             watches.queueForPage(exchange)
             readSnapshots(at: now, into: &effects)
         case .paused?: joinFeed(exchange, at: now, into: &effects)
+        case .responding?: continueResponse(to: exchange, at: now, into: &effects)
         case .queuedForPage?, .readingPage?, .following?, .encoding?, .starved?, nil: break
         }
     }
@@ -159,22 +160,6 @@ extension Gateway {
 
     // MARK: The end
 
-    /// Responds to a request for changes.
-    /// - Parameter body: nil if nothing has changed up to the version.
-    mutating func answerWatch(
-        _ exchange: ExchangeID, with body: Bytes?, through version: Timestamp, at now: Now,
-        into effects: inout Effects
-    ) {
-        let begun = watches[exchange]?.version
-        guard let watch = removeWatch(exchange, at: now, into: &effects) else { return }
-        var response = watch.request.format.answer(
-            [], through: version, byteLimit: 0, requestID: watch.context.requestID)
-        if let body { response.body = body }
-        turn.spend(answerBytes: response.body.count)
-        let since = watch.request.since == nil ? begun?.rawValue : nil
-        answer(watch.context, response, since: since ?? 0, at: now, into: &effects)
-    }
-
     /// Ends a watch or a request for changes with a problem. A stream that has begun gets its
     /// queued events first, and the version at which they end. Any other exchange is left alone.
     mutating func endWatch(
@@ -185,6 +170,8 @@ extension Gateway {
             _ = streams.close(exchange)
             let refusal = watch.request.refusal(problem, requestID: watch.context.requestID)
             refuse(watch.context, with: refusal, at: now, into: &effects)
+        } else if case .responding = watch.stage {
+            endStream(exchange, with: .abort, problem: problem.code, into: &effects)
         } else {
             let last = watch.request.format.problem(
                 problem, at: watch.isResumable ? watch.version : nil,
@@ -217,7 +204,7 @@ extension Gateway {
     }
 
     /// - Returns: the watch, with the version that it has reached.
-    private mutating func removeWatch(
+    mutating func removeWatch(
         _ exchange: ExchangeID, at now: Now, into effects: inout Effects
     ) -> Watch? {
         guard var watch = watches.remove(exchange) else { return nil }

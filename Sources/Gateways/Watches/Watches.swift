@@ -23,6 +23,8 @@ package struct Watch: Sendable {
         case paused
         /// Its client has taken everything, and the core has no room for its next events.
         case starved
+        /// A request for changes sends its response as a stream, and has queued this much of it.
+        case responding(byteCount: Int)
     }
 
     package let context: ExchangeContext
@@ -47,6 +49,8 @@ package struct Watch: Sendable {
     fileprivate var queuedBytes = 0
     /// The part that the connection has not acknowledged.
     fileprivate var sent = Bytes()
+    /// The whole body, in the stage `responding`.
+    fileprivate var response = Bytes()
 
     package init(_ request: WatchRequest, _ context: ExchangeContext, timeout: Duration) {
         self.context = context
@@ -57,7 +61,7 @@ package struct Watch: Sendable {
     }
 
     package var hasParts: Bool { !parts.isEmpty }
-    fileprivate var isIdle: Bool { isWritable && parts.isEmpty }
+    fileprivate var isIdle: Bool { parts.isEmpty && (isWritable || request.format.wait != nil) }
     /// The parts that were not sent, oldest first.
     package var unsent: [Bytes] { Array(parts) }
 }
@@ -113,7 +117,7 @@ package struct Watches: Sendable {
     package mutating func remove(_ exchange: ExchangeID) -> Watch? {
         guard let watch = watches.removeValue(forKey: exchange) else { return nil }
         rangeCount -= watch.request.ranges.count
-        for part in watch.parts + [watch.sent] { held.release(part) }
+        for part in watch.parts + [watch.sent, watch.response] { held.release(part) }
         if watch.stage == .starved { starved.removeAll { $0 == exchange } }
         if watch.stage == .readingPage { pagesInFlight -= 1 }
         if case .queuedForPage = watch.stage { pageQueue.removeAll { $0 == exchange } }
@@ -175,6 +179,29 @@ package struct Watches: Sendable {
         watches.values[place].isWritable = true
     }
 
+    // MARK: Streamed responses
+
+    mutating func beginResponse(_ body: Bytes, to exchange: ExchangeID) {
+        guard let place = watches.index(forKey: exchange) else { return }
+        watches.values[place].stage = .responding(byteCount: 0)
+        watches.values[place].response = body
+        held.hold(body)
+    }
+
+    /// Returns nil after the last part. An ordinary client gets one part, like a watch: many can
+    /// share it, and its connection is dropped if it holds that memory for long. An archive gets
+    /// small parts, because it has to pass every commit even on a slow link.
+    mutating func takeNextOfResponse(to exchange: ExchangeID) -> Bytes? {
+        guard let watch = watches[exchange], case .responding(let start) = watch.stage,
+            start < watch.response.count
+        else { return nil }
+        let part =
+            watch.request.format.detail.isForArchive
+            ? Bytes(watch.response[start...].prefix(limits.archivePartBytes)) : watch.response
+        watches[exchange]?.stage = .responding(byteCount: start + part.count)
+        return part
+    }
+
     // MARK: Memory
 
     /// Whether large events may be encoded for this watch. A client that is behind gets only half
@@ -185,7 +212,7 @@ package struct Watches: Sendable {
 
     /// The watch follows again when its client has taken its events, or the core has room.
     package mutating func pause(_ exchange: ExchangeID, at version: Timestamp) {
-        let isIdle = watches[exchange].map { $0.isIdle || $0.request.format.wait != nil } == true
+        let isIdle = watches[exchange]?.isIdle == true
         watches[exchange]?.stage = isIdle ? .starved : .paused
         watches[exchange]?.version = version
         if isIdle { starved.append(exchange) }

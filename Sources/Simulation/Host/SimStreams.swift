@@ -29,6 +29,8 @@ package struct SimStreams {
         var unanswered = 0
         var isReading = false
         var isStalled = false
+        /// What the client has read of a stream that is one JSON document.
+        var document: Response?
     }
 
     private var generator: SeededGenerator
@@ -91,8 +93,17 @@ package struct SimStreams {
             let step = connections[exchange]?.unread.popFirst()
         else { return nil }
         connections[exchange]?.unanswered -= 1
+        switch step {
+        case .begin(let head) where head.contentType == .json:
+            connections[exchange]?.document = head
+        case .part(let part): connections[exchange]?.document?.body += part
+        case .begin, .end, .abort: break
+        }
         return step
     }
+
+    /// The response so far; nil if the client reads its stream line by line.
+    func document(of exchange: ExchangeID) -> Response? { connections[exchange]?.document }
 
     /// Stops the client's reading, or lets it continue.
     package mutating func setStalled(_ isStalled: Bool, _ exchange: ExchangeID) {

@@ -42,11 +42,16 @@ extension World {
     /// A crash closes the node's connections, so a step that is read comes from a running node.
     func readsStream(_ exchange: ExchangeID, _ node: SimNode) {
         guard let step = streams.finishRead(of: exchange) else { return }
+        let document = streams.document(of: exchange)
         switch step {
         case .begin, .part:
             post(.writable(exchange), of: exchange, to: node)
             scheduleRead(of: exchange, at: node)
         case .end, .abort: streams.close(exchange)
+        }
+        if let document, step != .abort {
+            if step == .end { answered(exchange, document, node) }
+            return
         }
         guard exchange.slot < BackupClients.firstSlot else { return backupReads(step, exchange) }
         watcherReads(step, exchange)

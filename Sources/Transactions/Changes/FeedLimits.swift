@@ -85,6 +85,12 @@ package struct FeedLimits: Hashable, Sendable {
     package var encodedInlineBytes = 12 << 20
     /// Bytes of changes from which on a response of `GET /v1/changes` is complete.
     package var answerBytes = Limits.bytesPerPage
+    /// Bytes of JSON above which such a response is a stream. A smaller one finds room on any core.
+    package var wholeAnswerBytes = Limits.heldBytesPerCoreMin / 2
+    /// JSON has up to six bytes for one.
+    package func mayStreamAnswer(ofChangeBytes count: Int) -> Bool { 6 * count > wholeAnswerBytes }
+    /// Bytes in one part of such a stream for an archive, which are copied within a millisecond.
+    package var archivePartBytes = 1 << 20
     /// Number of entries in a snapshot event.
     package var snapshotEntries = 1_000
     /// Bytes that may wait for one client before its watch pauses.

@@ -7,7 +7,7 @@ import shutil
 import pytest
 from archives import SECOND, Archive, Timeline, await_event, present, save, stop, versioned_lines
 from backups import backup, contents, numbered, put, restore, run, state, unfinished
-from harness import patience, target, until
+from harness import Node, patience, target, until
 from s3_servers import error
 
 STORED = "martlet_archive_stored_timestamp_seconds"
@@ -290,3 +290,21 @@ def test_an_interrupted_restore_names_its_moment_and_encrypts_its_files(new_node
     moment = command.messages.split("--at ")[1].split()[0]
     assert json.loads(archive.restore(goal, "--at", moment, "--json").split("\n")[0])["version"]
     assert state(goal) == state(node)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("count", [7, 14])
+def test_a_commit_above_the_memory_of_a_core_leaves_no_gap(archive, tmp_path, count):
+    """JSON has six bytes for each of these. A thread encodes the larger commit."""
+    value = b"\x01" * 1_000_000
+    with Node(tmp_path / "node", "--cores", "8", "--cache-size", "64MiB") as node:
+        writer = archive.start([node])
+        archive.catch_up(writer, node)
+        txn = node.succeed("POST", "/v1/txns", {"ttl_seconds": 60})["txn_id"]
+        for number in range(count):
+            assert node.send("PUT", f"/v1/kv/{number}?txn={txn}", value).status < 300
+        node.succeed("POST", f"/v1/txns/{txn}/commit")
+        archive.catch_up(writer, node)
+        stop(writer)
+    assert len(archive.ranges()) == 1, writer.messages
+    assert list(contents(archive.export()).values()) == [value] * count

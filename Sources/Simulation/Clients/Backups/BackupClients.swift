@@ -121,6 +121,10 @@ struct BackupClients {
     mutating func read(_ step: StreamStep, _ client: Int, changes: [VersionedChange])
         throws(UnreadableResponse) -> TakenBackup?
     {
+        if case .archive? = clients[client].job, step == .abort {
+            try lose(client)
+            return nil
+        }
         guard case .backup(var download)? = clients[client].job else {
             throw UnreadableResponse(reason: "the response to a restore is a stream")
         }

@@ -61,6 +61,9 @@ extension FeedLimits {
         if roundBytes < largeBytes, roundBytes.isMultiple(of: 2) {
             encodedInlineBytes = roundBytes / 4
         }
+        if answerBytes < largeBytes, answerBytes.isMultiple(of: 2) {
+            (wholeAnswerBytes, archivePartBytes) = (answerBytes, 100 + answerBytes)
+        }
         let periods: [(WritableKeyPath<FeedLimits, Duration>, ClosedRange<Int>)] = [
             (\.pollWait, 20...300), (\.oldAfter, 0...100), (\.progressPause, 10...300),
             (\.lateness, 1...20), (\.leaderWait, 300...2_000),

@@ -121,6 +121,7 @@ struct Watchers {
         case .part(let part): return take(try clients[client].reader.read(part), client)
         case .end where clients[client].reader.hasProblem: return []
         case .abort where clients[client].reader.hasProblem: return []
+        case .abort where clients[client].form.transport == .poll: return []
         case .begin, .end, .abort:
             throw UnreadableResponse(reason: "the stream ends without a problem as its last event")
         }
