@@ -12,7 +12,7 @@ SHELL := /bin/sh
 
 SWIFT_VERSION := 6.3
 VERSION = $(shell sed -n 's/.*static let version = "\(.*\)".*/\1/p' \
-    Sources/martlet/VersionCommand.swift)
+    Sources/CommandLine/martlet/VersionCommand.swift)
 # The commit, for /v1/status. A tarball that is unpacked inside another repository has no commit,
 # and its build reports "unknown".
 export BUILD_REVISION := $(shell git ls-files --error-unmatch Makefile >/dev/null 2>&1 \

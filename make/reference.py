@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 Node = dict[str, Any]
-PROBLEMS = Path("Sources/API/Problems")
+PROBLEMS = Path("Sources/Node/API/Problems")
 
 ROUTES_HEAD = """\
 <!-- Generated from openapi.yaml by `make openapi`. Do not edit. -->
@@ -24,7 +24,7 @@ This page lists every request of the HTTP API. The types, defaults and responses
 [error code](errors.md), and [some rules](#rules-for-all-requests) apply to all requests."""
 
 ERRORS_HEAD = """\
-<!-- Generated from openapi.yaml and Sources/API/Problems by `make openapi`. Do not edit. -->
+<!-- Generated from openapi.yaml and Sources/Node/API/Problems by `make openapi`. Do not edit. -->
 # Error codes
 
 Every error is a JSON document. Its `code` is stable, and its `detail` is a text for people.

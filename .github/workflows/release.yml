@@ -35,7 +35,7 @@ jobs:
         run: |
           tag=v$(make --silent version)
           if [ "$GITHUB_REF_NAME" != "$tag" ]; then
-            echo "::error::Name the tag $tag, or change Sources/martlet/VersionCommand.swift."
+            echo "::error::Name the tag $tag, or change Sources/CommandLine/martlet/VersionCommand.swift."
             exit 1
           fi
       - run: DEB_MAINTAINER=$(git log -1 --format='%an <%ae>') make test-dist deb deb-postgres wheel

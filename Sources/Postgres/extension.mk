@@ -41,13 +41,13 @@ setup-postgres:
 	@make/toolchain $(SWIFT_VERSION)
 	@make/packages g++ python3 libssl-dev $(POSTGRES_PACKAGES)
 
-$(EXTENSION_BUILD)/Base.o: $(wildcard Sources/Base/*.swift)
+$(EXTENSION_BUILD)/Base.o: $(wildcard Sources/Common/Base/*.swift)
 	@mkdir -p $(@D) && echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 # The extension needs only the scanner and its numbers.
 $(EXTENSION_BUILD)/Rows.o: $(EXTENSION_BUILD)/Base.o \
-    $(patsubst %,Sources/Rows/JSON/%.swift,JSONScanner JSONStrings ExactNumber) \
-    Sources/Rows/Columns/ColumnType.swift Sources/Rows/Limits+Queries.swift
+    $(patsubst %,Sources/Common/Rows/JSON/%.swift,JSONScanner JSONStrings ExactNumber) \
+    Sources/Common/Rows/Columns/ColumnType.swift Sources/Common/Rows/Limits+Queries.swift
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 $(EXTENSION_BUILD)/SQLSession.o: $(wildcard Sources/Postgres/SQLSession/*.swift) \

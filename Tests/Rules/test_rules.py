@@ -4,8 +4,8 @@ import pytest
 from rules import documents, layers, shape, words
 from rules.source import File, Project
 
-PURE, HOST = "Sources/Replication/File.swift", "Sources/Runtime/File.swift"
-SCRIPT, TEST = "Sources/Python/martlet/file.py", "Tests/ReplicationTests/File.swift"
+PURE, HOST = "Sources/Protocols/Replication/File.swift", "Sources/Host/Runtime/File.swift"
+SCRIPT, TEST = "Sources/Python/martlet/file.py", "Tests/Protocols/ReplicationTests/File.swift"
 
 
 def function(lines, head="func f(a: Int)"):
@@ -86,8 +86,8 @@ SPARED = [
     (words.impure_call, PURE, "Int.random(\n    in: 0...3,\n    using: &g)"),
     (words.impure_call, PURE, "let candidate = f()"),
     (words.impure_import, HOST, "import Foundation"),
-    (words.impure_import, "Sources/Base/CompareBytes.swift", "private import Glibc"),
-    (words.floating_point, "Sources/Telemetry/File.swift", "let ratio: Double = 0.5"),
+    (words.impure_import, "Sources/Common/Base/CompareBytes.swift", "private import Glibc"),
+    (words.floating_point, "Sources/Common/Telemetry/File.swift", "let ratio: Double = 0.5"),
     (words.unstable_hash, PURE, "func hash(into hasher: inout Hasher) {}"),
     (words.unfinished_work, HOST, "let stubborn = 1  // for nowhere"),
     (words.dropped_error, TEST, "try? f()"),
@@ -97,7 +97,7 @@ SPARED = [
     (words.dropped_error, HOST, "do { try f() } catch { log(error) }"),
     (words.unchecked_sharing, HOST, "// One thread only.\nclass A: @unchecked Sendable {}"),
     (words.wide_access, PURE, "package struct A { var publicName = 1 }"),
-    (words.printing, "Sources/martlet/File.swift", "print(\"here\")"),
+    (words.printing, "Sources/CommandLine/martlet/File.swift", "print(\"here\")"),
     (words.printing, HOST, "fingerprint(key)"),
     (words.machine_path, PURE, "// from network/work/ to /v1/raw/kv"),
     (words.machine_path, PURE, "/home/ann/martlet-data"),
@@ -131,23 +131,53 @@ def messages(checks, texts):
     return [message for check in checks for message in check(Project(texts))]
 
 
+PICTURE = """
+## Folders
+│ Host │ Simulator │
+│    Protocols     ├────────┐
+├──────────────────┤ Client │
+│          Common           │
+"""
+
+
+def test_a_folder_may_import_what_is_underneath_it_in_the_picture():
+    assert layers.picture(Project({"ARCHITECTURE.md": PICTURE})) == {
+        "Host": {"Protocols", "Common"},
+        "Simulator": {"Protocols", "Common"},
+        "Protocols": {"Common"},
+        "Client": {"Common"},
+        "Common": set(),
+    }
+
+
 def test_a_wrong_layout_is_caught():
     texts = {
         "Package.swift": """
-            library("Base"), library("Attic"), tests(of: "Base", ["API"]),
-            library("Replication", [nio("NIOCore"), "API", .product(name: "Base", package: "x")]),
-            .target(name: "API", dependencies: ["Base"]),
-            .target(name: "Suite", dependencies: ["API"], path: "Tests/Suite")""",
-        "ARCHITECTURE.md": "\n## Targets\n| `Base`, `API`, `Replication`, `Gone` | `Attic` |",
-        PURE: "package import API\nstruct Twin {}",
-        "Sources/API/A.swift": "// import Base\npackage enum Twin {}",
+            library("Base"), library("Attic"),
+            library("Raw", [nio("NIOCore"), "Raft", .product(name: "Base", package: "x")]),
+            .target(name: "Raft", dependencies: ["Base"]),
+            add(in: "Tests/Support", library("Suite", ["Raft"]))""",
+        "ARCHITECTURE.md": PICTURE + "## Targets\n| | `Base`, `Raft`, `Raw`, `Gone` | `Attic` |",
+        "Sources/Common/Base/A.swift": "import struct Raw.Twin",
+        "Sources/Protocols/Raw/A.swift": "package import Raft\nstruct Twin {}",
+        "Sources/Protocols/Raft/A.swift": "// import Base\npackage enum Twin {}",
+        "Sources/Host/Runtime/A.swift": "import Base\nimport Glibc\nimport Raft",
+        "Sources/Simulator/Simulation/A.swift": "internal import Runtime",
+        "Sources/Attic/A.swift": "",
+        "Tests/Protocols/RawTests/A.swift": "import Runtime",
+        "Tests/RaftTests/A.swift": "",
         "notes.txt": "<" * 7 + " HEAD",
     }
     assert messages(layers.CHECKS, texts) == [
         "notes.txt: Move it into one of the existing folders.",
-        "Package.swift: Give Attic a layer in make/rules/layers.py.",
-        "Package.swift: Replication depends on API, which is not below it.",
-        "Package.swift: API declares Base, and does not import it.",
+        "ARCHITECTURE.md: Its picture and the folders of Sources differ in Attic.",
+        "ARCHITECTURE.md: Its picture and the folders of Sources differ in Client.",
+        "Tests/RaftTests: Move it into the folder that its subject has in Sources.",
+        "Sources/Common/Base/A.swift: Raw is in Protocols, which is not under Common.",
+        "Sources/Protocols/Raw/A.swift: Move what it shares with Raft into a target below both.",
+        "Sources/Simulator/Simulation/A.swift: Runtime is in Host, which is not under Simulator.",
+        "Package.swift: Declare Raft before Raw, which depends on it.",
+        "Package.swift: Raft declares Base, and does not import it.",
         "ARCHITECTURE.md: Its targets and those of Package.swift differ in Gone.",
         "ARCHITECTURE.md: Its targets and those of Package.swift differ in Attic.",
         "Sources: 2 types are named Twin. A name has one meaning.",

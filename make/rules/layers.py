@@ -1,4 +1,4 @@
-"""The layout of the project: its top folder, its targets, and what they import."""
+"""The layout of the project: its folders, its targets, and what they import."""
 
 import re
 from collections import Counter
@@ -11,37 +11,39 @@ TOP = {
     "LICENSE", "Makefile", "CHANGELOG.md", "codegen", "docs", "make", ".ci", ".github",
     ".gitignore", ".swift-format",
 }
-#: A target may depend only on the layers below its own.
-LAYERS = [
-    "martlet martlet-sim",
-    "Runtime Simulation ClientCommands",
-    "Peers ClientCore LoadGenerator",
-    "Node RocksStorage HTTP",
-    "Gateways Shards",
-    "Messages",
-    "API Injection",
-    "Coordination",
-    "Commands Placement",
-    "Replication",
-    "Raw Transactions Raft SQLSession MartletClient",
-    "Storage Telemetry Rows Settings Terminal HTTPCore Sealing",
-    "Failpoints",
-    "Base",
-    "CRocksDB CNghttp2 COpenSSL CZlib CSimdjson CMalloc CHugePages CArguments CRocksExtras CBuild "
-    "COpenAPI CPage CReaper CCurl CProfiler CSealing",
-]
+#: The targets of each set share a folder, but must not know each other.
+APART = [{"Gateways", "Shards"}, {"Raft", "Raw", "Transactions"}, {"Commands", "Placement"}]
+#: The folders of Tests that have no counterpart in Sources.
+OF_TESTS = {"EndToEnd", "Rules", "Support"}
+IMPORT = r"(?m)^ *(?:@?\w+ )*import (?:(?:struct|class|enum|protocol|typealias|func) )?(\w+)"
+
+
+def section(project: Project, title: str) -> str:
+    return project.texts["ARCHITECTURE.md"].partition(f"\n## {title}\n")[2].split("\n## ")[0]
+
+
+def picture(project: Project) -> dict[str, set[str]]:
+    """The boxes in the picture of the folders, each with those that are underneath it."""
+    boxes = {
+        box[1]: (row, set(range(*box.span())))
+        for row, line in enumerate(section(project, "Folders").splitlines())
+        for box in re.finditer(r"(?<=[│┤]) +(\w+) +(?=[│├])", line)
+    }
+    return {
+        name: {other for other, (lower, its) in boxes.items() if lower > row and its & columns}
+        for name, (row, columns) in boxes.items()
+    }
 
 
 def targets(project: Project) -> dict[str, list[str]]:
-    """The targets of Package.swift apart from tests, each with its dependencies among them."""
-    text = project.texts["Package.swift"]
+    """The targets in Sources, in the order of Package.swift, with their dependencies among them."""
+    text = project.texts["Package.swift"].split('in: "Tests')[0]
     lexer, found = Lexer(text), {}
-    heads = r'(?:\blibrary|\.target|\.executableTarget|\.systemLibrary)\((?=\s*(?:name: )?")'
+    heads = r'(?:(?<!\.)\blibrary|\bprogram|\.target|\.systemLibrary)\((?=\s*(?:name: )?")'
     for head in re.finditer(heads, File("Package.swift", text).code):
         call = text[head.end() : lexer.read_code(head.end(), is_nested=True)]
-        if 'path: "Tests/' not in call:
-            name, *others = re.findall(r'"([\w-]+)"', re.sub(r"\.product\([^)]*\)", "", call))
-            found[name] = others
+        name, *others = re.findall(r'"([\w-]+)"', re.sub(r"\.product\([^)]*\)", "", call))
+        found[name] = others
     return {name: [each for each in others if each in found] for name, others in found.items()}
 
 
@@ -50,24 +52,44 @@ def top_folder(project: Project) -> Iterator[str]:
         yield f"{name}: Move it into one of the existing folders."
 
 
+def folders(project: Project) -> Iterator[str]:
+    def inside(top: str) -> set[str]:
+        return {path.split("/")[1] for path in project.texts if path.startswith(f"{top}/")}
+
+    for name in sorted(inside("Sources") ^ picture(project).keys()):
+        yield f"ARCHITECTURE.md: Its picture and the folders of Sources differ in {name}."
+    for name in sorted(inside("Tests") - OF_TESTS):
+        if name.removesuffix("Tests") not in inside("Sources"):
+            yield f"Tests/{name}: Move it into the folder that its subject has in Sources."
+
+
+def imports(project: Project) -> Iterator[str]:
+    underneath = picture(project)
+    homes = {file.target: file.folder for file in project.written}
+    for file in project.swift_sources:
+        allowed = {file.folder, *underneath.get(file.folder or "", ())}
+        for name in re.findall(IMPORT, file.code):
+            if name in homes and homes[name] not in allowed:
+                yield f"{file.path}: {name} is in {homes[name]}, which is not under {file.folder}."
+            if any({name, file.target} <= apart for apart in APART):
+                yield f"{file.path}: Move what it shares with {name} into a target below both."
+
+
 def dependencies(project: Project) -> Iterator[str]:
-    depths = {name: depth for depth, layer in enumerate(LAYERS) for name in layer.split()}
+    earlier: set[str] = set()
     for name, needed in targets(project).items():
-        if name not in depths:
-            yield f"Package.swift: Give {name} a layer in make/rules/layers.py."
-            continue
         code = "\n".join(file.code for file in project.swift_sources if file.target == name)
-        imported = re.findall(r"(?m)^(?:@?\w+ )*import (\w+)", code)
+        imported = re.findall(IMPORT, code)
         for other in needed:
-            if depths.get(other, len(LAYERS)) <= depths[name]:
-                yield f"Package.swift: {name} depends on {other}, which is not below it."
+            if other not in earlier:
+                yield f"Package.swift: Declare {other} before {name}, which depends on it."
             if other not in imported:
                 yield f"Package.swift: {name} declares {other}, and does not import it."
+        earlier.add(name)
 
 
 def architecture(project: Project) -> Iterator[str]:
-    section = project.texts["ARCHITECTURE.md"].split("\n## Targets\n")[-1].split("\n## ")[0]
-    cells = "".join(re.findall(r"(?m)^\| (`[^|]*)", section))
+    cells = "".join(re.findall(r"(?m)^\|[^|]*\| (`[^|]*)", section(project, "Targets")))
     named, declared = Counter(re.findall("`([^`]+)`", cells)), Counter(list(targets(project)))
     for name in (named - declared) + (declared - named):
         yield f"ARCHITECTURE.md: Its targets and those of Package.swift differ in {name}."
@@ -89,4 +111,6 @@ def leftovers(project: Project) -> Iterator[str]:
             yield f"{path}: Remove this file."
 
 
-CHECKS: list[Check] = [top_folder, dependencies, architecture, type_names, leftovers]
+CHECKS: list[Check] = [
+    top_folder, folders, imports, dependencies, architecture, type_names, leftovers,
+]

@@ -11,6 +11,8 @@ from pathlib import Path
 
 LIKE_C = (".swift", ".h", ".c", ".cpp", ".modulemap", ".go", ".ts")
 SCRIPTS = (".py", ".sh", ".sql", ".mk")
+#: The folders of Sources that are not divided into targets.
+UNDIVIDED = ("MartletClient", "Python", "JavaScript", "Page")
 
 
 class Lexer:
@@ -85,9 +87,11 @@ class File:
         self.is_script = self.mark != "//"
         self.is_swift = path.endswith(".swift")
         self.is_source = path.startswith("Sources/")
-        parts = [part for part in path.split("/") if part not in ("C", "Postgres")]
-        #: `Sources/C/CZlib/shim.h` belongs to `CZlib`. Only sources have a target.
-        self.target = parts[1] if self.is_source and len(parts) >= 3 else None
+        folders = path.split("/")[1:-1] if self.is_source else []
+        #: `Sources/C/CZlib/shim.h` is in the folder `C`, and belongs to the target `CZlib`. Only
+        #: sources have either.
+        self.folder = folders[0] if folders else None
+        self.target = self.folder if self.folder in UNDIVIDED or len(folders) < 2 else folders[1]
         #: Each has the lines of the text, with everything else blanked out.
         self.code, self.comments = self.divided()
 

@@ -27,7 +27,7 @@ def impure_import(file: File) -> list[int]:
     """A pure target imports neither Foundation nor the system."""
     modules = r"Foundation\w*|Dispatch|Synchronization|NIO\w*|Logging"
     # That file needs memcmp.
-    if file.path != "Sources/Base/CompareBytes.swift":
+    if file.path != "Sources/Common/Base/CompareBytes.swift":
         modules += "|Glibc|Darwin|Musl"
     return lines_with(rf"import (?:\w+ )?(?:{modules})\b", file.code) if file.target in PURE else []
 

@@ -1,5 +1,5 @@
 // Wraps the OpenSSL macros that Martlet needs in functions, because Swift cannot import them. The
-// logic is in Sources/HTTPCore/TLS.
+// logic is in Sources/Common/HTTPCore/TLS.
 #pragma once
 
 #include <openssl/bio.h>

@@ -1,7 +1,7 @@
 """Runs the examples of the README and of two pages on three nodes whose regions separate the keys.
 
-Each command goes to the next node. Tests/ProcessTests/Documentation/ReadmeTests.swift runs the
-README and the tour on one node.
+Each command goes to the next node. Tests/CommandLine/ProcessTests/Documentation/ReadmeTests.swift
+runs the README and the tour on one node.
 """
 
 import itertools

@@ -1,5 +1,5 @@
-// The calls of OpenSSL that encryption at rest needs. The formats are in Sources/Sealing and in
-// CRocksExtras. Each function returns whether it succeeded.
+// The calls of OpenSSL that encryption at rest needs. The formats are in Sources/Common/Sealing and
+// in CRocksExtras. Each function returns whether it succeeded.
 #pragma once
 
 #include <stdbool.h>

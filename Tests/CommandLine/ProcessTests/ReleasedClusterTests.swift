@@ -14,7 +14,7 @@ import Testing
 @Suite struct ReleasedClusterTests {
     private typealias Entry = ReleasedHistory.Entry
 
-    private static let folder = Tool.root.appending(path: "Tests/ProcessTests/Released")
+    private static let folder = Tool.root.appending(path: "Tests/CommandLine/ProcessTests/Released")
     /// Seconds before the end of a period in which it may have ended during the test.
     private static let margin: TimeInterval = 3_600
 

@@ -79,7 +79,7 @@ struct SearchOptions: ParsableArguments {
     @Option(help: "How often each has to be found, for the median and the percentile.")
     var kills: Int = 3
     @Option(help: "The directory of the scenarios that run when no seed finds a bug.")
-    var scenarios = "Tests/SimulationTests/Scenarios"
+    var scenarios = "Tests/Simulator/SimulationTests/Scenarios"
     @Option(help: "Seeds to try before the scenarios; by default all, or 4 with --kills 1.")
     var scenariosAfter: UInt64?
 

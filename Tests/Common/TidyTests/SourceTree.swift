@@ -4,8 +4,7 @@ import ProcessSupport
 import Testing
 
 enum SourceTree {
-    static let root = URL(filePath: #filePath).deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent()
+    static let root = Tool.root
 
     /// The tracked paths from the top, sorted.
     static let paths: [String] = {

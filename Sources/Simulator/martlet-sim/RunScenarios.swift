@@ -16,7 +16,8 @@ struct RunScenarios: ParsableCommand {
     @Flag(help: "Generate scenarios in which regions split.") var splits = false
     @Flag(help: "Generate scenarios in which tokens are created and revoked.") var tokens = false
     @Flag(help: "Print every event and effect.") var trace = false
-    @Argument(help: "A file of scenarios, as in Tests/SimulationTests/Scenarios.") var file: String?
+    @Argument(help: "A file of scenarios, as in Tests/Simulator/SimulationTests/Scenarios.")
+    var file: String?
 
     func run() throws {
         let known = try bug.map(KnownBug.named)

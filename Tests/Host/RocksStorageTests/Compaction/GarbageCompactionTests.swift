@@ -164,7 +164,9 @@ extension RocksEngine {
     /// The released programs have stored no samples in their tables.
     @Test func tablesOfAnEarlierProgramAreFreedToo() throws {
         let folder = TemporaryFolder()
-        let archive = Tool.root.appending(path: "Tests/ProcessTests/Released/three.tar.gz").path
+        let archive = Tool.root.appending(
+            path: "Tests/CommandLine/ProcessTests/Released/three.tar.gz"
+        ).path
         try Tool.shell(
             "tar --no-same-owner -xzf '\(archive)' n1/db", in: URL(filePath: folder.path))
         let engine = try RocksEngine(

@@ -8,8 +8,7 @@ import ProcessSupport
 import Testing
 
 @Suite struct ContractTests {
-    private static let root = URL(filePath: #filePath).deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent()
+    private static let root = Tool.root
     private static let python = root.appending(path: ".venv/bin/python")
     private let document: [String: Any]
 

@@ -4,13 +4,12 @@ import Foundation
 private import Testing
 
 package enum Schema: String, CaseIterable, Sendable {
-    case records = "Replication/Records/records.proto"
-    case placement = "Placement/Records/placement.proto"
-    case peers = "Peers/peers.proto"
-    case access = "Peers/access.proto"
+    case records = "Protocols/Replication/Records/records.proto"
+    case placement = "Protocols/Placement/Records/placement.proto"
+    case peers = "Node/Peers/peers.proto"
+    case access = "Node/Peers/access.proto"
 
-    private static let sources = URL(filePath: #filePath).deletingLastPathComponent()
-        .appending(path: "../../Sources").standardizedFileURL
+    private static let sources = Tool.root.appending(path: "Sources")
 
     package func text(of bytes: Bytes, as message: String) throws -> String {
         String(decoding: try run("--decode=martlet.\(message)", bytes), as: UTF8.self)

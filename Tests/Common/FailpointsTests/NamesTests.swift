@@ -1,12 +1,11 @@
 // The names are the contract of scripts, and the docs list every one of them.
 import Failpoints
 import Foundation
+import ProcessSupport
 import Testing
 
 @Suite struct NamesTests {
-    private static let table = URL(filePath: #filePath).deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "docs/reference/failpoints.md")
+    private static let table = Tool.root.appending(path: "docs/reference/failpoints.md")
 
     @Test func namesAreWellFormedAndUnique() {
         let names = Failpoint.allCases.map(\.name)

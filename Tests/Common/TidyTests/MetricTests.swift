@@ -28,7 +28,7 @@ import Testing
         var users = Data()
         for path in SourceTree.paths where path.hasPrefix("Sources/") && path.hasSuffix(".swift") {
             let text = try SourceTree.text(path)
-            if path.hasPrefix("Sources/Telemetry/Catalogue") {
+            if path.hasPrefix("Sources/Common/Telemetry/Catalogue") {
                 declared += text.matches(of: /static let (\w+) = Metric\(/).map { String($0.1) }
             } else {
                 users += Data(text.utf8)

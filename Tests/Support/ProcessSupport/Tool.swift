@@ -13,7 +13,7 @@ package enum Tool {
     static let isWanted = ProcessInfo.processInfo.environment["MARTLET_ALL_TESTS"] == "1"
 
     package static let root = URL(filePath: #filePath).deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent()
+        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
 
     /// A program of the system, from a Debian package.
     package static func system(_ name: String, package: String, _ arguments: String...) throws
