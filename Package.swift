@@ -127,7 +127,9 @@ add(
 add(
     in: "Sources/Common",
     library("Base", settings: strict + inlined),
-    library("Rows", ["Base"]),
+    library("JSONBytes", ["Base"], settings: strict + inlined),
+    library("JSONPatches", ["JSONBytes"]),
+    library("QuerySyntax", ["Base"]),
     library("Failpoints", ["Base"]),
     library("Telemetry", ["Base"], settings: strict + inlined),
     library("Settings", ["Failpoints"]),
@@ -137,14 +139,17 @@ add(
         "HTTPCore", ["Base", "CNghttp2", "COpenSSL", collections, nio("NIOCore"), nio("NIOPosix")]),
 )
 
-add(in: "Sources", library("MartletClient", ["Rows", "HTTPCore", collections]))
+add(
+    in: "Sources",
+    library("MartletClient", ["JSONPatches", "QuerySyntax", "HTTPCore", collections]))
 
 add(
     in: "Sources/Protocols",
     library("Storage", ["Base"], settings: strict + inlined),
+    library("QueryEngine", ["JSONBytes", "QuerySyntax"]),
     library("Raft", ["Base"], settings: mutable + inlined),
     library("Raw", ["Storage"], settings: strict + inlined),
-    library("Transactions", ["Rows", "Storage"], settings: strict + inlined),
+    library("Transactions", ["JSONPatches", "Storage", "QueryEngine"], settings: strict + inlined),
     library(
         "Replication", ["Raft", "Raw", "Transactions", collections],
         exclude: ["Records/records.proto"], settings: strict + inlined),
@@ -161,10 +166,13 @@ add(
             "Failpoints", "Telemetry", "Commands", "Placement", "COpenAPI", "CPage", "CSimdjson",
             "CZlib",
         ], settings: strict + inlined),
-    library("Messages", ["API", collections], settings: mutable + inlined),
-    library("Gateways", ["Coordination", "Messages", collections], settings: mutable),
-    library("Shards", ["Messages", collections], settings: mutable),
+    library("TokenRules", ["API"], settings: strict + inlined),
+    library("KnownBugs", ["TokenRules"], settings: mutable + inlined),
+    library("Messages", ["TokenRules", collections], settings: mutable + inlined),
+    library("Gateways", ["Coordination", "KnownBugs", "Messages", collections], settings: mutable),
+    library("Shards", ["KnownBugs", "Messages", collections], settings: mutable),
     library("Node", ["Gateways", "Shards", collections], settings: mutable),
+    library("ClusterAdmin", ["Node", collections]),
     library("Peers", ["Messages"], exclude: ["access.proto", "peers.proto"]),
 )
 
@@ -183,14 +191,14 @@ add(
     library(
         "Runtime",
         [
-            "Settings", "Terminal", "Node", "Peers", "RocksStorage", "HTTP", "CMalloc", "CProfiler",
-            log, collections, nio("NIOCore"), nio("NIOPosix"),
+            "Settings", "Terminal", "ClusterAdmin", "Peers", "RocksStorage", "HTTP", "CMalloc",
+            "CProfiler", log, collections, nio("NIOCore"), nio("NIOPosix"),
         ]),
 )
 
 add(
     in: "Sources/Simulator",
-    library("Simulation", ["Node", "Peers", collections], settings: mutable),
+    library("Simulation", ["ClusterAdmin", "Peers", collections], settings: mutable),
     program("martlet-sim", ["Terminal", "Simulation", arguments], settings: mutable),
 )
 
@@ -198,21 +206,23 @@ add(
     in: "Sources/CommandLine",
     library(
         "LoadGenerator", ["HTTPCore", histogram, collections, nio("NIOCore"), nio("NIOPosix")]),
+    library("CommandSupport", ["Settings", "Terminal", "MartletClient", "HTTP", arguments]),
+    library("DataImport", ["CommandSupport", arguments]),
+    library("BackupFiles", ["RocksStorage", "CommandSupport", "CCurl", arguments]),
     library(
-        "ClientCore",
-        ["Settings", "Terminal", "MartletClient", "RocksStorage", "HTTP", "CCurl", arguments]),
-    library(
-        "ClientCommands", ["LoadGenerator", "ClientCore", "CReaper", arguments, histogram],
+        "Subcommands",
+        ["LoadGenerator", "DataImport", "BackupFiles", "CReaper", arguments, histogram],
         settings: strict + [.unsafeFlags(["-Onone"])]),
-    program("martlet", ["Runtime", "ClientCommands", "CBuild", log, arguments, nio("NIOCore")]),
+    program("martlet", ["Runtime", "Subcommands", "CBuild", log, arguments, nio("NIOCore")]),
 )
 
-add(in: "Sources/Postgres", library("SQLSession", ["Rows"], settings: strict + unoptimised))
+add(in: "Sources/Postgres", library("SQLSession", ["JSONBytes"], settings: strict + unoptimised))
 
 add(
     in: "Tests/Support",
     // The suites that every storage engine and every store of Raft logs pass.
     library("EngineSuite", ["Storage"]),
+    library("JSONSamples", ["Base"], settings: testing),
     library("LogSuite", ["Replication"]),
     // The built program, started as a user would.
     library("ProcessSupport", ["HTTP"], settings: testing),
@@ -222,11 +232,11 @@ add(
     in: "Tests/Common",
     tests("BaseTests", ["Base"]),
     tests("FailpointsTests", ["Failpoints", "ProcessSupport"]),
-    tests("RowsTests", ["Rows"]),
+    tests("JSONTests", ["JSONPatches", "JSONSamples"]),
     tests("SealingTests", ["Sealing"]),
     tests("SettingsTests", ["Settings"]),
     tests("TelemetryTests", ["Telemetry", "ProcessSupport"]),
-    tests("TerminalTests", ["Terminal", log]),
+    tests("TerminalTests", ["Terminal", "DataImport", log]),
     tests("TidyTests", ["ProcessSupport"]),
 )
 
@@ -237,6 +247,7 @@ add(
     tests("CommandsTests", ["Commands"]),
     tests("CoordinationTests", ["Coordination"]),
     tests("PlacementTests", ["Placement", "ProcessSupport"], settings: mutable + unoptimised),
+    tests("QueryEngineTests", ["JSONPatches", "QueryEngine", "JSONSamples"]),
     tests("RaftTests", ["Raft"], exclude: ["Scenarios"], settings: mutable),
     tests("ReplicationTests", ["Replication", "LogSuite", "ProcessSupport"]),
     tests("StorageTests", ["Storage", "EngineSuite"]),
@@ -246,7 +257,7 @@ add(
 add(
     in: "Tests/Node",
     tests("APITests", ["API", "ProcessSupport"], exclude: ["Scenarios"]),
-    tests("NodeTests", ["Node", "ProcessSupport", collections]),
+    tests("NodeTests", ["Node", "ClusterAdmin", "ProcessSupport", collections]),
     tests("PeersTests", ["Node", "Peers", "ProcessSupport"]),
 )
 
@@ -275,6 +286,7 @@ add(
     in: "Tests/CommandLine",
     // Clusters of real processes.
     tests("ClusterTests", ["Simulation", "ProcessSupport"]),
+    tests("DataImportTests", ["DataImport"]),
     // The program killed, stopped, starved of disk space and attacked.
     tests("DurabilityTests", ["ProcessSupport"]),
     tests(

@@ -1,7 +1,8 @@
 /// Queries, which read the JSON objects of a range as rows.
 internal import Base
 internal import HTTPCore
-internal import Rows
+internal import JSONBytes
+internal import QuerySyntax
 
 extension Client {
     /// Filters, groups and sorts rows on the nodes, all at one version.

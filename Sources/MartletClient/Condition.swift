@@ -1,7 +1,8 @@
 /// The conditions of `Client.query`, and the types of their constants.
 internal import Base
 public import FoundationEssentials
-internal import Rows
+internal import JSONBytes
+internal import QuerySyntax
 
 /// A type whose values are constants in queries, spelled as in stored JSON. `Date`, `Decimal` and
 /// `UUID` are such types. Numbers, Booleans and strings need no conformance.

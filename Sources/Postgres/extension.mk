@@ -24,7 +24,7 @@ EXTENSION_SCRIPTS := $(GLUE)/martlet.control $(wildcard $(GLUE)/martlet--*.sql)
 EXTENSION_HEADERS := $(wildcard $(GLUE)/include/*)
 EXTENSION_OBJECTS := \
     $(patsubst $(GLUE)/%.c,$(GLUE_BUILD)/c/%.o,$(wildcard $(GLUE)/*.c $(GLUE)/*/*.c)) \
-    $(patsubst %,$(EXTENSION_BUILD)/%.o,Base Rows SQLSession MartletPostgres)
+    $(patsubst %,$(EXTENSION_BUILD)/%.o,Base JSONBytes SQLSession MartletPostgres)
 POSTGRES_CFLAGS = -D_GNU_SOURCE -isystem $(shell $(PG_CONFIG) --includedir-server) \
     -idirafter $(shell $(PG_CONFIG) --includedir)
 EXTENSION_OPTIMISATION := -O
@@ -41,17 +41,15 @@ setup-postgres:
 	@make/toolchain $(SWIFT_VERSION)
 	@make/packages g++ python3 libssl-dev $(POSTGRES_PACKAGES)
 
-$(EXTENSION_BUILD)/Base.o: $(wildcard Sources/Common/Base/*.swift)
+$(EXTENSION_BUILD)/Base.o: $(wildcard Sources/Common/Base/*.swift Sources/Common/Base/*/*.swift)
 	@mkdir -p $(@D) && echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
-# The extension needs only the scanner and its numbers.
-$(EXTENSION_BUILD)/Rows.o: $(EXTENSION_BUILD)/Base.o \
-    $(patsubst %,Sources/Common/Rows/JSON/%.swift,JSONScanner JSONStrings ExactNumber) \
-    Sources/Common/Rows/Columns/ColumnType.swift Sources/Common/Rows/Limits+Queries.swift
+$(EXTENSION_BUILD)/JSONBytes.o: $(wildcard Sources/Common/JSONBytes/*.swift) \
+    $(EXTENSION_BUILD)/Base.o
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 $(EXTENSION_BUILD)/SQLSession.o: $(wildcard Sources/Postgres/SQLSession/*.swift) \
-    $(wildcard Sources/Postgres/SQLSession/*/*.swift) $(EXTENSION_BUILD)/Rows.o
+    $(wildcard Sources/Postgres/SQLSession/*/*.swift) $(EXTENSION_BUILD)/JSONBytes.o
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 $(EXTENSION_BUILD)/MartletPostgres.o: $(wildcard Sources/Postgres/MartletPostgres/*.swift) \

@@ -3,13 +3,20 @@
 from .shape import TYPE
 from .source import File, Rule, lines_with
 
-#: The targets in which a float could decide something that two nodes must decide alike.
-DECIDING = {
-    "Base", "Storage", "Raft", "Raw", "Transactions", "Replication", "Placement", "Commands",
-    "Coordination", "Messages", "Gateways", "Shards", "Node", "Peers",
+#: In these folders and targets everything is a value, or a function of its arguments.
+PURE = {
+    "Protocols", "Node", "Simulation", "SQLSession", "Base", "JSONBytes", "JSONPatches",
+    "QuerySyntax", "Telemetry", "Failpoints",
 }
-#: The targets in which everything is a value, or a function of its arguments.
-PURE = DECIDING | {"Telemetry", "Failpoints", "API", "Simulation", "Rows", "SQLSession"}
+#: The pure targets that measure, or handle the numbers of users. In the others a float could decide
+#: something that two nodes must decide alike.
+WITH_FLOATS = {
+    "API", "QueryEngine", "Simulation", "SQLSession", "JSONBytes", "Telemetry", "Failpoints",
+}
+
+
+def is_pure(file: File) -> bool:
+    return file.folder in PURE or file.target in PURE
 
 
 def impure_call(file: File) -> list[int]:
@@ -20,7 +27,7 @@ def impure_call(file: File) -> list[int]:
                 | ProcessInfo | Task | Thread | async | await | actor | Mutex | Atomic | NSLock
                 | pthread_\w+ )\b )
         | \.(?: randomElement\(\) | shuffled?\(\) | random\((?![^)]*using:) )"""
-    return lines_with(pattern, file.code) if file.target in PURE else []
+    return lines_with(pattern, file.code) if is_pure(file) else []
 
 
 def impure_import(file: File) -> list[int]:
@@ -29,18 +36,19 @@ def impure_import(file: File) -> list[int]:
     # That file needs memcmp.
     if file.path != "Sources/Common/Base/CompareBytes.swift":
         modules += "|Glibc|Darwin|Musl"
-    return lines_with(rf"import (?:\w+ )?(?:{modules})\b", file.code) if file.target in PURE else []
+    return lines_with(rf"import (?:\w+ )?(?:{modules})\b", file.code) if is_pure(file) else []
 
 
 def floating_point(file: File) -> list[int]:
     """Decisions use integers, so that all nodes decide alike."""
     pattern = r"\b(?:Double|Float|Float32|Float64|CGFloat)\b"
-    return lines_with(pattern, file.code) if file.target in DECIDING else []
+    decides = is_pure(file) and file.target not in WITH_FLOATS
+    return lines_with(pattern, file.code) if decides else []
 
 
 def unstable_hash(file: File) -> list[int]:
     """This hash differs from run to run. Use a Fingerprint."""
-    return lines_with(r"\.hashValue\b|\bHasher\(\)", file.code) if file.target in PURE else []
+    return lines_with(r"\.hashValue\b|\bHasher\(\)", file.code) if is_pure(file) else []
 
 
 def unfinished_work(file: File) -> list[int]:
@@ -84,7 +92,7 @@ def range_tombstone(file: File) -> list[int]:
 
 def printing(file: File) -> list[int]:
     """Only the command line prints."""
-    if file.is_script or file.target in (None, "martlet", "martlet-sim", "ClientCommands"):
+    if file.is_script or file.target in (None, "martlet", "martlet-sim", "Subcommands"):
         return []
     return lines_with(r"(?<![.\w])(?<!case )(?:print|debugPrint|dump|puts|printf)\(", file.code)
 

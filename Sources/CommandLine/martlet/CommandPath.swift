@@ -1,8 +1,7 @@
 /// The command that the first words of a command line name, as `kv put` in `martlet kv put a 1`.
 internal import ArgumentParser
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Settings
 internal import Terminal
 

@@ -3,8 +3,7 @@
 /// The nearest spelling is no help for these: `set` is closer to `get` than to `put`.
 internal import ArgumentParser
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Settings
 
 enum FamiliarWords {

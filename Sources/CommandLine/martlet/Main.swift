@@ -4,11 +4,11 @@
 /// to standard output as an object. Every failure ends with an `ExitStatus`.
 internal import ArgumentParser
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 private import Glibc
 internal import Runtime
 internal import Settings
+internal import Subcommands
 internal import Terminal
 
 struct Martlet: AsyncParsableCommand {

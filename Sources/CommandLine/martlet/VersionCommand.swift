@@ -1,8 +1,7 @@
 /// `martlet version` and `martlet completion`.
 internal import ArgumentParser
 private import CBuild
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Settings
 internal import Terminal
 

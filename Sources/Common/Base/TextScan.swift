@@ -1,7 +1,8 @@
 /// Checks whether bytes are UTF-8, and how many of them need no escape in JSON.
+@usableFromInline
 package enum TextScan {
-    private static let ones: UInt64 = 0x0101_0101_0101_0101
-    private static let highBits: UInt64 = 0x8080_8080_8080_8080
+    @inlinable static var ones: UInt64 { 0x0101_0101_0101_0101 }
+    @inlinable static var highBits: UInt64 { 0x8080_8080_8080_8080 }
 
     /// The offset of the first byte that must be escaped in JSON (a control character, `"` or `\`)
     /// or, if `isASCIIOnly`, is part of a character beyond ASCII; the count if there is none.
@@ -28,7 +29,7 @@ package enum TextScan {
 
     /// Has the high bit of each byte that JSON escapes. Above the lowest one it may have more.
     @inline(__always)
-    static func escapes(in word: UInt64) -> UInt64 {
+    @inlinable package static func escapes(in word: UInt64) -> UInt64 {
         let quote = word ^ (ones &* 0x22)
         let backslash = word ^ (ones &* 0x5C)
         return ((word &- ones &* 0x20) | (quote &- ones) | (backslash &- ones)) & ~word & highBits

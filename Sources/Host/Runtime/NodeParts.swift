@@ -17,6 +17,7 @@ internal import RocksStorage
 internal import Storage
 internal import Synchronization
 internal import Telemetry
+internal import TokenRules
 
 struct NodeParts {
     let engine: RocksEngine

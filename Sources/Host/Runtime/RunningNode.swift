@@ -18,6 +18,7 @@ package import RocksStorage
 package import Settings
 package import Storage
 internal import Telemetry
+internal import TokenRules
 internal import Transactions
 
 /// A failure after which the caller has to drain and stop the node.

@@ -5,7 +5,7 @@
 /// expected time. The node still decides, so a value that changes in between cannot pass as equal.
 internal import Base
 private import FoundationEssentials
-private import Rows
+internal import JSONPatches
 
 struct ExpectedDate: Sendable {
     private let path: String

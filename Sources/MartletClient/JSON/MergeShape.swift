@@ -4,7 +4,7 @@
 /// number, a string or a list of data, but not for a missing edit or for the steps of a JSON Patch.
 /// The node's own code finds the shape, so a node of an earlier release gets no such patch either.
 internal import Base
-private import Rows
+internal import JSONPatches
 
 enum MergeShape {
     static func check(_ text: Bytes) throws {

@@ -1,6 +1,7 @@
 /// Writes a query as the body of `POST /v1/query`.
 package import Base
-package import Rows
+package import JSONBytes
+internal import QuerySyntax
 
 extension QueryText {
     /// The request for one page.

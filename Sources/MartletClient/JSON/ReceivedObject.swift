@@ -1,6 +1,6 @@
 /// An object in a response. It is read one level at a time, so that values keep their text.
 internal import Base
-private import Rows
+internal import JSONBytes
 
 struct ReceivedObject {
     private let document: Bytes

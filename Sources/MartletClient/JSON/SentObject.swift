@@ -1,6 +1,6 @@
 /// An object in a request. Each `with` adds a member, unless its value is nil or false.
 internal import Base
-private import Rows
+internal import JSONBytes
 
 struct SentObject: Sendable {
     private var members = Bytes()

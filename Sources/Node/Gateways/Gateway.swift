@@ -26,10 +26,12 @@ internal import Commands
 internal import Coordination
 internal import DequeModule
 internal import Failpoints
+package import KnownBugs
 package import Messages
 internal import Replication
 internal import Storage
 internal import Telemetry
+package import TokenRules
 package import Transactions
 
 package struct Gateway {

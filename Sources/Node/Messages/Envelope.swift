@@ -8,6 +8,7 @@ package import Commands
 package import Placement
 internal import Raft
 package import Replication
+package import TokenRules
 package import Transactions
 
 package struct UnitAddress: Hashable, Sendable {

@@ -5,6 +5,7 @@ package import Placement
 package import Raft
 package import Replication
 package import Storage
+package import TokenRules
 
 package enum PlacementEvent: Sendable {
     /// A `destroy` has ended.

@@ -1,5 +1,6 @@
 /// Reads and writes beside the transaction of the session, for leases and for unused keys.
 internal import Base
+internal import JSONBytes
 
 extension Cluster {
     func newest(_ keys: [Key]) throws(SQLError) -> [StoredRow?] {

@@ -2,6 +2,7 @@
 ///
 /// It goes through an open transaction. Without one it has to fit into `/v1/txn` or `/v1/commit`.
 internal import Base
+internal import JSONBytes
 
 struct CommitBody {
     typealias Write = (key: Key, value: Bytes?)

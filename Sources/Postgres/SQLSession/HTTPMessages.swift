@@ -1,5 +1,6 @@
 /// The part of HTTP/1.1 that a session needs: requests as bytes, and responses from bytes.
 package import Base
+internal import JSONBytes
 
 /// How an attached schema reaches its cluster. The files are on the machine of the server.
 package struct ClusterAccess: Equatable, Sendable {

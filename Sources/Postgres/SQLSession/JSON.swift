@@ -4,7 +4,7 @@
 /// Nothing recurses, so no depth of nesting overflows the stack. Nested values are only checked
 /// when they are read. Every accessor returns nil if the text is not what it asks for.
 package import Base
-internal import Rows
+internal import JSONBytes
 
 package struct JSON: Sendable {
     package typealias Member = (name: ArraySlice<UInt8>, value: JSON)

@@ -4,6 +4,7 @@
 /// in its types, or there are too many groups. The caller then reads the rows at the same version,
 /// so a refusal costs only time, and a value that does not fit still gets the error with its key.
 internal import Base
+internal import JSONBytes
 
 /// A condition on one column.
 package struct Filter: Sendable {

@@ -1,5 +1,6 @@
 /// The reads that a session sends, and the parts that its requests and their responses share.
 internal import Base
+internal import JSONBytes
 
 enum Read: Hashable {
     case get(Key)

@@ -7,6 +7,7 @@
 /// With `CACHE 1`, a later statement has to get a later number. So a block of numbers ends with its
 /// statement, which gives back the unused ones.
 package import Base
+internal import JSONBytes
 
 package struct Sequences {
     package typealias State = (value: Int64, isCalled: Bool)

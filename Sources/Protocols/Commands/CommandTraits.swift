@@ -5,7 +5,6 @@
 package import Base
 package import Raw
 internal import Replication
-internal import Rows
 internal import Transactions
 
 extension Command {

@@ -1,8 +1,8 @@
 /// The progress of a `TwoPhaseCommit` under one start timestamp.
 internal import Base
 internal import Commands
+internal import JSONPatches
 internal import Replication
-internal import Rows
 internal import Transactions
 
 struct CommitAttempt: Sendable {

@@ -6,8 +6,8 @@
 /// a time.
 internal import Base
 internal import Commands
+internal import QueryEngine
 internal import Replication
-internal import Rows
 internal import Transactions
 
 struct QueryRun: Sendable {

@@ -1,6 +1,7 @@
 /// The ways in which the results of steps become that of a query (`QueryRun`).
 internal import Base
-internal import Rows
+internal import QueryEngine
+internal import QuerySyntax
 
 protocol StepJoiner: Sendable {
     var stepsAtOnce: Int { get }

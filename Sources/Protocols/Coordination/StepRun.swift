@@ -6,8 +6,8 @@
 /// holder fails by itself.
 package import Base
 package import Commands
+internal import JSONPatches
 package import Replication
-internal import Rows
 package import Transactions
 
 package struct StepRun: Sendable {

@@ -4,10 +4,15 @@
 /// seek, and after every `visitsPerLook` records or `bytesPerLook` bytes. In memory a look stands
 /// for about four microseconds.
 package import Base
-internal import Rows
+internal import QuerySyntax
 
 extension Limits {
     package static let visitsPerLook = 16
+    /// The work of a request and of a written key, in the units of reads.
+    package static let workPerRequest = 2
+    package static let workPerWrittenKey = 2
+    /// Written bytes that count as one unit of work.
+    package static let writtenBytesPerWork = 1 << 10
     package static let bytesPerLook = 16 << 10
     /// Maximum work of a decision on an event loop: about four milliseconds. A longer one is
     /// repeated on a reader thread.

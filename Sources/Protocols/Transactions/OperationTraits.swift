@@ -3,7 +3,8 @@
 /// Its rights, footprint, regions, size, program level and metric follow from its row in `traits`.
 /// Besides that row, an operation needs only its rule, its JSON and its record between stores.
 package import Base
-internal import Rows
+internal import JSONPatches
+internal import QueryEngine
 
 package struct OperationTraits: Sendable {
     package enum Target: Sendable {

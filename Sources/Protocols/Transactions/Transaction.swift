@@ -3,7 +3,8 @@
 /// Every request of the versioned space is one: a conditional PUT compares one version and puts one
 /// key. It becomes one log entry, unless it is so large that it needs two phases (`CommitPlan`).
 package import Base
-package import Rows
+package import JSONPatches
+package import QueryEngine
 
 package struct Transaction: Hashable, Sendable {
     /// What a key must be like for `then` to be carried out.

@@ -1,6 +1,7 @@
 /// What became of a transaction.
 package import Base
-package import Rows
+package import JSONPatches
+package import QueryEngine
 
 /// One page of a scan: all bytes in one arena, so that a thousand entries cost two growing arrays.
 package struct VersionedPage: Hashable, Sendable {

@@ -1,5 +1,6 @@
 // Every spelling of a duration, a time or a version is read correctly or refused with its cause.
 import Base
+import DataImport
 import Terminal
 import Testing
 

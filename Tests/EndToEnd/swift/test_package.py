@@ -66,6 +66,13 @@ def test_the_program_needs_no_library_of_the_node(built):
     assert "simdjson" not in libraries
 
 
+def test_only_the_library_and_common_targets_are_compiled(built):
+    compiled = {module.stem for module in built.glob("Modules/*.swiftmodule")}
+    folders = {target.parent.name for target in ROOT.glob("Sources/*/*") if target.name in compiled}
+    assert "MartletClient" in compiled
+    assert folders == {"Common"}
+
+
 def test_the_program_prints_what_the_manual_shows(built, programs):
     assert programs.run(built / "App").text == "".join(blocks("clients/swift.md", "text"))
 

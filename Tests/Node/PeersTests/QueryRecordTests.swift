@@ -4,8 +4,9 @@ import Commands
 import Node
 import Peers
 import ProcessSupport
+import QueryEngine
+import QuerySyntax
 import Replication
-import Rows
 import Testing
 import Transactions
 

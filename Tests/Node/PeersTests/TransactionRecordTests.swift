@@ -1,10 +1,10 @@
 // Transactions and their outcomes between two stores come back as they were.
 import Base
 import Commands
+import JSONPatches
 import Node
 import Peers
 import ProcessSupport
-import Rows
 import Testing
 import Transactions
 

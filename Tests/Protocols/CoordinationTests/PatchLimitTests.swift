@@ -2,8 +2,8 @@
 import Base
 import Commands
 import Coordination
+import JSONPatches
 import Replication
-import Rows
 import Storage
 import Testing
 import Transactions

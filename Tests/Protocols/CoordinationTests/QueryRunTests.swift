@@ -2,8 +2,9 @@
 import Base
 import Commands
 import Coordination
+import QueryEngine
+import QuerySyntax
 import Replication
-import Rows
 import Storage
 import Testing
 import Transactions

@@ -1,14 +1,14 @@
 /// `martlet encrypt` and `martlet decrypt`, which run a `StoreConversion`.
 internal import ArgumentParser
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Glibc
 internal import RocksStorage
 internal import Runtime
 internal import Sealing
 internal import Settings
 internal import Storage
+internal import Subcommands
 internal import Terminal
 
 struct EncryptCommand: ParsableCommand {

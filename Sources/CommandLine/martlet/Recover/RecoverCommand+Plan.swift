@@ -2,8 +2,7 @@
 /// over its stores. The operator carries the descriptions to every survivor, which computes the
 /// same `RecoveryPlan` from them.
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Placement
 internal import Replication
 internal import RocksStorage

@@ -6,14 +6,14 @@
 /// the cluster id, so it cannot apply to another cluster's directory. The command is idempotent.
 internal import ArgumentParser
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Raft
 internal import Replication
 internal import RocksStorage
 internal import Runtime
 internal import Settings
 internal import Storage
+internal import Subcommands
 internal import Terminal
 
 struct RecoverCommand: ParsableCommand {

@@ -1,7 +1,6 @@
 /// The output of `martlet recover --describe` and `--plan`: what each range has lost, and what to
 /// do next.
 internal import Base
-internal import ClientCommands
 internal import Placement
 internal import Replication
 internal import RocksStorage

@@ -1,11 +1,11 @@
 /// The output of `martlet recover`: the state of the store, the plan, and what may be lost.
 internal import Base
-internal import ClientCommands
 internal import Raft
 internal import Replication
 internal import RocksStorage
 internal import Runtime
 internal import Settings
+internal import Subcommands
 internal import Terminal
 
 struct RecoveryText {

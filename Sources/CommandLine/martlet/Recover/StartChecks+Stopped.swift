@@ -1,8 +1,8 @@
 /// The errors of a data directory, for the commands that work on a stopped store.
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import RocksStorage
 internal import Settings
+internal import Subcommands
 
 extension StartChecks {
     init(stopped dataDirectory: String, _ key: EncryptionKeyOption) throws {

@@ -1,6 +1,6 @@
 /// Checks the settings of traces before the node starts, and reads the files that they name.
 internal import Base
-internal import ClientCore
+internal import CommandSupport
 internal import HTTP
 internal import Runtime
 internal import Settings

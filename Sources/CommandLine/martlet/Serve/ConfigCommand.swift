@@ -2,9 +2,9 @@
 /// value comes from.
 internal import ArgumentParser
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Settings
+internal import Subcommands
 internal import Terminal
 
 struct ConfigCommand: ParsableCommand {

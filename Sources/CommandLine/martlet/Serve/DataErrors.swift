@@ -1,13 +1,13 @@
 /// The last message of a node whose data directory cannot be used, at its start or later.
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Glibc
 internal import Replication
 internal import RocksStorage
 internal import Runtime
 internal import Settings
 internal import Storage
+internal import Subcommands
 internal import Terminal
 
 extension StartChecks {

@@ -1,8 +1,7 @@
 /// `martlet doctor`: checks whether a node would start with these settings, and changes nothing. It
 /// prints a line per check. The exit status is 0 if the node would start, and 1 if not.
 internal import ArgumentParser
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Glibc
 internal import RocksStorage
 internal import Runtime

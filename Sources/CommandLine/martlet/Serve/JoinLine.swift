@@ -1,6 +1,5 @@
 /// Shows on a terminal how far a store that has just joined is.
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Glibc
 internal import Runtime
 internal import Settings

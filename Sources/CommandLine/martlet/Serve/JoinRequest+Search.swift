@@ -3,13 +3,13 @@
 /// History with one question: (1) all nodes get new addresses, (2) each asks the first one before
 /// the others have called it, (3) they call the old addresses for ever.
 internal import Base
-internal import ClientCommands
 internal import HTTP
 internal import Logging
 internal import Replication
 internal import RocksStorage
 internal import Runtime
 internal import Settings
+internal import Subcommands
 
 extension JoinRequest {
     /// Together about ten minutes. A store that starts later finds this one by itself.

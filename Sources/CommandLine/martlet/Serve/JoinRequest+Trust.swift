@@ -1,8 +1,7 @@
 /// How a joining node proves itself to its cluster: by its certificate, and by an admin's token.
 internal import API
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import HTTP
 internal import Settings
 

@@ -5,8 +5,7 @@
 /// with an identity never joins again.
 internal import API
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Failpoints
 internal import HTTP
 internal import Injection
@@ -14,6 +13,7 @@ internal import Logging
 internal import Replication
 internal import RocksStorage
 internal import Settings
+internal import Subcommands
 internal import Terminal
 
 struct JoinRequest {

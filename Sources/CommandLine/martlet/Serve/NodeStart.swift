@@ -1,7 +1,6 @@
 /// Starts a node from its settings, and converts every failure to a `StartError`.
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Failpoints
 internal import Glibc
 internal import HTTP

@@ -5,8 +5,7 @@
 /// three `martlet serve` processes instead.
 internal import ArgumentParser
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Glibc
 internal import HTTP
 internal import Replication
@@ -14,6 +13,7 @@ internal import RocksStorage
 internal import Runtime
 internal import Settings
 internal import Storage
+internal import Subcommands
 internal import Terminal
 
 struct PlaygroundCommand: AsyncParsableCommand {

@@ -2,7 +2,7 @@
 /// `/proc/*/fd` the processes that have it open (proc(5)).
 ///
 /// The holder is unknown without `/proc`, or if it belongs to another user and this is not root.
-internal import ClientCore
+internal import CommandSupport
 internal import Glibc
 internal import Settings
 

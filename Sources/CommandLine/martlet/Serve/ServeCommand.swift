@@ -4,8 +4,7 @@
 /// appears only when the node answers requests.
 internal import ArgumentParser
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Glibc
 internal import HTTP
 internal import Logging

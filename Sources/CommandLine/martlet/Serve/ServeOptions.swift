@@ -3,8 +3,7 @@
 ///
 /// Values stay text here, so that an invalid one gets the same message from all three sources.
 internal import ArgumentParser
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 private import Glibc
 internal import Settings
 

@@ -3,7 +3,7 @@
 ///
 /// The node is ready when its port is open. Waiting for a majority could keep the other nodes from
 /// being started. Sending never blocks, and only its first failure is reported.
-internal import ClientCore
+internal import CommandSupport
 internal import Glibc
 internal import Runtime
 internal import Settings

@@ -3,12 +3,10 @@
 /// History: the advice for an unwritable folder once named another unwritable folder. The advice
 /// for a damaged store once created an empty cluster at its address, and clients wrote there.
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Glibc
 internal import RocksStorage
 internal import Settings
-internal import Terminal
 
 extension StartChecks {
     // MARK: Another node

@@ -1,12 +1,11 @@
 /// The master keys of a node that starts.
+internal import BackupFiles
 internal import Base
-internal import ClientCommands
-internal import ClientCore
 internal import Glibc
 internal import Sealing
 internal import Settings
+internal import Subcommands
 private import Synchronization
-internal import Terminal
 
 extension StartChecks {
     /// The outcome of reading the key file. A pipe can be read only once.

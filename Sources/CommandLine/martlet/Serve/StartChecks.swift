@@ -3,8 +3,7 @@
 ///
 /// The checks create no file and listen on no port.
 internal import Base
-internal import ClientCommands
-internal import ClientCore
+internal import CommandSupport
 internal import Glibc
 internal import HTTP
 private import NIOCore

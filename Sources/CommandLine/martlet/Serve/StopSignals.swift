@@ -3,7 +3,6 @@
 /// process immediately.
 ///
 /// This uses Dispatch sources, because swift-service-lifecycle does not support the second signal.
-internal import ClientCore
 private import Dispatch
 private import Glibc
 internal import Runtime

@@ -6,6 +6,7 @@ internal import HTTP
 internal import Logging
 internal import NIOCore
 internal import Node
+internal import TokenRules
 
 /// `@unchecked Sendable`: the variables are used only on `loop`.
 final class AccessHost: BodyScreen, @unchecked Sendable {

@@ -5,10 +5,10 @@ internal import Base
 internal import Dispatch
 internal import HTTP
 internal import Logging
-internal import Node
 internal import RocksStorage
 internal import Storage
 internal import Synchronization
+internal import TokenRules
 
 final class KeptTokens: Sendable {
     private let directory: DataDirectory

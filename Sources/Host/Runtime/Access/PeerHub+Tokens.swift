@@ -5,9 +5,9 @@
 internal import Base
 internal import HTTP
 internal import Logging
-internal import Node
 internal import Peers
 internal import Replication
+internal import TokenRules
 
 extension PeerHub {
     /// The secret to show; nil if there is none, or certificates take its place.

@@ -5,12 +5,13 @@
 /// itself, because operators need these lists most when the cluster has no majority.
 internal import API
 internal import Base
+internal import ClusterAdmin
 internal import NIOCore
-internal import Node
 internal import Placement
 internal import Raft
 internal import Replication
 internal import RocksStorage
+internal import Shards
 internal import Storage
 
 /// `@unchecked Sendable`: all variables are used only on the event loop of `peers`.

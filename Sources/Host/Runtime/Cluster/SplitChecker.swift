@@ -1,6 +1,7 @@
 /// The host of `SizeChecks`: runs its timer, and measures on a thread that may wait for the disk.
 /// It also tells the shard the processor time of the event loops.
 internal import Base
+internal import ClusterAdmin
 internal import Logging
 internal import NIOCore
 internal import NIOPosix

@@ -2,6 +2,7 @@
 /// effects, and collects the reports for the responses.
 internal import API
 internal import Base
+internal import ClusterAdmin
 internal import Failpoints
 internal import Injection
 internal import Logging

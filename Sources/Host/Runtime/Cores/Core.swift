@@ -10,6 +10,7 @@
 /// while it runs.
 internal import API
 internal import Base
+internal import ClusterAdmin
 internal import DequeModule
 internal import Failpoints
 internal import HTTP

@@ -1,6 +1,7 @@
 /// Keeps the slow requests of all cores, and writes them to the log without their keys.
 internal import API
 internal import Base
+internal import ClusterAdmin
 internal import Logging
 internal import NIOCore
 internal import Node

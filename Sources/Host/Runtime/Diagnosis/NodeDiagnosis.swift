@@ -2,6 +2,7 @@
 /// profiler and its traces.
 internal import Base
 internal import Injection
+internal import JSONBytes
 internal import Logging
 internal import NIOCore
 internal import Node

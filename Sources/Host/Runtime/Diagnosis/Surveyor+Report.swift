@@ -4,13 +4,16 @@
 /// when something hangs.
 internal import API
 internal import Base
+internal import ClusterAdmin
 internal import Dispatch
+internal import Gateways
+internal import JSONBytes
 internal import Logging
 internal import NIOCore
-internal import Node
 internal import Placement
 internal import Raft
 internal import Replication
+internal import Shards
 internal import Storage
 internal import Synchronization
 internal import Telemetry

@@ -13,6 +13,7 @@ internal import NIOCore
 internal import Node
 internal import Peers
 internal import Replication
+internal import TokenRules
 
 final class PeerClient {
     let store: StoreID

@@ -5,6 +5,7 @@ internal import Commands
 internal import Node
 internal import Peers
 internal import Replication
+internal import TokenRules
 
 extension PeerHub {
     /// The port that has the connection to a store; nil once the node has stopped.

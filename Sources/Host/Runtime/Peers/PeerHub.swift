@@ -22,6 +22,7 @@ internal import Replication
 internal import Storage
 internal import Synchronization
 internal import Telemetry
+internal import TokenRules
 
 /// `@unchecked Sendable`: all variables are used only on `loop`, which each entry asserts or
 /// switches to.

@@ -8,7 +8,6 @@ package import Base
 internal import Commands
 internal import Raw
 package import Replication
-internal import Rows
 internal import Transactions
 
 /// What a route needs before its request is parsed.

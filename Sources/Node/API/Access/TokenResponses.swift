@@ -1,6 +1,7 @@
 /// Tokens as JSON, and the refusals of access. No response contains a digest, and only the one that
 /// creates a secret contains it.
 package import Base
+internal import JSONBytes
 package import Replication
 
 extension Response {

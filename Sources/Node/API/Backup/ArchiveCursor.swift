@@ -4,6 +4,7 @@
 /// original runs on, (2) both issue version 90, (3) the URL reaches the other one, and an archive
 /// joins their commits. Each start ends a pause at another time, so the cursor has that time too.
 internal import Base
+internal import JSONBytes
 package import Transactions
 
 package struct ArchiveCursor: Hashable, Sendable {

@@ -4,6 +4,7 @@
 /// The checksums of the rest cover that line too, and so the cursor itself. The cursor therefore
 /// has all that is needed to write its line again.
 package import Base
+internal import JSONBytes
 internal import Replication
 internal import Transactions
 

@@ -1,6 +1,7 @@
 /// The first line of a backup, and the limits of the format. docs/reference/backup-format.md
 /// describes format 1, which is frozen.
 package import Base
+internal import JSONBytes
 package import Replication
 package import Transactions
 

@@ -1,6 +1,7 @@
 /// Turns pages of entries into the lines of a backup, one whole block at a time. A node and the
 /// export of an archive both use it.
 package import Base
+internal import JSONBytes
 internal import Replication
 package import Transactions
 

@@ -1,5 +1,6 @@
 /// The responses and problems of backups and restores.
 package import Base
+internal import JSONBytes
 package import Replication
 package import Transactions
 

@@ -1,6 +1,7 @@
 /// A token in the first line of a backup. Its member `token` is the body of the PUT that adds it to
 /// a cluster, so a restore accepts exactly the tokens that an admin could create.
 package import Base
+internal import JSONBytes
 internal import Replication
 
 extension Limits {

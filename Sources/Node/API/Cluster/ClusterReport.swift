@@ -1,5 +1,6 @@
 /// The answers about stores, regions and moves, and their JSON.
 package import Base
+internal import JSONBytes
 package import Placement
 package import Replication
 

@@ -4,6 +4,7 @@
 /// leaders of earlier programs understand. A request goes to the planner first.
 internal import Base
 internal import Commands
+internal import JSONBytes
 package import Placement
 internal import Transactions
 

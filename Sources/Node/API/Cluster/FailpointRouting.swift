@@ -1,6 +1,7 @@
 /// `/v1/debug/failpoints`: converts requests to failpoint commands and failpoints to JSON.
 package import Base
 package import Failpoints
+internal import JSONBytes
 
 extension Router {
     func failpoints(

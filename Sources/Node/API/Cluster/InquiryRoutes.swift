@@ -1,5 +1,6 @@
 /// The routes with which an operator asks all stores about their requests, events and logs.
 internal import Base
+internal import JSONBytes
 internal import Placement
 internal import Replication
 

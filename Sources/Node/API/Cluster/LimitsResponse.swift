@@ -1,8 +1,10 @@
 /// `GET /v1/limits`: the limits that clients can reach. Sizes refer to decoded data.
 package import Base
+internal import JSONBytes
+internal import JSONPatches
 internal import Placement
+internal import QuerySyntax
 internal import Replication
-internal import Rows
 internal import Transactions
 
 extension Response {

@@ -1,5 +1,6 @@
 /// The JSON of what the planner knows: stores, moves and settings.
-package import Base
+internal import Base
+internal import JSONBytes
 package import Placement
 internal import Replication
 

@@ -1,5 +1,6 @@
 /// `/v1/quotas`: limits for the space that a prefix takes.
 internal import Base
+internal import JSONBytes
 internal import Placement
 internal import Replication
 

@@ -1,6 +1,7 @@
 /// Responses about the service itself.
 package import Base
 private import COpenAPI
+internal import JSONBytes
 internal import Placement
 package import Telemetry
 internal import Transactions

@@ -3,9 +3,9 @@
 /// Only the fields that are listed here are copied from the responses of other routes. A field that
 /// such a route gains later therefore stays out, whatever it contains.
 package import Base
+internal import JSONBytes
 package import Placement
 package import Replication
-internal import Rows
 package import Telemetry
 
 package struct SupportReport: Sendable {

@@ -1,5 +1,6 @@
 /// `GET /v1/load` and `POST /v1/sizes`: which keys are busy, and which take the space.
 package import Base
+internal import JSONBytes
 internal import Placement
 package import Replication
 

@@ -4,7 +4,7 @@
 /// with their text, and the body is parsed again. That happens only after simdjson has failed or
 /// `Fields` has met such a field, so that other requests pay nothing.
 internal import Base
-internal import Rows
+internal import JSONBytes
 
 extension Problem {
     /// Makes `JSONValue.readWithEmbedded` begin again. No client receives it.

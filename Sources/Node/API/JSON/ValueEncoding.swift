@@ -1,6 +1,6 @@
 /// The parameter `encoding`, which chooses the form of the values in a response.
 internal import Base
-internal import Rows
+internal import JSONBytes
 
 package enum ValueEncoding: Hashable, Sendable {
     /// Text is a string, and other bytes are in base64.

@@ -1,6 +1,7 @@
 /// The responses and the problems of open transactions.
 package import Base
 internal import Commands
+internal import JSONBytes
 internal import Transactions
 
 /// - Parameter outcome: of the coordinator, or of the question that was asked in its place.

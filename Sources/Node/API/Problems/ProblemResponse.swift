@@ -1,6 +1,7 @@
 /// Converts problems to responses (RFC 9457), and refusals of the store to problems.
 package import Base
 package import Commands
+internal import JSONBytes
 internal import Replication
 internal import Storage
 internal import Transactions

@@ -1,6 +1,7 @@
 /// Why a transaction was refused, what its client does next, and how an earlier one ended.
 internal import Base
 internal import Commands
+internal import JSONBytes
 internal import Transactions
 
 /// A key that another client has changed, as a problem document names it.

@@ -1,6 +1,8 @@
 /// The responses of `/v1/query`, `/v1/columns` and `/v1/ranges`. Rows arrive in their final format.
 internal import Base
-internal import Rows
+internal import JSONBytes
+internal import QueryEngine
+internal import QuerySyntax
 internal import Transactions
 
 func queryResponse(

@@ -1,7 +1,8 @@
 /// `/v1/query`, `/v1/columns` and `/v1/ranges`. A query is a JSON body, or short forms in a URL.
 internal import Base
 internal import Commands
-internal import Rows
+internal import QueryEngine
+internal import QuerySyntax
 internal import Transactions
 
 extension Router {

@@ -4,7 +4,7 @@
 /// engines that read NDJSON, so a failure aborts the response, which they report.
 internal import Base
 package import Commands
-internal import Rows
+internal import QueryEngine
 internal import Transactions
 
 package struct QueryStream: PagedStream {

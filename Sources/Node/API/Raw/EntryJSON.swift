@@ -1,5 +1,6 @@
 /// Writes entries and pages of the raw space as JSON.
 internal import Base
+internal import JSONBytes
 internal import Raw
 internal import Transactions
 

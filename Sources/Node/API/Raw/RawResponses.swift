@@ -1,6 +1,7 @@
 /// Converts the outcomes of raw commands to responses.
 internal import Base
 internal import Commands
+internal import JSONBytes
 internal import Raw
 
 // Hot path: a GET of a value. The value becomes the body without a copy.

@@ -4,6 +4,7 @@
 /// a lock. They contain the sizes of values instead of the values, which keeps responses small.
 package import Base
 internal import Commands
+internal import JSONBytes
 internal import Transactions
 
 extension Limits {

@@ -6,8 +6,8 @@
 /// leaves no record and is tried again.
 package import Base
 internal import Commands
+internal import JSONPatches
 package import Replication
-internal import Rows
 internal import Transactions
 
 extension Request {

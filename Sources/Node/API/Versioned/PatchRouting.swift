@@ -1,8 +1,8 @@
 /// Reads patches and comparisons of members, and explains their failures.
 internal import Base
 internal import Commands
+internal import JSONPatches
 package import Replication
-internal import Rows
 internal import Transactions
 
 extension Request {

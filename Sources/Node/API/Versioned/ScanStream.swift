@@ -9,8 +9,8 @@
 /// If that read fails, it is repeated when its page is needed.
 package import Base
 package import Commands
+internal import JSONBytes
 internal import Raw
-internal import Rows
 internal import Transactions
 
 package struct ScanStream: PagedStream {

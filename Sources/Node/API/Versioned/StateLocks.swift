@@ -7,6 +7,7 @@
 /// writes the state, (3) the first one overwrites that.
 package import Base
 internal import Commands
+internal import JSONBytes
 internal import Transactions
 
 package enum StateLockStep: Hashable, Sendable {

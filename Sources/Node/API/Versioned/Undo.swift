@@ -4,6 +4,7 @@
 /// as `next`. A client therefore repeats the request until `next` is absent.
 internal import Base
 internal import Commands
+internal import JSONBytes
 internal import Transactions
 
 extension Router {

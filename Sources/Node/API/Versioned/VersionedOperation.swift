@@ -1,7 +1,7 @@
 /// The operations of the versioned space's JSON bodies: alone, in a batch, or in a transaction.
 internal import Base
+internal import JSONPatches
 internal import Raw
-internal import Rows
 internal import Transactions
 
 enum VersionedOperation: String, CaseIterable {

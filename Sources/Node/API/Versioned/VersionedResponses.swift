@@ -1,6 +1,7 @@
 /// Outcomes of transactions to responses.
 internal import Base
 internal import Commands
+internal import JSONBytes
 package import Placement
 internal import Raw
 internal import Transactions

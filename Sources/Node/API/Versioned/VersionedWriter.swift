@@ -1,5 +1,6 @@
 /// Results of transactions as JSON.
 internal import Base
+internal import JSONBytes
 internal import Transactions
 
 /// Writes results as JSON.

@@ -3,6 +3,7 @@
 /// An event is one line of JSON. As a server-sent event it has its name in front, and an id if a
 /// client may resume at its version. JSON escapes line ends, so no key or value can end an event.
 package import Base
+internal import JSONBytes
 package import Transactions
 
 package struct WatchFormat: Hashable, Sendable {

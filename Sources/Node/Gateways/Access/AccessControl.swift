@@ -7,7 +7,8 @@
 package import API
 package import Base
 internal import Commands
-package import Messages
+package import KnownBugs
+package import TokenRules
 
 /// A request that has passed the check, or whose mistake its sender may learn.
 package struct Permitted: Sendable {

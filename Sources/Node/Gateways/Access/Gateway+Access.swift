@@ -5,6 +5,7 @@ internal import Base
 internal import Commands
 internal import DequeModule
 internal import Messages
+internal import TokenRules
 internal import Transactions
 
 extension Gateway {

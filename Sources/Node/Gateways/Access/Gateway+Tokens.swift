@@ -5,6 +5,7 @@ internal import Base
 internal import DequeModule
 internal import Messages
 internal import Replication
+internal import TokenRules
 
 /// A change of a token that a gateway waits for.
 package struct TokenQuestion: Sendable {

@@ -9,6 +9,7 @@ internal import Coordination
 internal import DequeModule
 internal import Messages
 internal import Replication
+internal import TokenRules
 internal import Transactions
 
 extension Gateway {

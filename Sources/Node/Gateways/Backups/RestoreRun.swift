@@ -13,7 +13,7 @@ package import API
 package import Base
 package import Commands
 internal import DequeModule
-package import Messages
+package import KnownBugs
 internal import Replication
 package import Transactions
 

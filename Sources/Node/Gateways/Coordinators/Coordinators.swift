@@ -7,7 +7,7 @@
 /// closed keys.
 package import Base
 package import Coordination
-package import Messages
+internal import Messages
 package import Replication
 
 package protocol Coordinator: Sendable {

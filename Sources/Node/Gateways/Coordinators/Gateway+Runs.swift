@@ -5,9 +5,9 @@ internal import Base
 internal import Commands
 internal import Coordination
 internal import Messages
+internal import QueryEngine
 internal import Raw
 internal import Replication
-internal import Rows
 internal import Transactions
 
 extension Gateway {

@@ -5,12 +5,13 @@
 /// Each part is an exchange of its own, which reports to its run and not to a client. So a part
 /// waits for a leader, follows a detour and expires like any other request. A run ends only after
 /// all of its parts, even if it is abandoned. Only a full page leaves parts behind.
-internal import Base
+package import Base
 package import Commands
 package import Coordination
-package import Messages
+internal import Messages
+internal import QueryEngine
+internal import QuerySyntax
 package import Replication
-internal import Rows
 internal import Transactions
 
 package struct HostedRun: Sendable {

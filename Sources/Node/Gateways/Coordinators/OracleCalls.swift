@@ -10,6 +10,7 @@
 /// Each call waits for at most `Limits.leaderWait`. A leader has one call at a time.
 package import Base
 internal import DequeModule
+package import KnownBugs
 package import Messages
 internal import Replication
 package import Transactions

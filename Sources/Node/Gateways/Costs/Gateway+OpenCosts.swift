@@ -9,6 +9,7 @@ internal import Base
 internal import Commands
 internal import Coordination
 internal import Messages
+internal import TokenRules
 internal import Transactions
 
 extension Gateway {

@@ -7,6 +7,7 @@ internal import Base
 internal import Commands
 internal import Coordination
 internal import DequeModule
+internal import KnownBugs
 internal import Messages
 internal import Storage
 internal import Transactions

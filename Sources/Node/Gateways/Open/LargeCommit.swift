@@ -2,8 +2,8 @@
 /// loop, 100,000 keys would delay every other request by a good part of a second.
 internal import Base
 internal import Commands
+internal import JSONPatches
 internal import Replication
-internal import Rows
 internal import Transactions
 
 package struct CommitDraft: Sendable {

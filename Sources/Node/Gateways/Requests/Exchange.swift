@@ -4,9 +4,9 @@ package import Base
 internal import Commands
 internal import Coordination
 package import Failpoints
-package import Messages
 internal import Replication
 package import Telemetry
+internal import TokenRules
 
 /// The parts of a request that every response needs.
 package struct ExchangeContext: Sendable {

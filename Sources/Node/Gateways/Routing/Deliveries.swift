@@ -12,6 +12,7 @@
 package import Base
 package import Commands
 internal import DequeModule
+package import KnownBugs
 package import Messages
 internal import Placement
 package import Replication

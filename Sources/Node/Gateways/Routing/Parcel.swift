@@ -8,7 +8,7 @@ internal import API
 package import Base
 package import Commands
 package import Coordination
-package import Messages
+internal import Messages
 package import Replication
 package import Transactions
 

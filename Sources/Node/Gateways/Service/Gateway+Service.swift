@@ -6,6 +6,7 @@ internal import Failpoints
 internal import Messages
 internal import Replication
 internal import Telemetry
+internal import TokenRules
 
 extension Gateway {
     func serviceResponse(

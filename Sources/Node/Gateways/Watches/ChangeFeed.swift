@@ -13,7 +13,7 @@ package import Base
 package import Commands
 internal import Coordination
 internal import DequeModule
-package import Messages
+package import KnownBugs
 package import Replication
 package import Transactions
 

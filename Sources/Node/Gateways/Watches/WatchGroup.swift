@@ -6,7 +6,7 @@
 /// gets 45 again.
 package import API
 package import Base
-package import Messages
+package import KnownBugs
 package import Replication
 package import Transactions
 

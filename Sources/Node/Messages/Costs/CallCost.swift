@@ -2,7 +2,7 @@
 ///
 /// These values travel with every call, so they contain only integers. Times are microseconds.
 package import API
-package import Base
+internal import Base
 
 /// What a request waits for. `docs/requests.md` describes each phase.
 @usableFromInline
@@ -127,12 +127,4 @@ package struct Payer: Hashable, Sendable {
     /// The same token, marked as having a limit of work. No id reaches the highest bit.
     @inlinable package var limited: Payer { Payer(number: number | 1 << 63) }
     @inlinable package var isLimited: Bool { self == limited }
-}
-
-extension Limits {
-    /// The work of a request and of a written key, in the units of reads (`visitsPerLook`).
-    package static let workPerRequest = 2
-    package static let workPerWrittenKey = 2
-    /// Written bytes that count as one unit of work.
-    package static let writtenBytesPerWork = 1 << 10
 }

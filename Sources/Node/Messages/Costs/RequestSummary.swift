@@ -1,6 +1,7 @@
 /// A running or a slow request as operators see it, and the header `Server-Timing`.
 package import API
 package import Base
+internal import JSONBytes
 package import Replication
 package import Telemetry
 

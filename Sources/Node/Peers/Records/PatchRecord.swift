@@ -1,8 +1,8 @@
 /// Patches and comparisons of members between stores; see `peers.proto`. They travel as text, which
 /// the receiver checks again.
 internal import Base
+internal import JSONPatches
 internal import Replication
-internal import Rows
 internal import Transactions
 
 enum PatchRecord {

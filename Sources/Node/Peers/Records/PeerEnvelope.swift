@@ -8,6 +8,7 @@ package import Messages
 package import Placement
 internal import Raft
 package import Replication
+package import TokenRules
 
 package struct PeerEnvelope: Sendable {
     package enum Body: Sendable {

@@ -1,7 +1,8 @@
 /// The format in which a transaction is sent to the leader's store; see `peers.proto`.
 internal import Base
+internal import JSONPatches
+internal import QueryEngine
 internal import Replication
-internal import Rows
 internal import Transactions
 
 enum TransactionRecord {

@@ -15,6 +15,7 @@ internal import Raft
 internal import Replication
 internal import Storage
 internal import Telemetry
+internal import TokenRules
 
 struct StoreAccess: Sendable {
     /// The keeper of one term of region 1, and the fate of its write.

@@ -1,7 +1,7 @@
 /// Decides changes of tokens on a table, and collects those that one log entry will contain.
 package import API
 package import Base
-package import Messages
+package import TokenRules
 
 package struct TokenDraft: Sendable {
     package private(set) var table: TokenTable

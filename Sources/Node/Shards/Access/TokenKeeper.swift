@@ -14,9 +14,11 @@
 internal import API
 package import Base
 internal import DequeModule
-package import Messages
+package import KnownBugs
+internal import Messages
 package import Replication
 package import Storage
+package import TokenRules
 
 package struct TokenKeeper: Sendable {
     package enum Event: Sendable {

@@ -6,8 +6,9 @@
 /// until the leader nudges it.
 internal import API
 package import Base
-package import Messages
+internal import Messages
 package import Replication
+package import TokenRules
 
 package struct TokenReporter: Sendable {
     package enum Event: Sendable {

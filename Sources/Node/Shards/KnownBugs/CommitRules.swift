@@ -1,6 +1,7 @@
 /// The rules of the shortcuts of two-phase commit that a known bug breaks, each named after the
 /// correct rule.
 internal import Base
+internal import KnownBugs
 internal import Messages
 internal import Transactions
 

@@ -1,6 +1,7 @@
 /// The rules of open transactions that a known bug breaks, each named after the correct rule.
 internal import Base
 internal import Commands
+internal import KnownBugs
 internal import Messages
 internal import Replication
 internal import Transactions

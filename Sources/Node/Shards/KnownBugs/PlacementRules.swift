@@ -1,5 +1,6 @@
 /// The rules of moves and destruction that a known bug leaves out, like those of `RegionRules`.
 
+internal import KnownBugs
 internal import Messages
 internal import Raft
 internal import Replication

@@ -1,4 +1,5 @@
 /// The rules of quotas that a known bug switches off.
+internal import KnownBugs
 internal import Messages
 
 extension RegionRules {

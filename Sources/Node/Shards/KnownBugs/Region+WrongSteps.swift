@@ -4,7 +4,7 @@
 /// released program.
 internal import Base
 internal import Commands
-internal import Messages
+internal import KnownBugs
 internal import Raw
 internal import Replication
 internal import Storage

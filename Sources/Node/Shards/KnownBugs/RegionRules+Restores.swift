@@ -1,4 +1,5 @@
 /// The wrong values of the known bugs in the table of restores.
+internal import KnownBugs
 internal import Messages
 internal import Replication
 internal import Transactions

@@ -2,6 +2,7 @@
 /// value, and returns that in the released program.
 internal import Base
 internal import Commands
+internal import KnownBugs
 internal import Messages
 internal import Raft
 internal import Raw

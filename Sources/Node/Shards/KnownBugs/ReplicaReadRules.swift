@@ -1,6 +1,7 @@
 /// The rules of versioned reads on replicas that a known bug breaks, each named after the correct
 /// rule.
 internal import Commands
+internal import KnownBugs
 internal import Messages
 
 extension RegionRules {

@@ -1,6 +1,7 @@
 /// The rules of a region that a `ShortcutBug` breaks, each named after the correct rule.
 internal import Base
 internal import Commands
+internal import KnownBugs
 internal import Messages
 internal import Storage
 internal import Transactions

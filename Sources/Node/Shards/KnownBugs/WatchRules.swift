@@ -1,5 +1,6 @@
 /// The rules of the change feed that a known bug breaks, each named after the correct rule.
 internal import Base
+internal import KnownBugs
 internal import Messages
 internal import Transactions
 

@@ -4,7 +4,8 @@
 /// Stores and operators hear only of what is applied, so the next leader continues from the same
 /// list. A measurement is written only if it changes that list, so an idle cluster stays idle.
 package import Base
-package import Messages
+package import KnownBugs
+internal import Messages
 package import Placement
 package import Raft
 package import Replication

@@ -1,9 +1,9 @@
 /// The writes of one core, the latches of their keys, and the work that may continue.
 ///
 /// The regions of a core share it, so that an idle region needs no table of latches.
-internal import Base
+package import Base
 package import DequeModule
-package import Messages
+internal import Messages
 
 package struct CoreWork: Sendable {
     package var writes = Slab<WriteTask>()

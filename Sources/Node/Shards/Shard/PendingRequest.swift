@@ -1,7 +1,7 @@
 /// Requests in progress at a shard, and the state of their commands.
-internal import Base
+package import Base
 internal import Commands
-package import Messages
+internal import Messages
 internal import Raft
 internal import Transactions
 

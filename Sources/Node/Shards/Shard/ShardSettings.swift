@@ -1,6 +1,6 @@
 /// The sizes and periods of a shard. A simulation sets them smaller than production does.
 internal import Base
-package import Messages
+package import KnownBugs
 package import Placement
 package import Transactions
 

@@ -1,6 +1,7 @@
 /// The commit through an open transaction. It passes its own locks, waits for those of others, and
 /// sends ahead in steps what one request cannot take.
 internal import Base
+internal import JSONBytes
 
 extension ClusterTransaction {
     /// History if the part of a `COPY` waited itself: (1) A locks a row; (2) its part waits for B;

@@ -6,6 +6,7 @@
 /// Nodes of version 0.3.0 refuse modes, `compare` and `must_be_absent`. Each request is then built
 /// again without them, so that its locks are exclusive.
 internal import Base
+internal import JSONBytes
 
 final class ClusterTransaction {
     enum Grant: Equatable {

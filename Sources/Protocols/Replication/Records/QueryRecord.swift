@@ -1,6 +1,7 @@
 /// The step of a query and its result, as stores send them to each other; see `records.proto`.
 package import Base
-package import Rows
+package import QueryEngine
+internal import QuerySyntax
 
 package enum QueryRecord {
     package static func append(_ work: QueryStep.Work, _ number: UInt32, to bytes: inout Bytes) {

@@ -1,7 +1,8 @@
 /// The outcome of a transaction, as stores send it to each other and as it is recorded for requests
 /// with an `Idempotency-Key`; see `records.proto`.
 package import Base
-internal import Rows
+internal import JSONPatches
+internal import QueryEngine
 package import Transactions
 
 package enum TransactionOutcomeRecord {

@@ -1,7 +1,7 @@
 /// Identifies the body of the commit of an open transaction by its content, so that a repetition
 /// may have other spaces or another encoding. Frozen, because outcomes record it.
 package import Base
-internal import Rows
+internal import JSONPatches
 
 extension Transaction {
     /// - Parameter newKeys: the keys of its puts with `must_be_absent`.

@@ -1,6 +1,6 @@
 /// Carries out the comparisons and operations of one transaction, within the limits of its reader.
 internal import Base
-internal import Rows
+internal import JSONPatches
 internal import Storage
 
 /// Why a decision ends before its last operation.

@@ -1,9 +1,10 @@
 /// Patches of JSON values, and comparisons of their members.
 ///
 /// A patch becomes an ordinary put where it is decided, so logs, watches and backups never see one.
-/// `Rows` has the function from value to value. This file adds the key, the expiry and the limits.
+/// `JSONPatches` has the function from value to value. This file adds the key, the expiry and the
+/// limits.
 package import Base
-package import Rows
+package import JSONPatches
 
 extension Limits {
     /// Bytes of all values that the patches of one transaction produce. History without it: (1) a

@@ -1,6 +1,6 @@
 /// One bounded step of a query, over the keys of one region.
 internal import Base
-internal import Rows
+internal import QueryEngine
 internal import Storage
 
 extension VersionReader {

@@ -11,6 +11,7 @@ internal import Base
 internal import Node
 internal import Peers
 internal import Replication
+internal import TokenRules
 
 extension World {
     // MARK: The host

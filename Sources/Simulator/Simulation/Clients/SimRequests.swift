@@ -5,6 +5,7 @@
 internal import API
 internal import Base
 internal import Commands
+internal import JSONBytes
 internal import Raw
 
 /// The form of a request, for commands that have several.

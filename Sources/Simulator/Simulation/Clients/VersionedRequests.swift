@@ -1,6 +1,7 @@
 /// Requests of the versioned space as HTTP, and their answers as a client reads them.
 internal import API
 internal import Base
+internal import JSONBytes
 
 extension VersionedRequest {
     func http(cursor: Bytes? = nil) -> Request {

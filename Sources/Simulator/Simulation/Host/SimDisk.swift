@@ -12,6 +12,7 @@ internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
+internal import TokenRules
 
 struct SimDisk {
     enum LogItem: Sendable {

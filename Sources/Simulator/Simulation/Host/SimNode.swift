@@ -1,12 +1,14 @@
 /// One simulated node with its cores, disk and clocks. Each start begins a new incarnation.
 internal import API
 internal import Base
+internal import ClusterAdmin
 internal import Commands
 internal import Failpoints
 internal import Node
 internal import Raft
 internal import Replication
 internal import Storage
+internal import TokenRules
 internal import Transactions
 
 final class SimNode {

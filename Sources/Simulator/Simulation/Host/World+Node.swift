@@ -1,6 +1,7 @@
 /// Runs the nodes: turns, envelopes between cores, reader threads and deadlines.
 internal import API
 internal import Base
+internal import ClusterAdmin
 internal import Node
 internal import Peers
 internal import Placement

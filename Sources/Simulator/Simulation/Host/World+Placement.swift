@@ -1,12 +1,14 @@
 /// The host's part of placement: destruction and erasure, the file with the cluster's state, the
 /// sizes of regions, and the time that compactions use.
 internal import Base
+internal import ClusterAdmin
 internal import Node
 internal import Placement
 internal import Raft
 internal import Raw
 internal import Replication
 internal import Storage
+internal import TokenRules
 
 /// What a host does for placement after a delay.
 enum HostTask: Sendable {

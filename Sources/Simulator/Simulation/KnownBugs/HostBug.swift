@@ -1,7 +1,7 @@
 /// Known bugs of the host. Each is switched on alone, to show that a checker detects it.
 ///
 /// `HostRules` and `DiskRules` contain their wrong steps.
-/// `Node.Mutation` contains the known bugs of the node's units.
+/// `Mutation` contains the known bugs of the node's units.
 
 package enum HostBug: String, CaseIterable, Hashable, Sendable {
     /// A write is acknowledged without a sync of the log (docs/dev/bugs-of-other-systems.md

@@ -1,5 +1,6 @@
 /// The known bugs that only a merge shows, and the worlds in which they do.
 internal import Base
+internal import KnownBugs
 internal import Node
 internal import Placement
 

@@ -1,6 +1,6 @@
 /// Known bugs switched on one at a time: which checker finds each, and how many worlds it takes.
 internal import Base
-package import Node
+package import KnownBugs
 package import Placement
 package import Raft
 

@@ -2,6 +2,7 @@
 /// nodes, and starts and stops the machines that join and leave.
 internal import API
 internal import Base
+internal import ClusterAdmin
 internal import Node
 internal import Placement
 internal import Raft

@@ -2,6 +2,7 @@
 ///
 /// A disk is wiped only while the other stores have every committed entry and form a quorum.
 internal import Base
+internal import ClusterAdmin
 internal import Node
 internal import Raft
 internal import Replication

@@ -7,6 +7,7 @@
 /// is read again returns the same data.
 internal import API
 internal import Base
+internal import JSONBytes
 
 struct Bank {
     /// Clients of the raw space have lower slots.

@@ -1,7 +1,7 @@
 /// What the caller of a simulation selects. The seed decides everything else.
 internal import Base
 package import Failpoints
-package import Node
+package import KnownBugs
 internal import Placement
 package import Raft
 

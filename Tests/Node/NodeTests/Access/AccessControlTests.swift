@@ -5,6 +5,7 @@ import Commands
 import Node
 import Replication
 import Testing
+import TokenRules
 import Transactions
 
 @Suite struct AccessControlTests {

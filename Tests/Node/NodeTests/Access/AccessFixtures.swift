@@ -1,8 +1,8 @@
 // Tokens, tables and requests for the tests of access control.
 import API
 import Base
-import Node
 import Replication
+import TokenRules
 
 extension SecretDigest {
     /// Stands for the hash of a short secret.

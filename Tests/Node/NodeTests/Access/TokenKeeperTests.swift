@@ -4,6 +4,7 @@ import Base
 import Node
 import Replication
 import Testing
+import TokenRules
 
 @Suite struct TokenKeeperTests {
     private struct Host {

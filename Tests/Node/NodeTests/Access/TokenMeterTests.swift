@@ -1,8 +1,8 @@
 // The rates and the streams of a token, on one core and on two.
 import API
 import Base
-import Node
 import Testing
+import TokenRules
 
 @Suite struct TokenMeterTests {
     private func token(requests: UInt64? = nil, bytes: UInt64? = nil, streams: UInt64? = nil)

@@ -4,6 +4,7 @@ import Base
 import Node
 import Replication
 import Testing
+import TokenRules
 
 @Suite struct TokenReporterTests {
     private static let leader = StoreID(1)

@@ -6,6 +6,7 @@ import ProcessSupport
 import Replication
 import Storage
 import Testing
+import TokenRules
 
 @Suite struct TokenTableTests {
     private let wall = accessTime(0).wall

@@ -1,11 +1,13 @@
 // When a call to the leader of region 1 is repeated, and how it ends.
 import API
 import Base
+import ClusterAdmin
 import Node
 import Placement
 import Raft
 import Replication
 import Testing
+import TokenRules
 
 struct FirstRegionCallsTests {
     /// Its clocks start at zero, so the numbers of the calls start at 1.

@@ -1,6 +1,7 @@
 // What a store reports of stores and regions, from the planner's answers and from its own state.
 import API
 import Base
+import ClusterAdmin
 import Node
 import Placement
 import Raft

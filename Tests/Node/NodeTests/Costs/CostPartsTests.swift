@@ -1,6 +1,7 @@
 // The record of a request, the table of callers, the slow log and the shares of the read queue.
 import API
 import Base
+import ClusterAdmin
 import Node
 import Placement
 import Replication

@@ -7,6 +7,7 @@ import Node
 import Placement
 import Replication
 import Testing
+import TokenRules
 
 extension NodeHost {
     fileprivate mutating func wait(_ milliseconds: Int) {

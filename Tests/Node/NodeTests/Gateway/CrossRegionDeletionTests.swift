@@ -3,7 +3,8 @@
 import API
 import Base
 import Commands
-import Node
+import KnownBugs
+import Messages
 import Raw
 import Replication
 import Storage

@@ -3,6 +3,7 @@
 import API
 import Base
 import Commands
+import KnownBugs
 import Node
 import Raw
 import Replication

@@ -1,5 +1,6 @@
 // When a region is split, and how much log a large one keeps.
 import Base
+import ClusterAdmin
 import Commands
 import Node
 import Raft

@@ -2,6 +2,7 @@
 
 import API
 import Base
+import ClusterAdmin
 import Node
 import Placement
 import Raft

@@ -5,8 +5,8 @@
 ///
 /// The time to live is only kept here, on the monotonic clock: a heartbeat costs no log entry, and
 /// a new leader gives every coordinator the full time to find it.
-internal import Base
-package import Messages
+package import Base
+internal import Messages
 internal import Replication
 package import Transactions
 

@@ -8,7 +8,7 @@
 ///
 /// Writes are remembered only from the first poll on, so a cluster without watches pays nothing.
 package import Base
-package import Messages
+package import KnownBugs
 package import Transactions
 
 package struct FeedPolls: Sendable {

@@ -6,7 +6,7 @@
 /// A round ends at a member that needs the disk or does not fit. The next one begins only when the
 /// entry is settled. History otherwise: (1) an increment builds on another one, whose entry is in
 /// flight, (2) the log refuses that entry and takes the next, (3) a refused write has counted.
-package import Messages
+package import Base
 
 package struct WriteGroups: Sendable {
     package struct Group: Sendable {

@@ -8,7 +8,8 @@
 ///   commits at 101 in the part of `a`, (2) a read at 102 finds the new `a` and the old `b`.
 package import Base
 package import Commands
-package import Messages
+package import KnownBugs
+internal import Messages
 package import Transactions
 
 package struct VersionReads: Sendable {

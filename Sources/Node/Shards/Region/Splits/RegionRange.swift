@@ -5,7 +5,7 @@
 /// the gateway sends them to the child. Other keys are not affected.
 internal import Base
 package import Commands
-package import Messages
+package import KnownBugs
 package import Replication
 internal import Transactions
 

@@ -9,6 +9,7 @@
 /// read asks before its leader confirms that it still leads. History: (1) a leader checks its lease
 /// and is paused, (2) the next leader commits at 50, (3) the first one reads at 100 without it.
 package import Base
+package import KnownBugs
 package import Messages
 package import Replication
 internal import Storage

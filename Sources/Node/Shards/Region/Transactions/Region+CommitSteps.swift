@@ -8,6 +8,7 @@
 /// No request resolves a lock: the leader does that for every lock that is overdue.
 internal import Base
 internal import Commands
+internal import KnownBugs
 internal import Messages
 internal import Replication
 internal import Storage

@@ -4,6 +4,7 @@
 /// the newest state, and the writes get the next timestamp (`TransactionAttempt`).
 internal import Base
 internal import Commands
+internal import KnownBugs
 internal import Messages
 internal import Replication
 internal import Storage

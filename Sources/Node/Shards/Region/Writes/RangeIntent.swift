@@ -8,7 +8,7 @@
 /// The time to live of an intent is only kept here, so each leader gives a coordinator all of it.
 package import Base
 package import Commands
-package import Messages
+package import KnownBugs
 package import Replication
 package import Storage
 

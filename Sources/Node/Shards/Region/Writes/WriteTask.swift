@@ -1,7 +1,7 @@
 /// One write from its arrival at a region until it is answered.
 package import Base
 package import Commands
-package import Messages
+internal import Messages
 internal import Raft
 internal import Transactions
 

@@ -1,6 +1,7 @@
 /// For whom the reader threads work, so that a full queue drops from the token with the most reads.
 ///
 /// An entry outlives its request, whose gateway still has to learn the work of a stopped read.
+internal import Base
 package import Messages
 package import Replication
 

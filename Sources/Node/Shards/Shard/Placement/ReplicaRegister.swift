@@ -7,7 +7,7 @@
 /// The next generation starts only after the destruction, so the two never share a log or data.
 
 internal import DequeModule
-package import Messages
+package import KnownBugs
 package import Raft
 package import Replication
 

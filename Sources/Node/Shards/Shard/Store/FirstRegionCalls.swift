@@ -8,6 +8,7 @@ package import Base
 package import Messages
 package import Placement
 package import Replication
+package import TokenRules
 
 package struct FirstRegionCalls: Sendable {
     package enum Effect: Hashable, Sendable {

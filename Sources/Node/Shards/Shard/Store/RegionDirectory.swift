@@ -7,7 +7,7 @@
 /// In an active cluster, keys that no region claims are erased (`Erasures`).
 internal import Base
 internal import DequeModule
-internal import Messages
+internal import KnownBugs
 internal import Raft
 internal import Replication
 

@@ -1,6 +1,7 @@
 /// One request of an open transaction, as HTTP and in the words of scenarios.
 internal import API
 internal import Base
+internal import JSONBytes
 internal import Transactions
 
 struct OpenRequest {

@@ -1,0 +1,79 @@
+/// The objects of an archive: each is compressed with gzip, and then sealed if there is a key.
+///
+/// With a key, unsealed objects are refused. Otherwise a client with access to the bucket could add
+/// commits without knowing the key.
+internal import Base
+internal import CommandSupport
+internal import HTTP
+internal import Sealing
+internal import Settings
+
+package struct Archive: Sendable {
+    /// The directory or the URL, as the user has named it.
+    package let location: String
+    let store: any ObjectStore
+    let keys: KeyRing?
+
+    private static let gzipMagic: Bytes = [0x1F, 0x8B]
+
+    func write(_ name: String, _ content: Bytes) async throws(CommandFailure) {
+        try await BlockingCall.run { () throws(CommandFailure) in
+            let packed = GzipEncoder(inputMax: content.count).encode(content)
+            try store.put(name, keys?.seal(packed, name: name) ?? packed)
+        }
+    }
+
+    func content(of name: String, stored: Bytes?) throws(CommandFailure) -> Bytes {
+        guard let stored else { throw .damage(of: name, "is missing") }
+        let (decoder, packed) = (GzipDecoder(), try unseal(stored, name))
+        var content = Bytes()
+        let outcome = packed.withUnsafeBytes {
+            decoder.feed($0) {
+                content += $0
+                return content.count <= Limits.objectBytes
+            }
+        }
+        guard outcome == .taken, decoder.isDone else { throw .damage(of: name, Self.changed) }
+        return content
+    }
+
+    private static let changed = "is cut or changed"
+
+    private func unseal(_ stored: Bytes, _ name: String) throws(CommandFailure) -> Bytes {
+        guard let keys else {
+            guard let id = KeyRing.keyID(of: stored) else { return stored }
+            throw CommandFailure(
+                .configuration, "encryption_key_missing",
+                "\(name) is encrypted with the key \(id.hex)", advice: "--archive-key-file FILE")
+        }
+        do { return try keys.unseal(stored, name: name) } catch {
+            switch error {
+            case .unknownKey(let id):
+                throw CommandFailure(
+                    .configuration, CommandFailure.unknownKeyCode,
+                    "\(name) is encrypted with the key \(id.hex), which the key file lacks",
+                    advice: "add that key as a further line of --archive-key-file")
+            case .notSealed where stored.starts(with: Self.gzipMagic):
+                throw CommandFailure(
+                    .configuration, "archive_not_encrypted", "\(name) is not encrypted",
+                    advice: "leave out --archive-key-file if the archive was written without it; "
+                        + "an encrypted one needs a new place")
+            case .notSealed, .damaged: throw .damage(of: name, Self.changed)
+            }
+        }
+    }
+}
+
+extension CommandFailure {
+    private static let damageCode = "archive_damaged"
+    fileprivate static let unknownKeyCode = "encryption_key_wrong"
+
+    static func damage(of name: String, _ cause: String) -> CommandFailure {
+        CommandFailure(
+            .dataWrong, damageCode, "\(name) \(cause)",
+            advice: "put that object back from a copy of the archive")
+    }
+
+    var isDamage: Bool { diagnosis?.code == Self.damageCode }
+    var isUnknownKey: Bool { diagnosis?.code == Self.unknownKeyCode }
+}

@@ -1,0 +1,177 @@
+/// One moment of an archive as a backup of format 1.
+///
+/// It first verifies every needed object, and sorts the changes. Then it reads the backups again,
+/// and merges the changes into each block. So a damaged archive is refused before the first byte.
+package import API
+package import Base
+package import CommandSupport
+internal import Replication
+internal import Settings
+package import Terminal
+internal import Transactions
+
+package final class ArchiveExport: BackupSource {
+    private let archive: Archive
+    private let plan: ArchivePlan
+    private let changes: SortedChanges
+    /// Its settings and tokens are those of the raw backup.
+    package private(set) var header = BackupHeader()
+    /// The entries of both backups and the changes, of which some replace each other.
+    private var entryCount = 0
+
+    private var writer: BackupWriter?
+    /// The backups that are not read to their end.
+    private var readers: [BackupPartReader] = []
+    /// A block whose range has further changes.
+    private var unfinished: (block: BackupReader.Block, rest: KeyRange)?
+    private var mergedCount = 0
+
+    package init(
+        of archive: Archive, cluster: String?, at moment: Moment?, in folder: ScratchFolder
+    ) throws(CommandFailure) {
+        let catalog = try ArchiveCatalog(
+            of: archive, cluster: cluster, earlier: [], needsAllKeys: false)
+        (self.archive, plan) = (archive, try ArchivePlan(catalog, at: moment, now: .current))
+        if moment == nil, let head = catalog.timelines.map(\.head).max(), head > plan.version {
+            report(
+                Diagnosis(
+                    .warning, "archive_gap",
+                    "later commits up to \(head.wall.text) lack their backups, and are left out",
+                    advice: "martlet archive list \(shellQuoted(archive.location))"), format: .text)
+        }
+        changes = try SortedChanges(in: folder, isEncrypted: archive.keys != nil)
+        try load(from: catalog)
+        rewind()
+    }
+
+    private func load(from catalog: ArchiveCatalog) throws(CommandFailure) {
+        let (archive, timeline) = (archive, plan.timeline)
+        var bar = ProgressBar(
+            "verifying", total: plan.kv.parts.count + plan.raw.parts.count + plan.chain.count)
+        defer { bar.clear() }
+        // The moments up to this one do not need the object that is being read.
+        var unaffected = plan.kv.completedAt.predecessor
+        do throws(CommandFailure) {
+            entryCount = try archive.verify(plan.kv, &bar).entryCount
+            try BlockingCall<Bytes?>.forEach(plan.chain) { (link) throws(CommandFailure) in
+                try archive.store.get(link.segment.name(in: timeline.folder))
+            } take: { (link, stored) throws(CommandFailure) in
+                unaffected = link.segment.from
+                let wanted = plan.kv.version.successor...link.through
+                try archive.read(link.segment, of: timeline, stored: stored) { [changes] in
+                    if wanted.contains($0.position.version) { changes.add($0) }
+                }
+                try changes.write()
+                bar.show(bar.done + 1)
+            }
+            unaffected = plan.raw.completedAt.predecessor
+            let raw = try archive.verify(plan.raw, &bar)
+            header = raw.header ?? header
+            entryCount += raw.entryCount + changes.count
+        } catch {
+            throw catalog.explain(error, of: timeline.cluster, after: unaffected)
+        }
+        (header.version, header.spaces) = (plan.version, BackupHeader.allSpaces)
+    }
+
+    package var name: String { TextTable.printable(archive.location) }
+
+    /// Both times of the result, for the user.
+    package var times: String {
+        "versioned keys are from version \(plan.version.dated), and raw keys from their backup of "
+            + plan.raw.version.wall.text
+    }
+
+    // MARK: The stream
+
+    package func rewind() {
+        readers = [plan.kv, plan.raw].map { BackupPartReader($0, of: archive) }
+        (writer, unfinished, mergedCount) = (BackupWriter(header), nil, 0)
+    }
+
+    /// `nextPiece` returns no bytes while a part is on its way. History with a blocking read: (1) a
+    /// part takes half a minute, (2) the node ends the silent request, (3) so does each repetition.
+    package func isReadable(before deadline: ContinuousClock.Instant) -> Bool { .now < deadline }
+
+    package func progress(_ verb: String, _ done: Int) -> String {
+        ProgressBar.text("restoring", writer == nil ? entryCount : mergedCount, of: entryCount)
+            + ", \(ByteSize(bytes: done)) \(verb)"
+    }
+
+    package func nextPiece() throws(CommandFailure) -> Bytes? {
+        while writer != nil {
+            switch writer?.next() {
+            case nil: guard try addPage() else { return [] }
+            case .part(let lines): return lines
+            case .complete(let line):
+                writer = nil
+                return line
+            }
+        }
+        return nil
+    }
+
+    /// - Returns: false if it has to wait for a part.
+    private func addPage() throws(CommandFailure) -> Bool {
+        if unfinished == nil {
+            switch try readers[0].next() {
+            case .block(let block): unfinished = (block, block.range)
+            case .waiting: return false
+            case .end: readers.removeFirst()
+            }
+        }
+        guard let (block, rest) = unfinished else { return true }
+        let newer = block.space == .raw ? VersionedPage() : try changes.page(of: rest)
+        let end = newer.rest?.start ?? rest.end
+        let older = block.content.count(before: rest.start)..<block.content.count(before: end)
+        let page = merge(newer, into: block, older)
+        unfinished = newer.rest.map { (block, $0) }
+        mergedCount += older.count + newer.count
+        writer?.add(page, count: page.count, end: end)
+        return true
+    }
+
+    /// A versioned value that has expired by the moment is left out, although the record of its
+    /// expiry may follow later.
+    // Hot path: once per key.
+    private func merge(
+        _ newer: VersionedPage, into block: BackupReader.Block, _ indices: Range<Int>
+    ) -> VersionedPage {
+        var (page, older) = (VersionedPage(), indices)
+        let time = block.space == .raw ? WallTime(milliseconds: 0) : plan.version.wall
+        func keep(
+            _ key: Range<Int>, _ value: Range<Int>, of arena: Bytes, _ version: Timestamp,
+            _ expiresAt: WallTime?
+        ) {
+            if let expiresAt, expiresAt <= time { return }
+            arena.withUnsafeBytes {
+                page.append(
+                    key: UnsafeRawBufferPointer(rebasing: $0[key]),
+                    value: UnsafeRawBufferPointer(rebasing: $0[value]), version: version,
+                    expiresAt: expiresAt)
+            }
+        }
+        func keepOlder(_ index: Int) {
+            let entry = block.content.entries[index]
+            keep(
+                entry.key, entry.value ?? 0..<0, of: block.content.arena, block.versions[index],
+                entry.expiresAt)
+        }
+        for change in newer.entries {
+            while let index = older.first {
+                let order = newer.arena.withUnsafeBytes {
+                    block.content.compare(
+                        block.content.entries[index].key,
+                        with: UnsafeRawBufferPointer(rebasing: $0[change.key]))
+                }
+                if order > 0 { break }
+                if order < 0 { keepOlder(index) }
+                older.removeFirst()
+            }
+            guard change.version != .zero else { continue }
+            keep(change.key, change.value, of: newer.arena, change.version, change.expiresAt)
+        }
+        older.forEach(keepOlder)
+        return page
+    }
+}

@@ -1,0 +1,122 @@
+/// Decides which objects of one cluster are no longer needed, and deletes them.
+///
+/// The period counts back from the newest restorable version, not from the present. History
+/// otherwise: (1) backups fail for a week, (2) the last good one is deleted for its age.
+internal import Base
+internal import CommandSupport
+internal import Replication
+internal import Settings
+internal import Transactions
+
+struct ArchiveRetention {
+    /// A backup must end within a day, so no writer still works on one of this age.
+    private static let unfinishedAge = Duration.seconds(2 * 86_400)
+
+    /// Their ends go first and in this order, so that a kill leaves no backup without its objects.
+    private var backups: [ArchivedBackup] = []
+    private var segments: [(timeline: String, segment: ArchivedSegment)] = []
+    private var leftovers: [String] = []
+
+    /// Drops one backup that has failed.
+    init(discarding backup: ArchivedBackup) { backups = [backup] }
+
+    /// - Parameter present: a version of the cluster. A timeline from a clock that was ahead must
+    ///   not make the current one look old.
+    init(_ timelines: [ArchiveTimeline], keep: Duration, present: Timestamp) {
+        let lasts = timelines.map { $0.ranges.last?.upperBound }
+        let newest = lasts.compactMap(\.self).max() ?? .zero
+        let start = min(newest, present).earlier(by: keep)
+        // A restore that has begun with the oldest backup must be able to end, so one more stays.
+        // It may be the last one of an earlier timeline.
+        let hasSpare = timelines.contains {
+            $0.head >= start && Self.bases(of: .versioned, in: $0, at: start).count > 1
+        }
+        let spare = hasSpare ? nil : lasts.compactMap(\.self).filter { $0 < start }.max()
+        let abandoned = present.earlier(by: Self.unfinishedAge)
+        for (timeline, last) in zip(timelines, lasts) {
+            let isKept = timeline.head >= start || last != nil && last == spare
+            func oldest(_ space: KeySpace) -> Timestamp {
+                guard isKept else { return .newest }
+                let bases = Self.bases(of: space, in: timeline, at: min(start, last ?? .zero))
+                return bases.suffix(2).first?.version ?? .zero
+            }
+            let (kv, raw) = (oldest(.versioned), oldest(.raw))
+            for backup in timeline.backups {
+                let limit = backup.end == nil ? abandoned : backup.space == .raw ? raw : kv
+                if backup.version < limit { backups.append(backup) }
+            }
+            let folder = timeline.folder
+            for segment in timeline.segments where segment.to < kv {
+                segments.append((timeline: folder, segment: segment))
+            }
+            leftovers += timeline.leftovers.filter { $0.version < abandoned }.map(\.name)
+        }
+    }
+
+    private static func bases(
+        of space: KeySpace, in timeline: ArchiveTimeline, at moment: Timestamp
+    ) -> [ArchivedBackup] {
+        timeline.backups.filter {
+            $0.space == space && $0.completedAt <= moment && $0.damage == nil
+        }
+    }
+
+    var count: Int { backups.reduce(segments.count + leftovers.count) { $0 + 1 + $1.parts.count } }
+
+    /// Goes on after an object that cannot be deleted, and throws the first failure at the end.
+    func delete(from store: any ObjectStore) async throws(CommandFailure) {
+        try await BlockingCall<Void>.run { () throws(CommandFailure) in
+            try deleteInOrder(from: store)
+        }
+    }
+
+    /// A backup whose end stays may still be chosen for a restore. So it keeps its parts, and one
+    /// of the versioned keys also keeps the later segments.
+    private func deleteInOrder(from store: any ObjectStore) throws(CommandFailure) {
+        var failures = DeletionFailures()
+        var names = leftovers
+        var staying: [ArchivedBackup] = []
+        for backup in backups {
+            if let failure = store.attemptDeletion(of: backup.endName) {
+                try failures.add(failure)
+                if backup.space == .versioned, backup.end != nil { staying.append(backup) }
+            } else {
+                names += backup.parts.sorted().map(backup.name(ofPart:))
+            }
+        }
+        for (timeline, segment) in segments {
+            let isNeeded = staying.contains { (backup: ArchivedBackup) -> Bool in
+                backup.version <= segment.to && backup.folder.hasPrefix(timeline)
+            }
+            if !isNeeded { names.append(segment.name(in: timeline)) }
+        }
+        try BlockingCall<CommandFailure?>.forEach(names) { (name) throws(CommandFailure) in
+            store.attemptDeletion(of: name)
+        } take: { (_, failure) throws(CommandFailure) in
+            if let failure { try failures.add(failure) }
+        }
+        if let failure = failures.first { throw failure }
+    }
+}
+
+private struct DeletionFailures {
+    /// During an outage each deletion takes a minute to fail, so this many end the pruning.
+    private static let outageCountMax = 8
+
+    private(set) var first: CommandFailure?
+    private(set) var outageCount = 0
+
+    mutating func add(_ failure: CommandFailure) throws(CommandFailure) {
+        if first == nil { first = failure }
+        if failure.status == .unreachable || failure.status == .tryAgain { outageCount += 1 }
+        if outageCount >= Self.outageCountMax { throw failure }
+    }
+}
+
+extension ObjectStore {
+    /// Returns nil if the object is gone.
+    fileprivate func attemptDeletion(of name: String) -> CommandFailure? {
+        do throws(CommandFailure) { try delete(name) } catch { return error }
+        return nil
+    }
+}

@@ -1,0 +1,142 @@
+/// Objects in an S3 bucket: PUT, GET, DELETE and ListObjectsV2, with the bucket in the path.
+///
+/// It needs no conditional request and no multipart upload, in which servers differ.
+internal import Base
+internal import CommandSupport
+internal import Glibc
+internal import MartletClient
+internal import Settings
+
+struct S3Store: ObjectStore {
+    let connections: S3Connections
+    let bucket: String
+    /// Empty, or ends with a slash.
+    let prefix: String
+
+    /// The longest pauses between the attempts of a request: together about six seconds.
+    private static let pauseMicroseconds: [UInt32] = (0..<6).map { 100_000 << $0 }
+    /// For this long the last pause is repeated, if the server has worked before. A short outage
+    /// would otherwise cost a whole backup, or all that a restore has verified.
+    private static let outageMax = Duration.seconds(60)
+
+    func prepare() throws(CommandFailure) {
+        _ = try page(["prefix": prefix, "max-keys": "1"])
+    }
+
+    func put(_ name: String, _ bytes: Bytes) throws(CommandFailure) {
+        _ = try call("PUT", path(name), body: bytes)
+    }
+
+    func get(_ name: String) throws(CommandFailure) -> Bytes? { try call("GET", path(name)) }
+
+    func delete(_ name: String) throws(CommandFailure) { _ = try call("DELETE", path(name)) }
+
+    /// Only `IsTruncated` ends a listing. A page may be short, and even empty in a bucket with many
+    /// delete markers. Its token then replaces `start-after`, as it does after a foreign name.
+    func list(_ folder: String, _ visit: (String) -> Void) throws(CommandFailure) {
+        var position: [String: String] = [:]
+        var seen: Set<[String: String]> = []
+        while seen.insert(position).inserted {
+            let page = try page(position.merging(["prefix": prefix + folder]) { $1 })
+            let keys = page.texts(of: "Key")
+            for key in keys where key.hasPrefix(prefix + folder) {
+                visit(String(key.dropFirst(prefix.count)))
+            }
+            guard page.texts(of: "IsTruncated") != ["false"] else { return }
+            if let last = keys.last, last.isObjectName {
+                position = ["start-after": last]
+            } else if let token = page.texts(of: "NextContinuationToken").first {
+                position = ["continuation-token": token]
+            }
+        }
+        throw unexpected("a listing that does not advance")
+    }
+
+    private func path(_ name: String) -> String { "/\(bucket)/\(prefix)\(name)" }
+
+    private func page(_ parameters: [String: String]) throws(CommandFailure) -> S3Document {
+        let query = parameters.filter { !$1.isEmpty }.map { "\($0)=\(percentEncoded($1))" }
+        let target = "/\(bucket)?" + (query + ["list-type=2"]).sorted().joined(separator: "&")
+        return S3Document(try call("GET", target, isListing: true) ?? [])
+    }
+
+    /// Repeats the request after throttling and passing failures, with random pauses that double.
+    /// - Returns: nil if there is no such object.
+    private func call(
+        _ method: String, _ target: String, body: Bytes = [], isListing: Bool = false
+    ) throws(CommandFailure) -> Bytes? {
+        var pauses = Self.pauseMicroseconds[...]
+        let end = ContinuousClock.now + Self.outageMax
+        while true {
+            do throws(CommandFailure) {
+                let (status, body) = try connections.send(method, target, body: body)
+                if status == 200 || status == 204 && method != "GET" {
+                    // S3 may fail after it has sent the status 200.
+                    guard !isListing || S3Document(body).ends("ListBucketResult") else {
+                        throw unexpected("an incomplete listing")
+                    }
+                    connections.noteSuccess()
+                    return body
+                }
+                let code = S3Document(body).texts(of: "Code").first ?? ""
+                if status == 404, code == "NoSuchKey", method != "PUT", !isListing { return nil }
+                throw refusal(of: "\(method) \(connections.endpoint)\(target)", status, code)
+            } catch {
+                if pauses.isEmpty, connections.hasSucceeded, ContinuousClock.now < end {
+                    pauses = Self.pauseMicroseconds.suffix(1)
+                }
+                guard error.status == .unreachable || error.status == .tryAgain,
+                    let pause = pauses.popFirst()
+                else { throw error }
+                usleep(.random(in: pause / 2...pause))
+            }
+        }
+    }
+
+    /// The rest of the body is left out, because it may repeat the session token.
+    private func refusal(of request: String, _ status: Int, _ code: String) -> CommandFailure {
+        let fact = "\(request): status \(status) \(code.prefix(64))"
+        func failure(_ exit: ExitStatus, _ advice: String) -> CommandFailure {
+            CommandFailure(exit, "s3_refused", fact, advice: advice)
+        }
+        return switch (status, code) {
+        case (408, _), (429, _), (500, _), (502...504, _), (_, "RequestTimeout"),
+            (_, "OperationAborted"), (_, "IncompleteBody"), (_, "BadDigest"):
+            failure(.tryAgain, "repeat the command in a moment")
+        case (507, _), (_, "QuotaExceeded"), (_, "XMinioAdminBucketQuotaExceeded"):
+            failure(.disk, "give the bucket more space, or lower --keep")
+        case (_, "RequestTimeTooSkewed"): failure(.notAllowed, "correct this machine's clock")
+        case (_, "InvalidObjectState"):
+            failure(.notAllowed, "bring the objects back from their cold storage class")
+        case (300..<400, _), (_, "AuthorizationHeaderMalformed"):
+            .s3NotConfigured(fact, advice: "give the bucket's own --s3-endpoint and --s3-region")
+        case (401, _), (403, _), (_, "ExpiredToken"), (_, "InvalidToken"):
+            failure(.notAllowed, "check --s3-credentials-file, and its rights for this bucket")
+        case (_, "NoSuchBucket"): .s3NotConfigured(fact, advice: "create the bucket \(bucket)")
+        default: failure(.configuration, "check --s3-endpoint, and the settings of the bucket")
+        }
+    }
+
+    private func unexpected(_ what: String) -> CommandFailure {
+        CommandFailure(
+            .unreachable, "s3_unreachable", "\(connections.endpoint) has sent \(what)",
+            advice: "repeat the command, and check that --s3-endpoint names an S3 server")
+    }
+}
+
+/// The elements of a response that contain only text. In XML every `<` begins a tag.
+private struct S3Document {
+    private let pieces: [ArraySlice<UInt8>]
+
+    init(_ xml: Bytes) { pieces = xml.split(separator: UInt8(ascii: "<")) }
+
+    /// Entities stay as they are. No name of an archive has one.
+    func texts(of element: String) -> [String] {
+        let tag = Bytes("\(element)>".utf8)
+        return pieces.filter { $0.starts(with: tag) }.map {
+            String(decoding: $0.dropFirst(tag.count), as: UTF8.self)
+        }
+    }
+
+    func ends(_ element: String) -> Bool { pieces.last?.starts(with: "/\(element)>".utf8) == true }
+}

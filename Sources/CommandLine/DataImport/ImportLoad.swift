@@ -1,0 +1,142 @@
+/// Collects the entries of an import into batches, sends them, and counts them.
+///
+/// A node takes a time to live, but an export has the time of the expiry. The difference is
+/// computed for each attempt and by the cluster's clock, so that a slow input, a retry or the clock
+/// of this machine does not move the expiry.
+internal import Base
+internal import CommandSupport
+internal import HTTPCore
+internal import JSONBytes
+internal import Settings
+internal import Terminal
+
+struct ImportLoad {
+    private(set) var imported = 0
+    private(set) var expired = 0
+    private(set) var keys = SeenKeys()
+    /// The first entry that has replaced an earlier one of this import.
+    private(set) var repeated: ImportEntry?
+    var importedText: String { counted(imported, "entry", "entries") + " imported" }
+    private(set) var replaced: ReplacedValues
+    let stored: StoredKeys
+    private var server: NodeClient { stored.server }
+    private let protected: ProtectedRows?
+    private var entries: [ImportEntry] = []
+    private var entryBytes = 0
+    /// The cluster's clock, once an entry has needed it.
+    private var clock: ClusterClock?
+
+    /// A log entry of this size does not delay other writes noticeably. In base64 it stays below
+    /// the 1 MiB that nginx accepts by default.
+    private static let batchBytes = 512 << 10
+    private static let batchOperations = 1_000
+
+    init(into stored: StoredKeys, _ advice: ImportAdvice, isChosen: Bool) {
+        self.stored = stored
+        protected = ProtectedRows(advice, in: stored, isChosen: isChosen)
+        replaced = ReplacedValues(below: advice.options.keyPrefix, in: stored)
+    }
+
+    /// Returns true if the batch is full and has to be flushed.
+    mutating func add(_ entry: ImportEntry) -> Bool {
+        entries.append(entry)
+        entryBytes += entry.key.count + entry.value.count
+        return entryBytes >= Self.batchBytes || entries.count == Self.batchOperations
+    }
+
+    mutating func flush() async throws(CommandFailure) {
+        guard !entries.isEmpty else { return }
+        let stored = stored
+        try await stored.repeating { () async throws(CommandFailure) in
+            // Protected rows replace nothing.
+            try await replaced.read(protected == nil ? entries : [])
+        }
+        try await stored.repeating { () async throws(CommandFailure) in try await send() }
+        entries.removeAll(keepingCapacity: true)
+        entryBytes = 0
+    }
+
+    /// Writes each entry that has not expired. A second attempt changes nothing.
+    private mutating func send() async throws(CommandFailure) {
+        try await protected?.check(entries)
+        let hasTime = entries.contains { if case .at = $0.expiry { true } else { false } }
+        if hasTime, clock == nil { clock = try await ClusterClock(of: server) }
+        let (body, sent) = batch(at: clock?.now ?? .current)
+        if !sent.isEmpty {
+            let response = try await server.call(
+                "POST", server.target("batch"),
+                headers: [ClientHeader("content-type", "application/json")], body: body,
+                changes: .unnamed)
+            let answer = try AnswerObject(response.body, of: server.origin)
+            var existing: [ImportEntry] = []
+            for (entry, result) in zip(sent, answer.objects("results")) {
+                if result.object("error")?.text("code") == "precondition_failed" {
+                    existing.append(entry)
+                } else {
+                    try result.check(line: entry.line)
+                }
+            }
+            // Another import may have written these rows since the first check.
+            try await protected?.check(existing)
+        }
+        for entry in sent {
+            if keys.insert(entry.key) {
+                replaced.noteWritten(entry.key)
+            } else {
+                repeated = repeated ?? entry
+            }
+        }
+        imported += sent.count
+        expired += entries.count - sent.count
+    }
+
+    /// The request for the entries that have not expired, and these entries.
+    private func batch(at now: WallTime) -> (body: Bytes, sent: [ImportEntry]) {
+        var json = JSONWriter(reservingCapacity: 2 * entryBytes)
+        var sent: [ImportEntry] = []
+        json.beginObject()
+        json.name("ops")
+        json.beginArray()
+        for entry in entries {
+            let timeToLive = entry.expiry.seconds(from: now)
+            guard timeToLive != 0 else { continue }
+            json.beginObject()
+            json.member("op", "put")
+            json.twin("key", "key_base64", entry.key, alwaysBase64: true)
+            json.twin("value", "value_base64", entry.value, alwaysBase64: true)
+            if protected != nil { json.member("if_absent", true) }
+            if let timeToLive { json.member("ttl_seconds", timeToLive) }
+            json.endObject()
+            sent.append(entry)
+        }
+        json.endArray()
+        json.endObject()
+        return (json.bytes, sent)
+    }
+}
+
+/// The cluster's time of day. It is behind by the time of one response, so no entry expires early.
+private struct ClusterClock {
+    private let time: WallTime
+    private let askedAt: ContinuousClock.Instant
+
+    /// A cluster without versions, such as one with an older program, has only the `Date` header.
+    init(of server: NodeClient) async throws(CommandFailure) {
+        let response = try await server.exchange("GET", Bytes("/v1/version".utf8))
+        askedAt = .now
+        if response.status == 200,
+            let text = try AnswerObject(response.body, of: server.origin).text("version"),
+            let version = UInt64(text)
+        {
+            time = Moment.time(ofVersion: version)
+        } else {
+            // A proxy may remove the header, which leaves the clock of this machine.
+            time = (try? TimeText.read(response["date"] ?? "")) ?? .current
+        }
+    }
+
+    var now: WallTime {
+        let elapsed = (ContinuousClock.now - askedAt).wholeNanoseconds / 1_000_000
+        return WallTime(milliseconds: time.milliseconds + elapsed)
+    }
+}

@@ -1,0 +1,46 @@
+/// `martlet region merge`: replaces two nearly empty neighbours by one region.
+internal import ArgumentParser
+internal import Base
+internal import CommandSupport
+internal import HTTPCore
+internal import Settings
+internal import Terminal
+
+struct MergeRegionCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "merge",
+        abstract: "Merge the region that starts at a key with the one before it.",
+        discussion: """
+              martlet region merge users/m
+              martlet region merge --kv accounts/5000
+
+            The two may have at most 1 MiB together. Their requests wait for a moment, and
+            the merged region gets a new number. If no region starts at the key, nothing
+            happens. After the first merge, the nodes cannot return to a version in which
+            every store has every region.
+            """)
+
+    @Argument(help: "The first key of the upper region.") var key: String
+    @Flag(help: "The key is a versioned key, as in martlet kv.") var kv = false
+    @OptionGroup var form: TextForm
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+        let encoded = String(decoding: Base64.encode(try form.key(key).bytes), as: UTF8.self)
+        let request = #"{"space":"\#(kv ? "kv" : "raw")","key_base64":"\#(encoded)"}"#
+        let server = try connection.connect()
+        let seconds = max(1, min(server.timeout, Limits.requestTimeoutMax).components.seconds)
+        let response = try await server.exchange(
+            "POST", Bytes("/v1/regions/merge".utf8),
+            headers: [
+                ClientHeader("content-type", "application/json"),
+                ClientHeader("request-timeout", "\(seconds)"),
+            ], body: Bytes(request.utf8),
+            changes: .regions)
+        let body = try server.success(response, changes: .regions, json: output.isJSON).body
+        if output.isDocument { return try output.emitDocument(body) }
+        let merged = try AnswerObject(body, of: server.origin).objects("regions")
+        emit(Bytes(ListRegionsCommand.table(merged, form).text(aligned: output.isAligned).utf8))
+    }
+}

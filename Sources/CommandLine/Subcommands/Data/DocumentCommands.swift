@@ -1,0 +1,111 @@
+/// `martlet kv patch` and `kv insert`: writes whose value or key the node determines.
+internal import ArgumentParser
+internal import Base
+internal import CommandSupport
+internal import HTTPCore
+internal import Settings
+
+struct PatchCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "patch",
+        abstract: "Change members of a JSON value. Prints the version of the change.",
+        discussion: """
+            An object sets its members, and removes those that are null (RFC 7396). An
+            array has the steps of a JSON Patch (RFC 6902), and also increment, min, max
+            and append. The value keeps its expiry. If the key is missing or a step does
+            not apply, nothing changes and the exit status is 1.
+
+              martlet kv patch users/1 '{"city":"Paris","phone":null}'
+              martlet kv patch posts/1 '[{"op":"increment","path":"/likes","value":1}]'
+              martlet kv patch settings --create < changes.json
+            """)
+
+    @Argument(help: "The key.") var key: String
+    @Argument(help: "The patch. It is read from standard input if it is `-` or left out.")
+    var patch: String?
+
+    @Flag(help: "Let a missing key start as {}.") var create = false
+
+    @Option(
+        help: ArgumentHelp("Delete a new key after this time, as in 60s or 7d.", valueName: "time"))
+    var ttl: String?
+
+    @Flag(help: "Print the new value instead of the version. It may have up to 64 KiB.")
+    var printValue = false
+
+    @OptionGroup var condition: VersionCondition
+    @OptionGroup var form: TextForm
+    @Flag(help: "Print the node's answer as JSON.") var json = false
+    @OptionGroup var repetition: RepetitionOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws {
+        if ttl != nil, !create {
+            throw ValidationError("--ttl needs --create. martlet kv touch changes an expiry.")
+        }
+    }
+
+    func run() async throws {
+        let key = try form.key(key)
+        var query = [
+            form.query, create ? "create=true" : "", printValue ? "return_entry=true" : "",
+        ]
+        if let ttl { query.append("ttl_seconds=\(try secondsToLive(ttl))") }
+        let input = ValueInput(value: patch, form: form, command: "kv patch \(key.word)")
+        var (body, server) = try input.read(for: connection, in: .versioned)
+        server.repetition = repetition
+        let response = try await server.call(
+            "PATCH", server.target(ofKey: key.bytes, query),
+            headers: condition.headers() + [ClientHeader("content-type", "application/json")],
+            body: body, changes: .key, key: key, json: json)
+        guard printValue, !json else { return try server.printWritten(response, json: json) }
+        let entry = try AnswerObject(response.body, of: server.origin).object("entry")
+        emit(form.text(entry?.bytes("value") ?? []) + [0x0A])
+    }
+}
+
+struct InsertCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "insert",
+        abstract: "Store a value under a new key, and print that key.",
+        discussion: """
+            The key is the prefix and 20 digits. A later insert gets a greater key.
+
+              martlet kv insert posts/ '{"title":"Hi"}'
+              martlet kv insert uploads/ --ttl 1d < photo.png
+            """)
+
+    @Argument(help: "The beginning of the key. It ends with /.") var prefix: String
+    @Argument(help: "The value. It is read from standard input if it is `-` or left out.")
+    var value: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Delete the key after this time, as in 60s or 7d. [never]", valueName: "time"))
+    var ttl: String?
+
+    @OptionGroup var form: TextForm
+    @Flag(help: "Print the node's answer, with the key and its version, as JSON.") var json = false
+    @OptionGroup var repetition: RepetitionOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+        let bytes = try form.bytes(prefix, "the prefix")
+        guard bytes.last == UInt8(ascii: "/") else {
+            throw CommandFailure(
+                Diagnosis(
+                    .error, "invalid_prefix", "the prefix of a new key must end with /",
+                    advice: "add the /; martlet kv put stores a key that you name"), .usage)
+        }
+        var query = [form.query]
+        if let ttl { query.append("ttl_seconds=\(try secondsToLive(ttl))") }
+        let input = ValueInput(value: value, form: form, command: "kv insert \(form.shown(prefix))")
+        var (body, server) = try input.read(for: connection, in: .versioned)
+        server.repetition = repetition
+        let response = try await server.call(
+            "POST", server.target(ofKey: bytes, query), body: body, changes: .key, json: json)
+        if json { return emit(response.body) }
+        let key = try AnswerObject(response.body, of: server.origin).bytes("key")
+        emit(form.text(key ?? []) + [0x0A])
+    }
+}

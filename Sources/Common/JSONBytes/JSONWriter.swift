@@ -1,0 +1,308 @@
+/// Writes JSON (RFC 8259) directly as bytes, compact or indented.
+///
+/// It builds no tree and allocates nothing per field. The caller ensures the structure: a name
+/// before each member of an object, and an `end` for every `begin`. The writer adds commas, escapes
+/// and indentation. A JSON string cannot contain bytes that are not UTF-8, so `twin` writes them in
+/// base64 under a second name.
+package import Base
+
+package struct JSONWriter: Sendable {
+    package private(set) var bytes: Bytes
+    /// The maximum ratio of escaped to original size.
+    package static let growthMax = JSONEscapes.longest
+    private let isPretty: Bool
+    private var depth = 0
+    private var needsComma = false
+    /// Whether a name was written, so that its value follows on the same line.
+    private var isAfterName = false
+
+    package init(pretty: Bool = false, reservingCapacity capacity: Int = 256) {
+        isPretty = pretty
+        bytes = Bytes(capacity: capacity)
+    }
+
+    /// Makes room for so many further bytes. The capacity at least doubles, as with `append`.
+    package mutating func reserve(_ count: Int) {
+        guard bytes.capacity - bytes.count < count else { return }
+        bytes.reserveCapacity(bytes.count + max(count, bytes.count))
+    }
+
+    // MARK: Structure
+
+    package mutating func beginObject() { begin(UInt8(ascii: "{")) }
+    package mutating func endObject() { end(UInt8(ascii: "}")) }
+    package mutating func beginArray() { begin(UInt8(ascii: "[")) }
+    package mutating func endArray() { end(UInt8(ascii: "]")) }
+
+    /// A member's name; names are constants of the contract and plain ASCII.
+    // Hot path: twice per entry of a page.
+    package mutating func name(_ name: StaticString) {
+        startValue()
+        bytes.append(UInt8(ascii: "\""))
+        appendLiteral(name)
+        bytes.append(UInt8(ascii: "\""))
+        bytes.append(UInt8(ascii: ":"))
+        if isPretty { bytes.append(UInt8(ascii: " ")) }
+        isAfterName = true
+    }
+
+    /// The newline after a whole document; also between the documents of NDJSON.
+    package mutating func endLine() {
+        bytes.append(UInt8(ascii: "\n"))
+        needsComma = false
+    }
+
+    // MARK: Removal
+
+    /// A position between two members, to which `revert` can return.
+    package struct Mark: Sendable {
+        fileprivate var count: Int
+        fileprivate var needsComma: Bool
+    }
+
+    package var mark: Mark {
+        invariant(!isAfterName, "a name has its value")
+        return Mark(count: bytes.count, needsComma: needsComma)
+    }
+
+    /// Removes everything after a mark. Every object and array that was begun since has to be
+    /// ended.
+    package mutating func revert(to mark: Mark) {
+        bytes.removeLast(bytes.count - mark.count)
+        needsComma = mark.needsComma
+    }
+
+    // MARK: Values
+
+    package mutating func string(_ text: UnsafeRawBufferPointer) {
+        startValue()
+        bytes.append(UInt8(ascii: "\""))
+        appendEscaped(text)
+        bytes.append(UInt8(ascii: "\""))
+    }
+
+    package mutating func string(_ text: Bytes) { text.withUnsafeBytes { string($0) } }
+
+    package mutating func string(_ text: String) {
+        var text = text
+        text.withUTF8 { string(UnsafeRawBufferPointer($0)) }
+    }
+
+    package mutating func integer(_ value: Int) {
+        startValue()
+        bytes.appendDecimal(value)
+    }
+
+    package mutating func integer(_ value: UInt64) {
+        startValue()
+        bytes.appendDecimal(value)
+    }
+
+    package mutating func boolean(_ value: Bool) {
+        startValue()
+        appendLiteral(value ? "true" : "false")
+    }
+
+    /// Writes one JSON value unchanged. The caller has checked it.
+    package mutating func embed(_ json: UnsafeRawBufferPointer) {
+        startValue()
+        bytes.append(contentsOf: json)
+    }
+
+    /// Writes bytes in standard base64 with padding.
+    package mutating func base64(_ value: UnsafeRawBufferPointer) {
+        startValue()
+        bytes.append(UInt8(ascii: "\""))
+        Base64.append(value, to: &bytes)
+        bytes.append(UInt8(ascii: "\""))
+    }
+
+    // MARK: Members
+
+    package mutating func member(_ name: StaticString, _ value: Int) {
+        self.name(name)
+        integer(value)
+    }
+
+    package mutating func member(_ name: StaticString, _ value: UInt64) {
+        self.name(name)
+        integer(value)
+    }
+
+    /// Writes a number as a string, because JavaScript rounds numbers above 2^53.
+    package mutating func member(_ name: StaticString, quoted value: UInt64) {
+        self.name(name)
+        startValue()
+        bytes.append(UInt8(ascii: "\""))
+        bytes.appendDecimal(value)
+        bytes.append(UInt8(ascii: "\""))
+    }
+
+    package mutating func member(_ name: StaticString, _ value: Bool) {
+        self.name(name)
+        boolean(value)
+    }
+
+    package mutating func member(_ name: StaticString, _ value: String) {
+        self.name(name)
+        string(value)
+    }
+
+    package mutating func member(_ name: StaticString, _ value: Bytes) {
+        self.name(name)
+        string(value)
+    }
+
+    /// Writes bytes under `name` if they are text, and otherwise in base64 under `twin`, which is
+    /// the name with `_base64`.
+    // Hot path: twice per entry of a page. Plain ASCII, the common case, is scanned once and
+    // copied.
+    package mutating func twin(
+        _ name: StaticString, _ twin: StaticString, _ value: UnsafeRawBufferPointer,
+        alwaysBase64: Bool = false
+    ) {
+        if alwaysBase64 {
+            self.name(twin)
+            base64(value)
+            return
+        }
+        let plain = TextScan.plainPrefix(value)
+        let rest = UnsafeRawBufferPointer(rebasing: value[plain...])
+        guard rest.isEmpty || TextScan.isUTF8(rest) else {
+            self.name(twin)
+            base64(value)
+            return
+        }
+        self.name(name)
+        startValue()
+        bytes.append(UInt8(ascii: "\""))
+        bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: value[..<plain]))
+        if !rest.isEmpty { appendEscaped(rest) }
+        bytes.append(UInt8(ascii: "\""))
+    }
+
+    package mutating func twin(
+        _ name: StaticString, _ twin: StaticString, _ value: Bytes, alwaysBase64: Bool = false
+    ) {
+        value.withUnsafeBytes { self.twin(name, twin, $0, alwaysBase64: alwaysBase64) }
+    }
+
+    // MARK: Leaves
+
+    private mutating func begin(_ bracket: UInt8) {
+        startValue()
+        bytes.append(bracket)
+        depth += 1
+        needsComma = false
+    }
+
+    private mutating func end(_ bracket: UInt8) {
+        depth -= 1
+        if isPretty, needsComma { startLine() }
+        bytes.append(bracket)
+        needsComma = true
+    }
+
+    private mutating func startValue() {
+        if isAfterName {
+            isAfterName = false
+        } else {
+            if needsComma { bytes.append(UInt8(ascii: ",")) }
+            if isPretty, depth > 0 { startLine() }
+        }
+        needsComma = true
+    }
+
+    private mutating func startLine() {
+        bytes.append(UInt8(ascii: "\n"))
+        bytes.append(contentsOf: repeatElement(UInt8(ascii: " "), count: depth * 2))
+    }
+
+    private mutating func appendLiteral(_ text: StaticString) {
+        bytes.append(
+            contentsOf: UnsafeRawBufferPointer(
+                start: text.utf8Start, count: text.utf8CodeUnitCount))
+    }
+
+    /// Bytes of output of one step: the most that Swift keeps on the stack.
+    private static let escapedAtOnce = 1 << 10
+
+    // Hot path: a value of a few MiB may be all escapes, and JSON as a string has one in ten bytes.
+    private mutating func appendEscaped(_ text: UnsafeRawBufferPointer) {
+        var rest = text
+        let start = bytes.count
+        while !rest.isEmpty {
+            if bytes.capacity - bytes.count < rest.count {
+                // By the growth so far. Doubling alone would copy megabytes several times.
+                let (taken, written) = (text.count - rest.count, bytes.count - start)
+                reserve(rest.count * (taken == 0 ? 1 : (written + taken - 1) / taken))
+            }
+            withUnsafeTemporaryAllocation(byteCount: Self.escapedAtOnce, alignment: 1) { buffer in
+                let (taken, written) = JSONEscapes.escape(rest, into: buffer)
+                bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: buffer[..<written]))
+                rest = UnsafeRawBufferPointer(rebasing: rest[taken...])
+            }
+        }
+    }
+}
+
+/// The escapes of JSON strings (RFC 8259, section 7).
+enum JSONEscapes {
+    /// The length of the longest escape, `\u001f`.
+    static let longest = 6
+
+    /// Escapes as much of the text as the buffer has room for. It copies eight bytes at a time, and
+    /// keeps those before the first escape.
+    static func escape(_ text: UnsafeRawBufferPointer, into buffer: UnsafeMutableRawBufferPointer)
+        -> (taken: Int, written: Int)
+    {
+        guard let source = text.baseAddress, let target = buffer.baseAddress else { return (0, 0) }
+        let (lastWord, room) = (text.count - 8, buffer.count - 8 - longest)
+        var (taken, written) = (0, 0)
+        while taken < text.count, written <= room {
+            if taken <= lastWord {
+                let word = source.loadUnaligned(fromByteOffset: taken, as: UInt64.self)
+                target.storeBytes(of: word, toByteOffset: written, as: UInt64.self)
+                let plain = TextScan.escapes(in: word.littleEndian).trailingZeroBitCount >> 3
+                (taken, written) = (taken &+ plain, written &+ plain)
+                if plain == 8 { continue }
+            }
+            let byte = source.load(fromByteOffset: taken, as: UInt8.self)
+            let letter = letter(of: byte)
+            target.storeBytes(
+                of: letter == 0 ? byte : UInt8(ascii: "\\"), toByteOffset: written, as: UInt8.self)
+            (taken, written) = (taken &+ 1, written &+ 1)
+            guard letter != 0 else { continue }
+            target.storeBytes(of: letter, toByteOffset: written, as: UInt8.self)
+            written += 1
+            guard letter == UInt8(ascii: "u") else { continue }
+            target.storeBytes(of: digits(of: byte), toByteOffset: written, as: UInt32.self)
+            written += 4
+        }
+        return (taken, written)
+    }
+
+    /// The character after the backslash, `u` for control characters without a short escape. 0
+    /// means that a byte needs no escape.
+    @inline(__always)
+    static func letter(of byte: UInt8) -> UInt8 {
+        if byte >= 0x20 { return byte == 0x22 || byte == 0x5C ? byte : 0 }
+        return switch byte {
+        case 0x08: UInt8(ascii: "b")
+        case 0x09: UInt8(ascii: "t")
+        case 0x0A: UInt8(ascii: "n")
+        case 0x0C: UInt8(ascii: "f")
+        case 0x0D: UInt8(ascii: "r")
+        default: UInt8(ascii: "u")
+        }
+    }
+
+    /// The four digits of a control character, the first one in the lowest byte.
+    @inline(__always)
+    static func digits(of byte: UInt8) -> UInt32 {
+        let low = byte & 15
+        let last = low < 10 ? UInt8(ascii: "0") + low : UInt8(ascii: "a") + low - 10
+        let third = UInt8(ascii: "0") + byte >> 4
+        return (UInt32(last) << 24 | UInt32(third) << 16 | 0x3030).littleEndian
+    }
+}

@@ -1,0 +1,58 @@
+/// The rules of access control that a known bug can break, each named after the correct rule.
+package import API
+internal import Base
+internal import Commands
+package import Replication
+package import TokenRules
+internal import Transactions
+
+package struct AccessRules: Sendable {
+    private let mutations: Mutations
+
+    package init(mutations: Mutations) { self.mutations = mutations }
+
+    /// A node checks requests by the copy in its file until it has a newer one.
+    package func copyAtStart(_ table: TokenTable?) -> TokenTable? {
+        mutations.has(.restartForgetsTokens) ? nil : table
+    }
+
+    /// The first step waits until every store runs a program that checks tokens.
+    package func obstacleToFirstStep(_ obstacle: TokenAnswer?) -> TokenAnswer? {
+        mutations.has(.firstTokenPassesStores) ? nil : obstacle
+    }
+
+    /// The first token waits until every store has saved the first step.
+    package func storeThatBlocksFirstToken(_ unconfirmed: [StoreID]) -> StoreID? {
+        mutations.has(.firstTokenPassesStores) ? nil : unconfirmed.first
+    }
+
+    package var outcomesBelongToTokens: Bool { !mutations.has(.outcomesAreShared) }
+
+    package var rechecksStreams: Bool { !mutations.has(.streamsOutliveTokens) }
+
+    /// A copy that region 1 has not confirmed for too long allows nothing.
+    package var copiesGrowOld: Bool { !mutations.has(.tokenCopiesNeverAge) }
+
+    /// Both branches of a transaction are checked.
+    @inline(__always)
+    package func forEachCheckedDemand(of operation: Operation, _ body: (Demand) -> Void) {
+        guard mutations.has(.otherwiseIsUnchecked), case .commands(var request) = operation,
+            case .transaction(var transaction)? = request.commands.first
+        else { return operation.forEachDemand(body) }
+        transaction.otherwise = []
+        request.commands[0] = .transaction(transaction)
+        Operation.commands(request).forEachDemand(body)
+    }
+}
+
+extension Mutation {
+    /// Whether the bug shows only in a cluster with tokens.
+    package var isOfTokens: Bool {
+        switch self {
+        case .restartForgetsTokens, .firstTokenPassesStores, .outcomesAreShared,
+            .streamsOutliveTokens, .tokenCopiesNeverAge, .otherwiseIsUnchecked:
+            true
+        default: false
+        }
+    }
+}

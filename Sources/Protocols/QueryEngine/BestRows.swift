@@ -1,0 +1,163 @@
+/// The best rows of one step of a sorted query.
+///
+/// A heap has the worst of them on top, so one comparison of integers rejects most rows. If they
+/// arrive from worst to best, as for "the ten newest", every row displaces another. So a row enters
+/// as a copy of its value in reused memory, and only those that remain are converted.
+internal import Base
+internal import JSONBytes
+internal import QuerySyntax
+
+struct BestRows {
+    private struct Candidate {
+        /// Sorts like the first sorting column, but is equal for texts that begin alike.
+        let head: Int128
+        let slot: Int
+    }
+
+    private struct Slot {
+        /// The sorting columns, followed by the key and the value.
+        var content = GroupKey()
+        var key = 0..<0
+        var version: UInt64 = 0
+    }
+
+    /// The bytes of a text that its head has. The head of NULL is above them all.
+    private static let headBytes = 15
+    /// Unused memory that a slot may keep after a larger row.
+    private static let spareBytes = 4 << 10
+
+    private let order: [Query.Order]
+    private let outputs: [Query.Output]
+    private let selection: [Int]
+    private let format: RowFormat
+    private let limit: Int
+    /// If `_key` is the first sorting column, the number of keys so far. It serves as their head,
+    /// because they arrive in their order and usually begin alike.
+    private var keyCount: Int128?
+    private var heap: [Candidate] = []
+    /// One for each candidate, and a free one for the current row.
+    private var slots = [Slot()]
+    private var free = 0
+    /// The size of the candidates' sorting columns and keys. The input of a step bounds the values.
+    private var orderBytes = 0
+
+    init(_ query: Query, as format: RowFormat, limit: Int) {
+        (order, outputs, selection) = (query.order, query.outputs, query.selection)
+        self.format = format
+        self.limit = limit
+        if query.columns[order[0].column].source == .key { keyCount = 0 }
+    }
+
+    // Hot path: every row that passes the conditions.
+    mutating func add(_ row: borrowing RowReader) throws(QueryFailure) {
+        let first = try row.cell(order[0].column)
+        keyCount? += 1
+        let head = head(of: first)
+        guard heap.count < limit || head <= heap[0].head else { return }
+        try Self.fill(&slots[free], with: row, first: first, by: order)
+        let candidate = Candidate(head: head, slot: free)
+        guard heap.count < limit || precedes(candidate, heap[0]) else { return }
+        slots[free].content.bytes += row.value
+        orderBytes += slots[free].key.upperBound
+        if heap.count < limit {
+            insert(candidate)
+            free = slots.count
+            slots.append(Slot())
+        } else {
+            free = heap[0].slot
+            orderBytes -= slots[free].key.upperBound
+            replaceWorst(with: candidate)
+        }
+        guard orderBytes <= Limits.groupBytesPerQuery else { throw .sortedRowsTooLarge }
+    }
+
+    private func head(of cell: Cell) -> Int128 {
+        var head: Int128 = 0
+        switch (cell, keyCount) {
+        case (.null, _): return .max
+        case (_, let number?), (.number(let number), _): head = number
+        case (.float(let number), _): head = number.rank
+        case (.bytes(let text), _):
+            for byte in text.prefix(Self.headBytes) { head = head &<< 8 | Int128(byte) }
+            head <<= 8 * max(Self.headBytes - text.count, 0)
+        }
+        return order[0].isDescending ? -head : head
+    }
+
+    private static func fill(
+        _ slot: inout Slot, with row: borrowing RowReader, first: Cell, by order: [Query.Order]
+    ) throws(QueryFailure) {
+        let isSnug = slot.content.bytes.capacity <= 2 * row.value.count + spareBytes
+        slot.content.bytes.removeAll(keepingCapacity: isSnug)
+        for index in order.indices {
+            let cell = index == 0 ? first : try row.cell(order[index].column)
+            slot.content.append(cell, isDescending: order[index].isDescending)
+        }
+        let start = slot.content.bytes.count
+        slot.content.bytes += row.key
+        (slot.key, slot.version) = (start..<start + row.key.count, row.version)
+    }
+
+    @inline(__always)
+    private func precedes(_ left: Candidate, _ right: Candidate) -> Bool {
+        guard left.head == right.head else { return left.head < right.head }
+        return slots[left.slot].content.bytes.withUnsafeBytes { own in
+            slots[right.slot].content.bytes.withUnsafeBytes { other in
+                compareBytes(
+                    own.part(0..<slots[left.slot].key.upperBound),
+                    other.part(0..<slots[right.slot].key.upperBound)) < 0
+            }
+        }
+    }
+
+    private mutating func insert(_ candidate: Candidate) {
+        var place = heap.count
+        heap.append(candidate)
+        while place > 0, case let parent = (place - 1) / 2, precedes(heap[parent], candidate) {
+            heap.swapAt(place, parent)
+            place = parent
+        }
+    }
+
+    private mutating func replaceWorst(with candidate: Candidate) {
+        var place = 0
+        while case var child = 2 * place + 1, child < heap.count {
+            if child + 1 < heap.count, precedes(heap[child], heap[child + 1]) { child += 1 }
+            guard precedes(candidate, heap[child]) else { break }
+            heap[place] = heap[child]
+            place = child
+        }
+        heap[place] = candidate
+    }
+
+    /// Converts the selected columns of the remaining rows, from the best to the worst.
+    func rows(readBy reader: RowReader) throws(QueryFailure) -> [SortedRow] {
+        var reader = reader
+        let blank = RowWriter(outputs, as: .lines)
+        var rows: [SortedRow] = []
+        var room = Limits.groupBytesPerQuery
+        for candidate in heap.sorted(by: precedes) {
+            let slot = slots[candidate.slot]
+            var row = SortedRow(order: Bytes(slot.content.bytes[..<slot.key.upperBound]))
+            var writer = blank
+            try slot.content.bytes.lend { (content) throws(QueryFailure) in
+                let value = content.part(slot.key.upperBound..<content.count)
+                try reader.begin(key: content.part(slot.key), value: value, version: slot.version)
+                for (index, column) in selection.enumerated() {
+                    let cell = try reader.cell(column)
+                    if format == .arrow { row.append(cell) } else { writer.append(cell, at: index) }
+                    guard row.byteCount + writer.byteCount <= room else {
+                        throw .sortedRowsTooLarge
+                    }
+                }
+            }
+            if format != .arrow {
+                writer.endRow()
+                row.content = Bytes(writer.page.bytes.dropLast())
+            }
+            room -= row.byteCount
+            rows.append(row)
+        }
+        return rows
+    }
+}

@@ -1,0 +1,227 @@
+/// Converts the members of one stored value at a time to the types of a query's columns.
+///
+/// Nothing is rounded or guessed: `1.0` is an `int64`, but `1.5` and `"12"` are not. A member is
+/// converted when it is asked for, so a condition hides the mismatches of a row that it excludes.
+internal import Base
+internal import JSONBytes
+internal import QuerySyntax
+
+struct RowReader {
+    private struct Slot {
+        let type: ColumnType
+        let source: Query.Column.Source
+        var token = JSONScanner.Token(start: 0, end: 0, hasEscapes: false)
+        /// The row in which the token was found, so that nothing has to be cleared between rows.
+        var row = 0
+    }
+
+    private var slots: [Slot]
+    private let members: MemberTable
+    private var paths: PathReader?
+    private let usedMembers: [Int]
+    /// Reads the columns with spaces around their names once more, without them.
+    private var trimmedPaths: PathReader?
+    private let needsMembers: Bool
+    private let usesWholeValue: Bool
+    private let isInvalidNull: Bool
+    private let scratch = Scratch()
+
+    private var row = 0
+    private(set) var key = UnsafeRawBufferPointer(start: nil, count: 0)
+    private(set) var value = UnsafeRawBufferPointer(start: nil, count: 0)
+    private(set) var version: UInt64 = 0
+
+    init(_ query: Query) {
+        slots = query.columns.map { Slot(type: $0.type, source: $0.source) }
+        let used = query.usedColumns.filter { query.columns[$0].source == .member }
+        let plain = used.filter { query.columns[$0].path == nil }
+        members = MemberTable(plain.map { (query.columns[$0].name, $0) })
+        paths = PathReader(
+            used.compactMap { place in query.columns[place].path.map { ($0, place) } })
+        trimmedPaths = PathReader(
+            used.filter { query.text.columns[$0].mayTrim }.map {
+                (query.columns[$0].name.trimmed, $0)
+            })
+        usedMembers = used
+        usesWholeValue = query.usesWholeValue
+        needsMembers = !used.isEmpty || usesWholeValue
+        isInvalidNull = query.text.isInvalidNull
+    }
+
+    /// The used columns that no row so far has, not even as null.
+    var missingColumns: [Int] { usedMembers.filter { slots[$0].row == 0 } }
+
+    /// Begins the next row. Its bytes must stay valid while its cells are read.
+    // Hot path: every row of a query.
+    mutating func begin(
+        key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, version: UInt64
+    ) throws(QueryFailure) {
+        (self.key, self.value, self.version) = (key, value, version)
+        row += 1
+        guard needsMembers else { return }
+        let isObject = JSONScanner(value)?.forEachMember { name, token in
+            let content = UnsafeRawBufferPointer(
+                start: value.baseAddress?.advanced(by: name.start &+ 1),
+                count: name.end &- name.start &- 2)
+            guard name.hasEscapes || members.mayHave(content) else { return }
+            note(token, named: content, hasEscapes: name.hasEscapes)
+        }
+        guard isObject != true else {
+            if paths != nil { followPaths() }
+            if trimmedPaths != nil { followTrimmedPaths() }
+            if usesWholeValue { noteWholeValue() }
+            return
+        }
+        guard isInvalidNull else { throw .mismatch(Key(Bytes(key)), column: nil, shown: []) }
+        row += 1
+    }
+
+    /// `_value` is the last column.
+    @inline(never)
+    private mutating func noteWholeValue() {
+        slots[slots.count - 1].token = .init(start: 0, end: value.count, hasEscapes: true)
+        slots[slots.count - 1].row = row
+    }
+
+    @inline(never)
+    private mutating func followPaths() {
+        paths?.read(value)
+        for (column, node) in paths?.targets ?? [] {
+            guard let token = paths?.token(of: node) else { continue }
+            slots[column].token = token
+            slots[column].row = row
+        }
+    }
+
+    @inline(never)
+    private mutating func followTrimmedPaths() {
+        trimmedPaths?.read(value)
+        for (column, node) in trimmedPaths?.targets ?? [] where slots[column].row != row {
+            guard let token = trimmedPaths?.token(of: node) else { continue }
+            slots[column].token = token
+            slots[column].row = row
+        }
+    }
+
+    @inline(never)
+    private mutating func note(
+        _ token: JSONScanner.Token, named name: UnsafeRawBufferPointer, hasEscapes: Bool
+    ) {
+        guard let column = hasEscapes ? column(escaped: name) : members.column(named: name) else {
+            return
+        }
+        // The last of equal members counts.
+        slots[column].token = token
+        slots[column].row = row
+    }
+
+    private func column(escaped name: UnsafeRawBufferPointer) -> Int? {
+        JSONStrings.unescaped(name)?.withUnsafeBytes { members.column(named: $0) }
+    }
+
+    // Hot path: once per row for each use of a column.
+    func cell(_ column: Int) throws(QueryFailure) -> Cell {
+        let slot = slots[column]
+        var text = key
+        switch slot.source {
+        case .version: return .number(Int128(version))
+        case .key: if slot.type == .bytes || TextScan.isUTF8(key) { return .bytes(key) }
+        case .member, .value:
+            guard slot.row == row, value[slot.token.start] != UInt8(ascii: "n") else {
+                return .null
+            }
+            text = UnsafeRawBufferPointer(rebasing: value[slot.token.range])
+            if let cell = convert(text, hasEscapes: slot.token.hasEscapes, to: slot.type) {
+                return cell
+            }
+        }
+        guard isInvalidNull else {
+            throw .mismatch(
+                Key(Bytes(key)), column: column, shown: Bytes(text.prefix(Bytes.citedCountMax)))
+        }
+        return .null
+    }
+
+    /// Returns nil for a value of another type.
+    private func convert(
+        _ text: UnsafeRawBufferPointer, hasEscapes: Bool, to type: ColumnType
+    ) -> Cell? {
+        if case .json = type {
+            guard hasEscapes else { return .bytes(text) }
+            return JSONStrings.compact(text).map { .bytes(scratch.keep($0)) }
+        }
+        switch text[0] {
+        case UInt8(ascii: "\""):
+            let content = UnsafeRawBufferPointer(rebasing: text[1..<text.count - 1])
+            guard hasEscapes else { return convert(string: content, to: type) }
+            return JSONStrings.unescaped(content).flatMap {
+                convert(string: scratch.keep($0), to: type)
+            }
+        case UInt8(ascii: "t"): return type == .bool ? .number(1) : nil
+        case UInt8(ascii: "f"): return type == .bool ? .number(0) : nil
+        case UInt8(ascii: "{"), UInt8(ascii: "["): return nil
+        default: return convert(number: text, to: type)
+        }
+    }
+
+    private func convert(number text: UnsafeRawBufferPointer, to type: ColumnType) -> Cell? {
+        switch type {
+        case .int64:
+            let number = ExactNumber(text, scale: 0)
+            return number.isExact && Int64(exactly: number.floor) != nil
+                ? .number(number.floor) : nil
+        case .decimal(let precision, let scale):
+            let number = ExactNumber(text, scale: scale)
+            return number.isExact && ExactNumber.fits(number.floor, precision: precision)
+                ? .number(number.floor) : nil
+        case .digits: return .bytes(text)
+        case .float64: return Double(number: text).map { .float($0) }
+        case .text, .bool, .date, .timestamp, .localTimestamp, .bytes, .json: return nil
+        }
+    }
+
+    private func convert(string text: UnsafeRawBufferPointer, to type: ColumnType) -> Cell? {
+        switch type {
+        case .text: .bytes(text)
+        case .date: TimeCell.days(of: text).map { .number(Int128($0)) }
+        case .timestamp: TimeCell.microseconds(of: text).map { .number(Int128($0)) }
+        case .localTimestamp: TimeCell.microseconds(ofLocalOrUTC: text).map { .number(Int128($0)) }
+        case .bytes: Base64.decode(canonical: text).map { .bytes(scratch.keep($0)) }
+        case .float64: Double(notFinite: text).map { .float($0) }
+        case .digits: Double(notFinite: text).map { _ in .bytes(text) }
+        case .int64, .decimal, .bool, .json: nil
+        }
+    }
+}
+
+extension Double {
+    /// Reads the strings for the three values that JSON has no numbers for.
+    init?(notFinite text: UnsafeRawBufferPointer) {
+        if text.elementsEqual("NaN".utf8) {
+            self = .nan
+        } else if text.elementsEqual("Infinity".utf8) {
+            self = .infinity
+        } else if text.elementsEqual("-Infinity".utf8) {
+            self = -.infinity
+        } else {
+            return nil
+        }
+    }
+}
+
+/// Holds the bytes of a cell that are not in the stored value, such as text without its escapes.
+private final class Scratch {
+    private var buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 256, alignment: 1)
+
+    deinit { buffer.deallocate() }
+
+    /// The copy is valid until the next call.
+    func keep(_ bytes: Bytes) -> UnsafeRawBufferPointer {
+        if bytes.count > buffer.count {
+            buffer.deallocate()
+            buffer = .allocate(byteCount: 2 * bytes.count, alignment: 1)
+        }
+        buffer.copyBytes(from: bytes)
+        return UnsafeRawBufferPointer(rebasing: buffer[..<bytes.count])
+    }
+}

@@ -1,0 +1,97 @@
+/// Evaluates a query over the keys and values of one step, which arrive in the order of the keys.
+internal import Base
+internal import QuerySyntax
+
+package struct QueryEvaluation {
+    private let conditions: [Condition]
+    private let alternatives: [Condition]
+    private let selection: [Int]
+    private let isGrouped: Bool
+    private let isSorted: Bool
+    private let rowLimit: Int
+    private let outputLimit: Int
+    private var row: RowReader
+    private var writer: RowWriter
+    private var groups: Groups
+    private var best: BestRows?
+    private var inputBytes = 0
+    private var progress = QueryResult()
+
+    /// - Parameter outputLimit: the bytes of rows after which the step ends. One row may exceed it.
+    package init(
+        _ query: Query, as format: RowFormat, limit: Int?, outputLimit: Int
+    ) {
+        conditions = query.conditions
+        alternatives = query.alternatives
+        selection = query.selection
+        isGrouped = query.isGrouped
+        isSorted = query.isSorted
+        rowLimit = limit ?? .max
+        self.outputLimit = outputLimit
+        row = RowReader(query)
+        writer = RowWriter(query.outputs, as: format)
+        groups = Groups(query)
+        if isSorted, !isGrouped {
+            best = BestRows(query, as: format, limit: min(rowLimit, Limits.sortedRowsPerQuery))
+        }
+    }
+
+    /// - Returns: false if the step has ended before this key, or has failed at it.
+    // Hot path: every row of a query.
+    package mutating func add(
+        key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, version: UInt64
+    ) -> Bool {
+        guard writer.rowCount < rowLimit, writer.byteCount < outputLimit,
+            inputBytes < Limits.inputBytesPerQueryStep
+        else {
+            progress.next = Key(Bytes(key))
+            return false
+        }
+        progress.scannedCount += 1
+        inputBytes += key.count + value.count
+        do throws(QueryFailure) {
+            try row.begin(key: key, value: value, version: version)
+            for index in conditions.indices {
+                let cell = try row.cell(conditions[index].column)
+                guard conditions[index].holds(for: cell) else { return true }
+            }
+            if !alternatives.isEmpty, try !hasTrueAlternative() { return true }
+            if isGrouped {
+                try groups.add(row)
+            } else if isSorted {
+                try best?.add(row)
+            } else {
+                for index in selection.indices {
+                    writer.append(try row.cell(selection[index]), at: index)
+                }
+                writer.endRow()
+            }
+            return true
+        } catch {
+            progress.failure = error
+            return false
+        }
+    }
+
+    private func hasTrueAlternative() throws(QueryFailure) -> Bool {
+        for index in alternatives.indices {
+            let cell = try row.cell(alternatives[index].column)
+            if alternatives[index].holds(for: cell) { return true }
+        }
+        return false
+    }
+
+    package var result: QueryResult {
+        guard progress.failure == nil else { return progress }
+        var result = progress
+        result.page = writer.page
+        result.groups = groups.all
+        result.missingColumns = row.missingColumns
+        do throws(QueryFailure) {
+            result.sortedRows = try best?.rows(readBy: row) ?? []
+        } catch {
+            result.failure = error
+        }
+        return result
+    }
+}
