@@ -5,23 +5,27 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package var number: UInt64
     package init(_ number: UInt64) { self.number = number }
 
-    /// The first released program. Its greetings have no level.
-    package static let first = ProgramLevel(0)
-    /// Added counters, versioned keys with their transactions, and splits.
-    package static let regions = ProgramLevel(4)
-    /// Added placement, the change feed, tokens, restores, queries, and comparisons of numbers.
-    package static let services = ProgramLevel(7)
-    /// Added the survey of health, the lineages of stores, the order to split, and
-    /// `QueryStep.isBeyondFirstRelease`.
-    package static let health = ProgramLevel(8)
-    /// Added patches, inserts, sorted queries, reserved ranges, the handover of key locks between
-    /// leaders, and the broken links that each store reports.
-    package static let patches = ProgramLevel(9)
-    /// Added the shortcuts between zones, lock modes, inquiries, quotas and archives.
-    package static let zones = ProgramLevel(10)
+    // Releases are counted, because some share a version number.
+
+    /// Version 0.1.0 at commit c7db56b. Its greetings have no level.
+    package static let release1 = ProgramLevel(0)
+    /// Version 0.1.0 at commit 129edd2 added counters, versioned keys with their transactions, and
+    /// splits.
+    package static let release2 = ProgramLevel(4)
+    /// Version 0.2.0 added placement, the change feed, tokens, restores, queries, and comparisons
+    /// of numbers.
+    package static let release3 = ProgramLevel(7)
+    /// Version 0.3.0 at commit 3e641a95 added open transactions, the survey of health, the lineages
+    /// of stores, the order to split, and paths in queries.
+    package static let release4 = ProgramLevel(8)
+    /// Version 0.3.0 at commit f188d068 added patches, inserts, sorted queries, reserved ranges,
+    /// the handover of key locks between leaders, and the broken links that each store reports.
+    package static let release5 = ProgramLevel(9)
+    /// Version 0.4.0 added the shortcuts between zones, lock modes, inquiries, quotas and archives.
+    package static let release6 = ProgramLevel(10)
 
     /// The level of this program. A release has one level, however much it adds.
-    package static let current = zones
+    package static let current = release6
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }
     package var description: String { String(number) }

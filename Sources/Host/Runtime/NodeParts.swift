@@ -162,9 +162,9 @@ struct NodeParts {
                 incarnation: generator.next(), former: identity.former),
             created: identity.created, zone: settings.labels["zone"] ?? "",
             levelMin: {
-                if directory.identity.features.contains(.outcomes) { return .zones }
-                if directory.allowsPlacement || cluster.state != nil { return .services }
-                return directory.allowsRegions ? .regions : .first
+                if directory.identity.features.contains(.outcomes) { return .release6 }
+                if directory.allowsPlacement || cluster.state != nil { return .release3 }
+                return directory.allowsRegions ? .release2 : .release1
             },
             trust: trust(tls), makeContext: { tls?.peerContext }, receiver: receiver,
             openView: engine.view, measure: engine.bytes(of:), snapshotThreads: threads.snapshots,

@@ -75,7 +75,7 @@ extension StoreChanges {
         case (.quotas, .quotas(let quotas)): return done(.complete(.quotas(quotas)))
         case (.moves, .overview(let overview)): return done(.complete(.moves(overview)))
         case (.settings(let change, let rest), .settings(let settings)):
-            guard change.level < .zones || settings.applying(change) == settings else {
+            guard change.level < .release6 || settings.applying(change) == settings else {
                 throw Problem(
                     .outcomeUnknown,
                     "A store with an earlier version of Martlet has begun to lead region 1, and "

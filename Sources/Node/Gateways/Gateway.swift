@@ -247,9 +247,9 @@ package struct Gateway {
         }
         let foreign = request.date(
             time.earliest(at: now), in: info.cluster, among: routing.levels)
-        if context.route == .locks, routing.isActive || !routing.levels.hasStore(below: .health) {
+        if context.route == .locks, routing.isActive || !routing.levels.hasStore(below: .release4) {
             request.inspectEveryRegion()
-        } else if context.route == .query, routing.levels.hasStore(below: .zones) {
+        } else if context.route == .query, routing.levels.hasStore(below: .release6) {
             request.forbidTrimming()
         }
         if let problem = health.problemOfOutsider ?? foreign

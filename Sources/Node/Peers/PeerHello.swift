@@ -81,7 +81,7 @@ package struct PeerHello: Hashable, Sendable {
         var reader = WireReader(bytes)
         self.init(
             cluster: "", store: StoreID(0), addressee: StoreID(0), incarnation: 0, address: "",
-            wall: WallTime(milliseconds: 0), lane: .urgent, level: .first)
+            wall: WallTime(milliseconds: 0), lane: .urgent, level: .release1)
         version = 0
         while let field = try reader.next() {
             switch field.number {
@@ -148,7 +148,7 @@ package struct PeerWelcome: Hashable, Sendable {
     package init(decoding bytes: Bytes) throws(DecodeError) {
         var reader = WireReader(bytes)
         var version = PeerVersion(of: "a peer's welcome")
-        self.init(incarnation: 0, wall: WallTime(milliseconds: 0), level: .first)
+        self.init(incarnation: 0, wall: WallTime(milliseconds: 0), level: .release1)
         while let field = try reader.next() {
             switch field.number {
             case 1: try version.read(field, &reader)

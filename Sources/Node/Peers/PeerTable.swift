@@ -32,7 +32,7 @@ package struct PeerTable: Sendable {
     /// If set, all other stores are refused with this fault.
     package var fault: PeerFault?
     /// Stores of a lower level are refused.
-    package var levelMin = ProgramLevel.first
+    package var levelMin = ProgramLevel.release1
     private var streams: [StreamID: Stream] = [:]
     /// The streams of each store that has any, oldest first: at most one for each lane.
     private var streamsByStore: [StoreID: [StreamID]] = [:]
@@ -97,8 +97,8 @@ package struct PeerTable: Sendable {
 
     package func faultOfLevel(in hello: PeerHello) -> PeerFault? {
         guard hello.level < levelMin else { return nil }
-        if levelMin >= .zones { return .lacksOutcomes(hello.store) }
-        return levelMin >= .services ? .lacksPlacement(hello.store) : .outdated(hello.store)
+        if levelMin >= .release6 { return .lacksOutcomes(hello.store) }
+        return levelMin >= .release3 ? .lacksPlacement(hello.store) : .outdated(hello.store)
     }
 
     /// Refuses a store for some time. Otherwise it would reconnect at once, and the comparison of

@@ -33,7 +33,7 @@ package enum PeerTrust: Hashable, Sendable {
                 "this cluster has tokens, and it lacks the peer secret; a store gets that when it "
                     + "joins with an empty directory, --join and --token-file")
         }
-        guard level < .services else { return nil }
+        guard level < .release3 else { return nil }
         return .unauthenticated(
             "this cluster has tokens, which its version does not check; restart that node with "
                 + "the version of the other nodes")

@@ -35,9 +35,9 @@ extension Command {
         case .raw(let command): command.level
         case .transaction(let transaction): transaction.level
         case .commitStep(.prewrite(let part)): part.work.level
-        case .commitStep, .rangeDeletion: .regions
-        case .feed(let step): step.isForArchive ? .zones : .services
-        case .restore: .services
+        case .commitStep, .rangeDeletion: .release2
+        case .feed(let step): step.isForArchive ? .release6 : .release3
+        case .restore: .release3
         case .open(let step): step.level
         }
     }
@@ -113,8 +113,8 @@ extension RawCommand {
 
     fileprivate var level: ProgramLevel {
         switch self {
-        case .get, .put, .delete, .compareAndSwap, .scan, .count, .deleteRange: .first
-        case .touch, .increment: .regions
+        case .get, .put, .delete, .compareAndSwap, .scan, .count, .deleteRange: .release1
+        case .touch, .increment: .release2
         }
     }
 }
@@ -124,15 +124,15 @@ extension Transaction {
     /// the check that they ask for.
     var level: ProgramLevel {
         var level: ProgramLevel =
-            hold != nil ? .health : identity?.subject != nil ? .services : .regions
+            hold != nil ? .release4 : identity?.subject != nil ? .release3 : .release2
         // An earlier program takes every lock as exclusive, which does no harm to writers.
-        if hold?.keys.contains(where: { $0.mode < .update }) == true { level = .zones }
+        if hold?.keys.contains(where: { $0.mode < .update }) == true { level = .release6 }
         for operation in then { level = max(level, operation.traits.level) }
         for operation in otherwise { level = max(level, operation.traits.level) }
         for comparison in comparisons {
             switch comparison.expectation {
-            case .otherValue, .number: level = max(level, .services)
-            case .member: level = max(level, .patches)
+            case .otherValue, .number: level = max(level, .release3)
+            case .member: level = max(level, .release5)
             case .present, .absent, .value, .anyVersion, .noVersion: break
             }
         }

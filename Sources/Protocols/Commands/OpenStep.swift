@@ -57,10 +57,10 @@ package enum OpenStep: Hashable, Sendable {
     var level: ProgramLevel {
         switch self {
         case .call(let call): max(call.level, call.work.level)
-        case .renew(_, let renewals): renewals.count > 1 ? .patches : .health
-        case .reserve, .unreserve: .patches
-        case .weaken: .zones
-        case .release, .findBlocker: .health
+        case .renew(_, let renewals): renewals.count > 1 ? .release5 : .release4
+        case .reserve, .unreserve: .release5
+        case .weaken: .release6
+        case .release, .findBlocker: .release4
         }
     }
 }
@@ -99,8 +99,8 @@ package struct OpenCall: Hashable, Sendable {
     /// The level that all stores need for its options.
     package var level: ProgramLevel {
         let compares = (kind == .begin || kind == .step) && !work.comparisons.isEmpty
-        if compares || !modes.isEmpty || !creations.isEmpty { return .zones }
-        return kind == .search || !reserved.isEmpty ? .patches : .health
+        if compares || !modes.isEmpty || !creations.isEmpty { return .release6 }
+        return kind == .search || !reserved.isEmpty ? .release5 : .release4
     }
 
     package var newKeys: [Key] { creations.sorted().compactMap { work.then[$0].key } }

@@ -27,9 +27,9 @@ extension Outcome {
     package var level: ProgramLevel {
         switch self {
         case .raw(let outcome): outcome.level
-        case .transaction, .ruled, .expiryUnrecorded, .commitStep, .rangeDeletion: .regions
-        case .feed, .restore: .services
-        case .open: .health
+        case .transaction, .ruled, .expiryUnrecorded, .commitStep, .rangeDeletion: .release2
+        case .feed, .restore: .release3
+        case .open: .release4
         case .refused(let refusal): refusal.level
         }
     }
@@ -116,8 +116,8 @@ extension RawOutcome {
         switch self {
         case .found, .missing, .written, .deleted, .conditionFailed, .swapped, .notSwapped, .page,
             .counted, .measured, .rangeDeleted:
-            .first
-        case .touched, .incremented, .notIncremented: .regions
+            .release1
+        case .touched, .incremented, .notIncremented: .release2
         }
     }
 

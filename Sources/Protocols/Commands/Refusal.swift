@@ -106,9 +106,9 @@ package enum Refusal: Error, Hashable, Sendable {
         case .diskFull, .overloaded, .noLeader, .replicaTooStale, .notFollower, .versionUnknown,
             .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown, .storageFailed,
             .locked, .keyLocked, .dismissed, .rangeChanging, .timeUnknown, .quotaExceeded:
-            .first
-        case .notUnderstood, .versionExpired, .staleRoute, .rangeClosed: .regions
-        case .restoring: .services
+            .release1
+        case .notUnderstood, .versionExpired, .staleRoute, .rangeClosed: .release2
+        case .restoring: .release3
         }
     }
 }

@@ -22,7 +22,7 @@ extension PlacementSettings.Change {
 
     /// Programs below this level would ignore a part of the change.
     package var level: ProgramLevel {
-        leaderZone == nil && asyncOutcomes == nil ? .services : .zones
+        leaderZone == nil && asyncOutcomes == nil ? .release3 : .release6
     }
 
     /// Why the change is invalid, as a sentence with the names of the API; nil if it is valid.

@@ -98,7 +98,7 @@ package struct Query: Hashable, Sendable {
     }
 
     /// Whether it has a path, a time without a zone, or the order or the sum of a `float64`.
-    var isBeyondFirstRelease: Bool {
+    var needsRelease4: Bool {
         var ordered = groupColumns + conditions.filter(\.isComparison).map(\.column)
         ordered += aggregates.filter { $0.operation != .count }.compactMap(\.column)
         return ordered.contains { columns[$0].type == .float64 }
@@ -114,7 +114,7 @@ package struct Query: Hashable, Sendable {
             || alternatives.contains { $0.column == place }
     }
 
-    var isBeyondSecondRelease: Bool {
+    var needsRelease5: Bool {
         isSorted || !alternatives.isEmpty || conditions.contains(where: \.isSearch)
             || usesWholeValue || comparesLocalTimeWithZ
     }

@@ -33,21 +33,22 @@ package struct QueryStep: Hashable, Sendable {
         }
     }
 
-    /// Whether release 0.2.0 lacks a part of it. That release would ignore a path, and return NULL.
-    package var isBeyondFirstRelease: Bool {
+    /// Whether `ProgramLevel.release3` lacks a part of it. That release would ignore a path, and
+    /// return NULL.
+    package var needsRelease4: Bool {
         switch work {
-        case .evaluate(let query, _, _): query.isBeyondFirstRelease
+        case .evaluate(let query, _, _): query.needsRelease4
         case .divide: false
         case .listColumns: true
         }
     }
 
-    /// Whether release 0.3.0 lacks a part of it.
+    /// Whether `ProgramLevel.release4` lacks a part of it.
     ///
     /// History: (1) A leader of that release skips the unknown `where_any` or `order_by`. (2) The
     /// client gets rows that it has excluded, or none.
-    package var isBeyondSecondRelease: Bool {
-        if case .evaluate(let query, _, _) = work { query.isBeyondSecondRelease } else { false }
+    package var needsRelease5: Bool {
+        if case .evaluate(let query, _, _) = work { query.needsRelease5 } else { false }
     }
 
     /// Whether no key has to be read. HEAD asks for no rows, and so only learns the version.

@@ -69,50 +69,51 @@ extension Transaction.Operation {
     @inline(__always)
     package var traits: OperationTraits {
         switch self {
-        case .get(let key): .init(.get, .key(key), .nothing, .everywhere, since: .regions)
+        case .get(let key): .init(.get, .key(key), .nothing, .everywhere, since: .release2)
         case .scan(let scan):
-            .init(.scan, .range(scan.range), .nothing, .everywhere, since: .regions)
-        case .count(let range): .init(.count, .range(range), .nothing, .everywhere, since: .regions)
+            .init(.scan, .range(scan.range), .nothing, .everywhere, since: .release2)
+        case .count(let range):
+            .init(.count, .range(range), .nothing, .everywhere, since: .release2)
         case .put(let key, let value, _, let previous):
             .init(
                 .put, .key(key), .stores, .everywhere, reads: previous, bytes: value.count,
-                since: .regions)
+                since: .release2)
         case .delete(let key, let previous):
-            .init(.delete, .key(key), .frees, .everywhere, reads: previous, since: .regions)
+            .init(.delete, .key(key), .frees, .everywhere, reads: previous, since: .release2)
         case .deleteRange(let range, let dryRun):
             .init(
                 .deleteRange, .range(range), dryRun ? .nothing : .frees, .oneRequest,
-                since: .regions)
+                since: .release2)
         case .increment(let key, _, _):
-            .init(.increment, .key(key), .stores, .oneRequest, since: .regions)
-        case .touch(let key, _): .init(.touch, .key(key), .stores, .oneRequest, since: .regions)
+            .init(.increment, .key(key), .stores, .oneRequest, since: .release2)
+        case .touch(let key, _): .init(.touch, .key(key), .stores, .oneRequest, since: .release2)
         case .patch(let write):
             .init(
                 .put, .key(write.key), .stores, .everywhere, bytes: write.patch.text.count,
-                since: .patches)
+                since: .release5)
         case .insert(let insert):
             .init(
                 .put, .newKey(insert.key, prefix: insert.prefix), .stores, .oneRequest,
-                bytes: insert.value.count, since: .patches)
+                bytes: insert.value.count, since: .release5)
         case .putExpiring(let key, let value, _):
             .init(
                 .put, .key(key), .stores, .oneRequest, reads: false, bytes: value.count,
-                since: .patches)
-        case .unlock(let key): .init(.transaction, .key(key), .nothing, .openStep, since: .health)
+                since: .release5)
+        case .unlock(let key): .init(.transaction, .key(key), .nothing, .openStep, since: .release4)
         case .undo(let undo):
             .init(
                 .transaction, .firstRegion(of: undo.range), .stores, .alone,
-                since: undo.source == nil ? .regions : .services)
+                since: undo.source == nil ? .release2 : .release3)
         case .configure(let change):
             .init(
                 .transaction, .settings, change == ClusterSettings() ? .nothing : .frees, .alone,
-                since: .regions)
+                since: .release2)
         case .expire(let entry):
-            .init(.transaction, .key(entry.key), .frees, .leader, since: .regions)
+            .init(.transaction, .key(entry.key), .frees, .leader, since: .release2)
         case .inspect(let asked):
             .init(
                 .transaction, .records(of: asked.key, in: asked.extent), .nothing, .alone,
-                since: .regions)
+                since: .release2)
         case .query(let step): .init(.scan, .range(step.range), .nothing, .alone, since: step.level)
         }
     }
@@ -171,6 +172,6 @@ extension Transaction.Operation {
 extension QueryStep {
     @inline(never)
     fileprivate var level: ProgramLevel {
-        isBeyondSecondRelease ? .patches : isBeyondFirstRelease ? .health : .services
+        needsRelease5 ? .release5 : needsRelease4 ? .release4 : .release3
     }
 }

@@ -39,7 +39,7 @@ import Transactions
         let again: [Command] =
             if case .request(let again) = read.body { again.commands } else { [] }
         #expect(again == commands)
-        #expect(commands.allSatisfy { $0.level == .health })
+        #expect(commands.allSatisfy { $0.level == .release4 })
     }
 
     @Test func theStepsOfLaterLevelsMatchTheSchema() throws {

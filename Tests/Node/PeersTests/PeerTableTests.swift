@@ -22,11 +22,11 @@ import Testing
 
     @Test func anEarlierProgramIsRefusedOncePlacementBegins() throws {
         var table = PeerTable(own: Self.own)
-        table.levelMin = .services
-        let earlier = Self.hello { $0.level = .regions }
+        table.levelMin = .release3
+        let earlier = Self.hello { $0.level = .release2 }
         let verdict = table.open(Self.name(1), on: 1, earlier, at: .origin)
         #expect(verdict == .refused(.lacksPlacement(earlier.store)))
-        let current = Self.hello(.snapshot) { ($0.level, $0.snapshotBytes) = (.services, 9) }
+        let current = Self.hello(.snapshot) { ($0.level, $0.snapshotBytes) = (.release3, 9) }
         #expect(try PeerHello(decoding: current.encoded) == current)
         #expect(table.open(Self.name(2), on: 1, current, at: .origin) == .welcome(ending: []))
         #expect(table.streams(of: current.store) == [Self.name(2)])
@@ -43,8 +43,8 @@ import Testing
 
     @Test func thePreviousReleaseIsRefusedWithAsyncOutcomes() {
         var table = PeerTable(own: Self.own)
-        table.levelMin = .zones
-        let earlier = Self.hello { $0.level = .health }
+        table.levelMin = .release6
+        let earlier = Self.hello { $0.level = .release4 }
         #expect(
             table.open(Self.name(1), on: 1, earlier, at: .origin)
                 == .refused(.lacksOutcomes(earlier.store)))
@@ -70,8 +70,8 @@ import Testing
 
     @Test func aSplitClusterRefusesProgramsWithoutRegions() {
         var table = PeerTable(own: Self.own)
-        table.levelMin = .regions
-        let (old, new) = (Self.hello { $0.level = .first }, Self.hello { $0.level = .regions })
+        table.levelMin = .release2
+        let (old, new) = (Self.hello { $0.level = .release1 }, Self.hello { $0.level = .release2 })
         #expect(table.open(Self.name(1), on: 1, old, at: .origin) == .refused(.outdated(old.store)))
         #expect(table.open(Self.name(2), on: 2, new, at: .origin) == .welcome(ending: []))
     }

@@ -9,7 +9,7 @@ struct PeerTrustTests {
         #expect(PeerTrust.anyStore.faultAmongTokens(hasSecret: true, level: .current) == nil)
         #expect(PeerTrust.anyStore.faultAmongTokens(hasSecret: false, level: .current) != nil)
         #expect(PeerTrust.certified.faultAmongTokens(hasSecret: false, level: .current) == nil)
-        #expect(PeerTrust.certified.faultAmongTokens(hasSecret: false, level: .regions) != nil)
+        #expect(PeerTrust.certified.faultAmongTokens(hasSecret: false, level: .release2) != nil)
     }
 
     @Test func everyCase() {

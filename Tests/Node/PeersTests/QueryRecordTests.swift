@@ -48,8 +48,8 @@ import Transactions
             Command.transaction(
                 Transaction(then: [.query(.init(work, over: KeyRange(only: Key([1]))))]))
         }
-        #expect(commands.prefix(works.count).allSatisfy { $0.level == .services })
-        #expect(commands.suffix(later.count).allSatisfy { $0.level == .health })
+        #expect(commands.prefix(works.count).allSatisfy { $0.level == .release3 })
+        #expect(commands.suffix(later.count).allSatisfy { $0.level == .release4 })
         var received: [Command] = []
         let sent = RegionRequest(number: 1, deadline: .origin, commands: commands)
         if case .request(let request) = try Self.transmit(.request(sent)) {
@@ -73,7 +73,7 @@ import Transactions
             let step = QueryStep(.evaluate(try Query(text), .lines, limit: 5), over: .all)
             return Command.transaction(Transaction(then: [.query(step)]))
         }
-        #expect(commands.allSatisfy { $0.level == .patches })
+        #expect(commands.allSatisfy { $0.level == .release5 })
         var received: [Command] = []
         let sent = RegionRequest(number: 1, deadline: .origin, commands: commands)
         if case .request(let request) = try Self.transmit(.request(sent)) {

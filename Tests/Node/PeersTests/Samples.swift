@@ -175,7 +175,7 @@ enum Samples {
 
     static let hello = PeerHello(
         cluster: "c", store: StoreID(2), addressee: StoreID(1), incarnation: 7,
-        address: "http://h:1", wall: WallTime(milliseconds: 9), lane: .bulk, level: .first)
+        address: "http://h:1", wall: WallTime(milliseconds: 9), lane: .bulk, level: .release1)
 }
 
 extension PeerEnvelope {

@@ -22,11 +22,11 @@ import Testing
     @Test func anEarlierProgramIsToldWhatItKnows() {
         let store = StoreID(2)
         let refused = Outcome.refused(.notUnderstood(.outdated(store)))
-        #expect(refused.readable(at: .first) == .refused(.noLeader))
-        #expect(refused.readable(at: .regions) == refused)
-        #expect(Self.full.readable(at: .first) == Self.full)
+        #expect(refused.readable(at: .release1) == .refused(.noLeader))
+        #expect(refused.readable(at: .release2) == refused)
+        #expect(Self.full.readable(at: .release1) == Self.full)
         for outcome in [Outcome.raw(.incremented(7, expiresAt: nil)), refused] {
-            #expect(outcome.readable(at: .first).level == .first)
+            #expect(outcome.readable(at: .release1).level == .release1)
         }
     }
 

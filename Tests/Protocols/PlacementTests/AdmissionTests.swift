@@ -51,13 +51,13 @@ import Testing
 
     @Test func anUpgradedClusterWaitsForEveryProgramAndChange() {
         let cluster = FakeCluster(members: 4)
-        cluster.levels[StoreID(4)] = .regions
+        cluster.levels[StoreID(4)] = .release2
         cluster.elect()
         #expect(cluster.configure { $0.replicas = 3 } == .settings(PlacementSettings(replicas: 3)))
         #expect(cluster.ask(join).refusal == .outdated)
         cluster.levels[StoreID(4)] = nil
         #expect(cluster.ask(join).refusal == .busy)
-        (cluster.levels[StoreID(4)], cluster.isChanging) = (.services, true)
+        (cluster.levels[StoreID(4)], cluster.isChanging) = (.release3, true)
         #expect(cluster.ask(join).refusal == .busy)
         cluster.isChanging = false
         cluster.step(.surroundingsChanged)

@@ -56,7 +56,7 @@ final class FakeCluster {
         for number in 1...members {
             stores[number] = Store()
             table[StoreID(number)] = "host\(number)"
-            levels[StoreID(number)] = .services
+            levels[StoreID(number)] = .release3
         }
         table.next = members + 1
         regions[1] = MapRecord(.whole, membership: Self.membership(Array(1...members), number: 0))

@@ -11,7 +11,7 @@ import Testing
     private let cluster = FakeCluster.active(stores: 3) { cluster, _ in
         for store in UInt32(1)...3 {
             cluster.stores[store]?.labels = ["zone": store == 3 ? "b" : "a"]
-            cluster.levels[StoreID(store)] = .zones
+            cluster.levels[StoreID(store)] = .release6
         }
     }
 
@@ -22,7 +22,7 @@ import Testing
     @Test func aZoneNeedsAStoreAndBothSettingsNeedThisRelease() {
         cluster.run(seconds: 1)
         #expect(cluster.configure { $0.leaderZone = "c" }.refusal == .invalid)
-        cluster.levels[StoreID(3)] = .health
+        cluster.levels[StoreID(3)] = .release4
         #expect(cluster.configure { $0.leaderZone = "a" }.refusal == .outdated)
         #expect(cluster.configure { $0.asyncOutcomes = true }.refusal == .outdated)
         cluster.levels[StoreID(3)] = nil
@@ -35,7 +35,7 @@ import Testing
     @Test func theZoneCanBeClearedBesideAnEarlierRelease() {
         cluster.run(seconds: 1)
         cluster.configure { $0.leaderZone = "a" }
-        cluster.levels[StoreID(3)] = .health
+        cluster.levels[StoreID(3)] = .release4
         cluster.configure { $0.leaderZone = "" }
         #expect(cluster.state?.settings.leaderZone == "")
     }
@@ -44,7 +44,7 @@ import Testing
         cluster.levels[StoreID(3)] = nil
         cluster.configure { $0.asyncOutcomes = true }
         #expect(cluster.state?.outcomeFormat == .absent)
-        cluster.levels[StoreID(3)] = .zones
+        cluster.levels[StoreID(3)] = .release6
         confirm(1, 2)
         cluster.elect()
         confirm(1, 2)

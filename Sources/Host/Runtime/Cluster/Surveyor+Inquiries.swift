@@ -36,7 +36,7 @@ extension Surveyor {
     }
 
     private func silence(of store: StoreID) -> Problem {
-        guard let client = peers.clients[store], client.isOpen, client.level < .zones else {
+        guard let client = peers.clients[store], client.isOpen, client.level < .release6 else {
             return Problem(
                 .notReady,
                 "Store \(store) has not answered. GET /v1/stores shows whether it runs. Try again.")

@@ -40,7 +40,7 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
     private var heardAt = Instant.origin
     private let usedNanoseconds = Atomic<UInt64>(0)
     /// The program level from the welcomes on its streams.
-    private(set) var level = ProgramLevel.first
+    private(set) var level = ProgramLevel.release1
     /// The responses by lane. The number of a stream is that of its lane; each snapshot has a new
     /// number.
     private var answers = [Answer(), Answer(), Answer()]

@@ -20,7 +20,7 @@ struct SnapshotWay {
 }
 
 extension PeerClient {
-    private var carrier: PeerAttempt? { level >= .zones ? snapshots.connection : attempt }
+    private var carrier: PeerAttempt? { level >= .release6 ? snapshots.connection : attempt }
 
     /// Opens a stream for a snapshot and closes an earlier one.
     func openSnapshot() -> Bool {

@@ -33,7 +33,7 @@ final class PeerClient {
     private var sentMark: Lineage.Mark?
     private var wantedUntil = Clocks.monotonic()
     /// The program level of the other store, from the greeting of this connection.
-    private var greetedLevel = ProgramLevel.first
+    private var greetedLevel = ProgramLevel.release1
     var snapshots = SnapshotWay()
     /// The envelopes that wait for the first attempt, in order; nil when the wait is over.
     private var held: [Envelope]? = []
@@ -56,7 +56,7 @@ final class PeerClient {
     /// Unlike `hasFailed`, it is also true between a loss and the end of the next attempt.
     var isBroken: Bool { link.hasFailed }
 
-    var level: ProgramLevel { attempt == nil ? .first : greetedLevel }
+    var level: ProgramLevel { attempt == nil ? .release1 : greetedLevel }
 
     /// The last time of an envelope, or the deadline of a request if that is later.
     var usedUntil: Instant { max(wantedUntil, attempt?.usedUntil ?? .origin) }

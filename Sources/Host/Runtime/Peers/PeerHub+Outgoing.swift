@@ -40,8 +40,8 @@ extension PeerHub {
     /// Tells the ports which programs get no envelopes. One without placement would store entries
     /// whose memberships it misreads, and one without tokens would serve them to every client.
     func publishLevelMin() {
-        let isDemanded = table.levelMin >= .services || tokens?.guardsPeers == true
-        totals.levelMin = isDemanded ? max(table.levelMin, .services) : .first
+        let isDemanded = table.levelMin >= .release3 || tokens?.guardsPeers == true
+        totals.levelMin = isDemanded ? max(table.levelMin, .release3) : .release1
     }
 
     /// Handles an envelope that cannot be sent. Raft repeats its messages. A request was not

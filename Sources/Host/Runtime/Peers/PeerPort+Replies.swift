@@ -78,10 +78,10 @@ extension PeerPort {
     /// Replaces outcomes that the requester's program does not know, because they would end its
     /// connection.
     private func readable(_ reply: RegionReply, by connection: UInt32) -> RegionReply {
-        guard reply.outcomes.contains(where: { $0.level > .first }) else { return reply }
+        guard reply.outcomes.contains(where: { $0.level > .release1 }) else { return reply }
         let level = inbound.replyWays[connection]?.level
         var reply = reply
-        reply.outcomes = reply.outcomes.map { $0.readable(at: level ?? .first) }
+        reply.outcomes = reply.outcomes.map { $0.readable(at: level ?? .release1) }
         return reply
     }
 

@@ -191,7 +191,7 @@ final class PeerTotals: Sendable {
     let queuedBytes = Atomic(0)
     /// The stores that have a stream to this one.
     let callers = Atomic(0)
-    private let level = Atomic(ProgramLevel.first.number)
+    private let level = Atomic(ProgramLevel.release1.number)
 
     /// A store of a lower level gets no envelope.
     var levelMin: ProgramLevel {

@@ -223,7 +223,7 @@ extension Router {
 }
 
 extension TokenChange {
-    /// Whether it needs `ProgramLevel.zones`, because an earlier program would drop the limit.
+    /// Whether it needs `ProgramLevel.release6`, because an earlier program would drop the limit.
     package var limitsWork: Bool {
         if case .put(let terms, _, _) = action { terms.workPerSecond != nil } else { false }
     }

@@ -124,11 +124,11 @@ extension CommandRequest {
         _ now: WallTime, in cluster: String, among levels: ClusterLevel
     ) -> Problem? {
         guard let identity = transaction?.identity, case .versioned = answer.lane,
-            !levels.hasStore(below: .services)
+            !levels.hasStore(below: .release3)
         else { return nil }
         answer.receivedAt = now
         let own = cluster.clusterMark
-        if !levels.hasStore(below: .health) { answer.cluster = own }
+        if !levels.hasStore(below: .release4) { answer.cluster = own }
         guard let named = identity.subject?.cluster, named != 0, named != own else { return nil }
         return .ofAnotherCluster
     }

@@ -175,7 +175,9 @@ extension CommandRequest {
     /// their recorded outcome, or take the commit of their open transaction.
     @inline(__always)
     package func outdatedStore(in levels: ClusterLevel) -> Problem? {
-        guard scansJSON || hasInserts, let store = levels.store(below: .patches) else { return nil }
+        guard scansJSON || hasInserts, let store = levels.store(below: .release5) else {
+            return nil
+        }
         var problem = Problem(Refusal.notUnderstood(.outdated(store)))
         if isNamed { problem.warnOfEarlierAttempts() }
         return problem

@@ -28,7 +28,7 @@ extension Gateway {
                 return refuse(context, problem, at: now, into: &effects)
             }
             // The leader of region 1 checks all stores, unless it is outdated itself.
-            if change.limitsWork, let store = routing.levels.store(below: .zones) {
+            if change.limitsWork, let store = routing.levels.store(below: .release6) {
                 let problem = TokenAnswer.Refusal.storeOutdated.problem(of: change.name, store)
                 return refuse(context, problem, at: now, into: &effects)
             }

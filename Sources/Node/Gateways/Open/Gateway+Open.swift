@@ -23,7 +23,7 @@ extension Gateway {
     mutating func prepare(
         _ call: OpenCall, in request: inout CommandRequest, _ context: ExchangeContext, at now: Now
     ) -> Problem? {
-        if call.kind == .begin || call.level > .health,
+        if call.kind == .begin || call.level > .release4,
             let store = routing.levels.store(below: call.level)
         {
             return Problem(Refusal.notUnderstood(.outdated(store)))
@@ -36,7 +36,7 @@ extension Gateway {
         lockWaits.limit(&call, of: .client(context.exchange), byteCount: context.bodyBytes)
         request.commands = [.open(.call(call))]
         // An earlier program would refuse a cursor that names its transaction.
-        if !routing.levels.hasStore(below: .patches) { request.answer.transaction = call.id }
+        if !routing.levels.hasStore(below: .release5) { request.answer.transaction = call.id }
         return nil
     }
 
@@ -250,7 +250,7 @@ extension Gateway {
         _ draft: CommitDraft, of handle: OpenTransactions.Handle, until deadline: Instant,
         at now: Now, into effects: inout Effects
     ) {
-        open.hosted[handle]?.work.commitFreesLocks = !routing.levels.hasStore(below: .zones)
+        open.hosted[handle]?.work.commitFreesLocks = !routing.levels.hasStore(below: .release6)
         guard !draft.isLarge(commitLimits) else {
             let large = LargeCommit(
                 handle: handle, deadline: deadline, draft: draft, routing: routing,

@@ -23,7 +23,7 @@ struct LeaseRenewals: Sendable {
 
     mutating func takeSteps(by routing: borrowing RoutingTable) -> [OpenStep] {
         guard !due.isEmpty else { return [] }
-        let room = routing.levels.hasStore(below: .patches) ? 0 : Self.messageBytes
+        let room = routing.levels.hasStore(below: .release5) ? 0 : Self.messageBytes
         var rest = exchange(&due, with: []).sorted { $0.range.start < $1.range.start }[...]
         var steps: [OpenStep] = []
         while let first = rest.popFirst() {

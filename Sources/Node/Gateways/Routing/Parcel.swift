@@ -220,7 +220,7 @@ package struct Parcel: Sendable {
         guard let rule, commands[0].kind == .transaction,
             let refusal = refusals.first(where: \.isOfReplica)
         else { return nil }
-        if case .notFollower(let other?) = refusal, routing.levels[other] ?? .current < .services {
+        if case .notFollower(let other?) = refusal, routing.levels[other] ?? .current < .release3 {
             return .refuse(.notUnderstood(.outdated(other)))
         }
         // In an active cluster other stores may have replicas that the search has not tried.

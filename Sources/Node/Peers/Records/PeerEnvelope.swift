@@ -69,13 +69,14 @@ package struct PeerEnvelope: Sendable {
         switch body {
         case .request(let request):
             request.rule != nil && request.commands.first?.kind == .transaction
-                ? .services : request.commands.reduce(request.route.level) { max($0, $1.level) }
+                ? .release3 : request.commands.reduce(request.route.level) { max($0, $1.level) }
         case .raft(let message): message.message.body.level
-        case .placement(.exceeded), .placement(.formatRaised), .placement(.ask(_, .quotas)): .zones
-        case .mark: .health
-        case .placement, .access, .proof: .services
+        case .placement(.exceeded), .placement(.formatRaised), .placement(.ask(_, .quotas)):
+            .release6
+        case .mark: .release4
+        case .placement, .access, .proof: .release3
         case .survey(let message): message.level
-        case .reply, .expire, .clock, .farewell: .first
+        case .reply, .expire, .clock, .farewell: .release1
         }
     }
 
@@ -244,7 +245,7 @@ extension RaftMessage.Body {
         switch self {
         case .preVote, .preVoteReply, .vote, .voteReply, .append, .appendReply, .heartbeat,
             .heartbeatReply, .snapshot, .timeoutNow, .readIndex, .readIndexReply, .wakeUp:
-            .first
+            .release1
         }
     }
 }

@@ -147,7 +147,7 @@ package struct TokenKeeper: Sendable {
             var call = original
             let isEarly = !draft.table.head.isEnforced && (absent != nil || !table.head.guardsPeers)
             if request.change.limitsWork,
-                let outdated = members.filter({ $0.value ?? .zones < .zones }).keys.min()
+                let outdated = members.filter({ $0.value ?? .release6 < .release6 }).keys.min()
             {
                 call.answer = .refused(.storeOutdated, outdated)
             } else if !isEarly || !Self.enforces(request, on: draft) {
@@ -191,7 +191,7 @@ package struct TokenKeeper: Sendable {
     private static func obstacle(among members: Members) -> TokenAnswer? {
         for (store, level) in members.sorted(by: { $0.key < $1.key }) {
             guard let level else { return .refused(.storeAbsent, store) }
-            if level < .services { return .refused(.storeOutdated, store) }
+            if level < .release3 { return .refused(.storeOutdated, store) }
         }
         return nil
     }

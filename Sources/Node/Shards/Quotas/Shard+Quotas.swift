@@ -55,7 +55,7 @@ extension Shard {
     }
 
     mutating func decide(_ request: QuotaRequest, number: UInt64, of store: StoreID, at now: Now) {
-        if case .set = request, let outdated = state.levels.store(below: .zones) {
+        if case .set = request, let outdated = state.levels.store(below: .release6) {
             let reason =
                 "Store \(outdated) runs an earlier version of Martlet, which enforces no quotas. "
                 + "Nothing was done. Upgrade all nodes first."
@@ -84,7 +84,7 @@ extension Shard {
         case .tellStores(let notice):
             let members = first.replica?.raft.membership.everyone.map(\.store) ?? []
             for store in placement.contact.state?.stores.keys.sorted() ?? members
-            where level(of: store) ?? .current >= .zones {
+            where level(of: store) ?? .current >= .release6 {
                 send(.exceeded(notice), to: store)
             }
         case .write(let quotas):

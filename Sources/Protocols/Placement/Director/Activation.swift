@@ -72,7 +72,7 @@ struct Activation {
                     "Store \(store) cannot be reached, and may run an earlier program. Start it, "
                         + "or remove it (martlet stores --remove \(store)).")
             }
-            guard level >= .services else {
+            guard level >= .release3 else {
                 return .refused(
                     .outdated,
                     "Store \(store) runs a program that keeps every region on every store. "

@@ -26,7 +26,7 @@ struct SettingRules {
     /// An absent store is no obstacle, because the zone of the leaders must be able to change while
     /// it is down. The format waits for that store.
     func refusal(of change: PlacementSettings.Change) -> AdminAnswer? {
-        guard change.level >= .zones else { return nil }
+        guard change.level >= .release6 else { return nil }
         // The preference must be able to end after a store has returned to an earlier program.
         if change.leaderZone == "", change.asyncOutcomes == nil { return nil }
         if let store = stores.first(where: { level(of: $0) ?? .current < change.level }) {
@@ -58,7 +58,7 @@ struct SettingRules {
     func nextFormat(confirmed: Set<StoreID>) -> OutcomeFormat? {
         switch state.outcomeFormat {
         case .absent where state.settings.asyncOutcomes && surroundings.isSplit:
-            stores.allSatisfy { level(of: $0) ?? .first >= .zones } ? .raising : nil
+            stores.allSatisfy { level(of: $0) ?? .release1 >= .release6 } ? .raising : nil
         case .raising: stores.allSatisfy(confirmed.contains) ? .raised : nil
         case .absent, .raised: nil
         }

@@ -22,7 +22,7 @@ package enum AdminRequest: Hashable, Sendable {
     /// The regions from the one with this stored key on.
     case regions(from: Key, limit: Int)
     case region(GroupID)
-    /// For the `QuotaKeeper`. It needs `ProgramLevel.zones`.
+    /// For the `QuotaKeeper`. It needs `ProgramLevel.release6`.
     indirect case quotas(QuotaRequest)
 }
 
@@ -50,7 +50,7 @@ package enum AdminAnswer: Hashable, Sendable {
         case tooManyJoining
         /// A store runs an earlier program.
         case outdated
-        /// The request cannot succeed in this cluster. Only for those of `ProgramLevel.zones`.
+        /// The request cannot succeed in this cluster. Only for those of `ProgramLevel.release6`.
         case invalid
         case quotaNotFound = 120
         case tooManyQuotas

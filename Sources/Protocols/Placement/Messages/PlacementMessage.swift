@@ -13,7 +13,7 @@ package enum PlacementMessage: Hashable, Sendable {
     case ask(number: UInt64, AdminRequest)
     /// Requests the id for a split. The grant returns in a `PeerMessage`.
     case allocate(RegionAllocation)
-    /// Confirms `OutcomeFormat.raising`. It needs `ProgramLevel.zones`.
+    /// Confirms `OutcomeFormat.raising`. It needs `ProgramLevel.release6`.
     case formatRaised
 
     // From the leader of region 1.
@@ -22,7 +22,7 @@ package enum PlacementMessage: Hashable, Sendable {
     case order(MoveOrder)
     /// Committed memberships that lack a replica of the receiver.
     case removed([GroupID: Membership])
-    /// It needs `ProgramLevel.zones`. Core 0 passes it on to the other cores.
+    /// It needs `ProgramLevel.release6`. Core 0 passes it on to the other cores.
     case exceeded(QuotaNotice)
 
     /// In both directions.
@@ -50,7 +50,7 @@ package struct MoveOrder: Hashable, Sendable {
         case remove(ReplicaID)
         /// The voter on that store becomes the leader.
         case lead(on: StoreID)
-        /// Halves a region that is too large for a move. It needs `ProgramLevel.health`.
+        /// Halves a region that is too large for a move. It needs `ProgramLevel.release4`.
         case split
     }
 

@@ -122,10 +122,10 @@ package struct SurveyMessage: Hashable, Sendable {
 
     package var level: ProgramLevel {
         switch body {
-        case .question(.inquiry): .zones
-        case .question(.leaders): .patches
-        case .question(.copies): .health
-        case .question(.load), .question(.sizes), .answer: .services
+        case .question(.inquiry): .release6
+        case .question(.leaders): .release5
+        case .question(.copies): .release4
+        case .question(.load), .question(.sizes), .answer: .release3
         }
     }
 }

@@ -33,7 +33,7 @@ extension World {
     /// leaders of ordinary worlds stay scattered.
     func announceDistances() {
         guard !network.latencies.isEmpty else { return }
-        for node in nodes where node.level >= .zones {
+        for node in nodes where node.level >= .release6 {
             var distances = StoreDistances()
             for other in nodes where other.id != node.id && other.hasStore {
                 let there = Link.between(node.id, other.id).reduce(0) {
@@ -51,7 +51,7 @@ extension World {
         if let zone = distances.zone(of: node.id) { placement.labels["zone"] = zone }
         guard asyncOutcomes == .founded || !distances.leaderZone.isEmpty else { return }
         if shape.placement == nil { placement.founding = PlacementSettings() }
-        placement.founding?.asyncOutcomes = asyncOutcomes != .off && node.level >= .zones
+        placement.founding?.asyncOutcomes = asyncOutcomes != .off && node.level >= .release6
         placement.founding?.leaderZone = distances.leaderZone
     }
 
@@ -68,7 +68,7 @@ extension World {
 
     func raiseFormat(of node: SimNode) {
         // An earlier program knows no such step, and so never confirms it.
-        guard node.level >= .zones else { return }
+        guard node.level >= .release6 else { return }
         if !node.hasOutcomeFormat { tally.countChange("raised the format") }
         node.hasOutcomeFormat = true
         arrives(node.place(0), .shard, .placement(.formatRaised(isDone: true)))

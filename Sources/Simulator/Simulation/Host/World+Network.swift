@@ -38,7 +38,7 @@ extension World {
         switch envelope.body {
         case .placement(let message): shipPlacement(message, link)
         case .access(let message):
-            guard nodes[target].level >= .services else { break }
+            guard nodes[target].level >= .release3 else { break }
             shipToCoordinator(.access(message), link, mayDouble: false)
         case .raft(let message): shipRaft(message, link)
         case .request(let request):

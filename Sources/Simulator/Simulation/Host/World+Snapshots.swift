@@ -40,7 +40,7 @@ extension World {
         switch route.inFlight.first {
         case nil: event = .deadlineReached
         case .greeting:
-            let window = nodes[route.link.to].level < .zones ? 1 : Limits.snapshotChunksInFlight
+            let window = nodes[route.link.to].level < .release6 ? 1 : Limits.snapshotChunksInFlight
             event = reaches(route) ? .welcomed(window: window) : .lost
         case .chunk(let chunk): event = hand(chunk, route).map { .answered($0) } ?? .lost
         }

@@ -15,7 +15,7 @@ extension World {
     func observeSteps(_ content: Trace.Content, _ node: SimNode) {
         if recorder.isRecording, case .effect(.send(let sent)) = content { observeActivity(sent) }
         if recorder.isRecording, case .effect(let effect) = content { recorder.costs.note(effect) }
-        if node.level < .services, case .event(.received(let got)) = content {
+        if node.level < .release3, case .event(.received(let got)) = content {
             checkIsNoFeed(got, node)
         }
         if case .event(.received(let envelope)) = content, case .heartbeat(let id)? = envelope.step

@@ -31,7 +31,7 @@ extension World {
     func split(border: Key) {
         let group = regions.owner(ofStored: border)
         // An older program has no such request.
-        guard leader(of: group)?.level ?? .first >= .regions else { return }
+        guard leader(of: group)?.level ?? .release1 >= .release2 else { return }
         if !splits.hasBegun {
             splits.begin()
             announceLevels()
@@ -67,7 +67,7 @@ extension World {
         }
         for node in nodes { arrives(node.place(0), .shard, .levels(levels)) }
         // The outdated node only keeps the cluster from splitting, and serves all commands.
-        for node in nodes where levels[node.store] == .first { levels[node.store] = .regions }
+        for node in nodes where levels[node.store] == .release1 { levels[node.store] = .release2 }
         for node in nodes {
             for core in node.cores { arrives(node.place(core.index), .gateway, .levels(levels)) }
         }

@@ -162,7 +162,7 @@ package struct Scenario {
         case "seed": seed = UInt64(value)
         case "outdated": shape.splits.outdatedNode = value - 1
         case "previous":
-            (shape.splits.outdatedNode, shape.distances.outdatedLevel) = (value - 1, .health)
+            (shape.splits.outdatedNode, shape.distances.outdatedLevel) = (value - 1, .release4)
         case "async-outcomes": shape.distances.asyncOutcomes = .init(rawValue: value) ?? .on
         case "unsynced-bytes": shape.unsyncedBytesLimit = value
         case "uncommitted-bytes": shape.uncommittedBytes = value

@@ -18,7 +18,7 @@ struct DistanceShape: Sendable {
     var zoneCount = 0
     var leaderZone = ""
     /// The program of `SplitShape.outdatedNode`.
-    var outdatedLevel = ProgramLevel.first
+    var outdatedLevel = ProgramLevel.release1
 
     var longestLatency: UInt64 { latencies.values.max() ?? 0 }
 
@@ -27,7 +27,7 @@ struct DistanceShape: Sendable {
     var summary: String {
         let links = latencies.isEmpty ? "" : "links up to \(longestLatency / 1_000) µs, "
         let zone = leaderZone.isEmpty ? "" : "leaders in \(leaderZone), "
-        let mixed = outdatedLevel == .first ? "" : "mixed releases, "
+        let mixed = outdatedLevel == .release1 ? "" : "mixed releases, "
         return "\(links)\(zone)\(mixed)async outcomes \(asyncOutcomes), "
     }
 }
@@ -65,7 +65,7 @@ extension Shape {
         }
         if mayMix, nodes > 1, generator.chance(1, in: 3) {
             splits.outdatedNode = nodes - 1
-            distances.outdatedLevel = longest.isMultiple(of: 2) ? .health : .patches
+            distances.outdatedLevel = longest.isMultiple(of: 2) ? .release4 : .release5
         }
     }
 }

@@ -98,7 +98,7 @@ import TokenRules
         var host = Host(nil)
         host.ask(1, .put("a", .keys(.read, "")))
         host.ask(2, .revoke("a"))
-        host.members[StoreID(2)] = .regions
+        host.members[StoreID(2)] = .release2
         host.ask(3, first)
         host.members[StoreID(2)] = .some(nil)
         host.ask(4, first)

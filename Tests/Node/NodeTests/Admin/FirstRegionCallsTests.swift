@@ -150,7 +150,7 @@ struct FirstRegionCallsTests {
     @Test func aChangeOfTokensWithoutAFitLeaderIsRefused() {
         host.keeper = nil
         #expect(host.revoke() == [.answerGateway(core: 1, 3, .refused(.notLeader))])
-        host.keeper = (StoreID(2), .regions)
+        host.keeper = (StoreID(2), .release2)
         #expect(host.revoke() == [.answerGateway(core: 1, 3, .refused(.storeOutdated, StoreID(2)))])
     }
 

@@ -31,7 +31,7 @@ import Transactions
     @Test func anUnknownCommandIsRefusedWithTheNameOfTheStore() {
         var host = LoneGateway()
         host.leads(.store(other))
-        host.step(.levels(levels(.first)))
+        host.step(.levels(levels(.release1)))
         host.ask(.post, "/v1/raw/increment", #"{"key":"n"}"#)
         deliver(&host)
         #expect(host.targets.isEmpty)
@@ -51,7 +51,7 @@ import Transactions
     @Test func theRestOfABatchIsCarriedOut() {
         var host = LoneGateway()
         host.leads(.store(other))
-        host.step(.levels(levels(.first)))
+        host.step(.levels(levels(.release1)))
         host.ask(
             .post, "/v1/raw/batch",
             #"{"ops":[{"op":"touch","key":"a","ttl_seconds":9},{"op":"put","key":"b","value":"2"},"#
@@ -81,7 +81,7 @@ import Transactions
     func aNewComparisonIsNotSentToAnEarlierProgram(_ condition: String) {
         var host = LoneGateway()
         host.leads(.store(other))
-        host.step(.levels(levels(.regions)))
+        host.step(.levels(levels(.release2)))
         host.ask(.post, "/v1/txn", #"{"compare":[{"key":"n",\#(condition)}]}"#)
         deliver(&host)
         #expect(host.targets.isEmpty)
@@ -97,20 +97,20 @@ import Transactions
             let prewrite = Prewrite(id: id, primary: id, work: work, canWait: true)
             return Command.commitStep(.prewrite(prewrite)).level
         }
-        #expect(levels == [.regions, .services])
+        #expect(levels == [.release2, .release3])
     }
 
     /// The client may ask any node, and an earlier program refuses an id with a time.
     @Test func anIDHasTheEarlierFormWhileAnEarlierProgramIsConnected() {
         var host = LoneGateway()
         host.leads(.store(other))
-        for level in [ProgramLevel.regions, .current] {
+        for level in [ProgramLevel.release2, .current] {
             host.step(.levels(levels(level)))
             host.ask(.put, "/v1/kv/late", "1", name: "late")
             host.answer(.refused(.outcomeUnknown("a test")), from: other)
             let answer = text(host)
             #expect(answer.contains(#""txn_id":"BGxhdGUEbGF0Z"#), "\(answer)")
-            #expect(answer.contains(#""BGxhdGUEbGF0ZaoYKxw6L_M8""#) == (level == .regions))
+            #expect(answer.contains(#""BGxhdGUEbGF0ZaoYKxw6L_M8""#) == (level == .release2))
         }
     }
 

@@ -29,7 +29,7 @@ import Transactions
     @Test func aFollowerWithAnEarlierProgramIsNotAsked() {
         var host = LoneGateway()
         var levels = ClusterLevel()
-        levels[other] = .regions
+        levels[other] = .release2
         host.step(.levels(levels))
         host.ask(.get, "/v1/count?consistency=stale&replica=follower")
         host.answer(.refused(.notFollower(elsewhere: other)))

@@ -83,7 +83,7 @@ import Transactions
     func evenAnOlderFollowerCausesARefusal(method: Method, path: String, body: String) {
         var host = LoneGateway()
         var levels = ClusterLevel()
-        (levels[StoreID(2)], levels[StoreID(3)]) = (.current, .health)
+        (levels[StoreID(2)], levels[StoreID(3)]) = (.current, .release4)
         host.leads(.store(StoreID(2)))
         host.step(.levels(levels))
         host.ask(method, path, body)

@@ -107,7 +107,7 @@ import Testing
         host.answer(.raw(.written(previous: nil)))
         host.leads(.store(other))
         var levels = ClusterLevel()
-        levels[other] = .first
+        levels[other] = .release1
         host.step(.levels(levels))
         host.ask(.put, "/v1/raw/kv/a", "1")
         if let envelope = host.sent.last, case .reply = envelope.body {

@@ -163,7 +163,7 @@ private final class Watching {
         try watch.put("a")
         #expect(watch.sources == [1, 0])
         var levels = ClusterLevel()
-        levels[StoreID(3)] = .regions
+        levels[StoreID(3)] = .release2
         watch.gateway.cluster[1].inbox.append(.levels(levels))
         try watch.put("a")
         try watch.read()

@@ -35,7 +35,7 @@ extension Region {
 
     /// An earlier program also finishes two-phase commits, for which it needs no timestamp.
     mutating func followLevels(on shard: borrowing ShardState) {
-        if shard.levels.hasStore(below: .services) { leadership?.time.endIndex() }
+        if shard.levels.hasStore(below: .release3) { leadership?.time.endIndex() }
     }
 
     // MARK: Polls
@@ -52,7 +52,7 @@ extension Region {
             recordBound(for: time.issuePresent(at: now.wall))
         }
         let last = time.last
-        if !shard.levels.hasStore(below: .services) { leadership?.time.beginIndex(after: last) }
+        if !shard.levels.hasStore(below: .release3) { leadership?.time.beginIndex(after: last) }
         if leadership?.polls.add(poll, of: handle, last: last, at: now.instant) != true {
             refuseReads(handle, .overloaded(resource: .readerQueue), on: &shard)
         }

@@ -217,7 +217,7 @@ extension Region {
         // An earlier program would serve the closed keys.
         if change.action == .begin, found == nil, let raft = replica?.raft,
             let obstacle = shard.levels.obstacle(
-                to: .services, among: raft.membership, from: raft.id)
+                to: .release3, among: raft.membership, from: raft.id)
         {
             return abandon(write, .notUnderstood(obstacle), at: now, on: &shard)
         }

@@ -88,7 +88,7 @@ extension Region {
         }
         // After the first split, stores with older programs are refused.
         guard !isSplit, !shard.store.demands.isPlaced else { return nil }
-        switch shard.levels.obstacle(to: .regions, among: raft.membership, from: raft.id) {
+        switch shard.levels.obstacle(to: .release2, among: raft.membership, from: raft.id) {
         case nil: return nil
         case .outdated(let store):
             return .impossible("store \(store) runs a version without splits; upgrade it first")

@@ -12,7 +12,7 @@ extension Region {
     /// A client has needed a timestamp. An earlier program would take the bound for the present.
     mutating func keepReserve(at now: Now, on shard: borrowing ShardState) {
         guard !range.hasAllVersions, standing.hasFollowers, changes.transferTarget == nil,
-            !shard.levels.hasStore(below: .zones)
+            !shard.levels.hasStore(below: .release6)
         else { return }
         let length = reserveLength
         leadership?.time.keepReserve(of: length, at: now.instant)

@@ -89,7 +89,7 @@ extension Shard {
         switch effect {
         case .send(.order(let order), let store) where order.step == .split:
             // An earlier leader keeps its regions small by itself.
-            if level(of: store) ?? .first >= .health { send(.order(order), to: store) }
+            if level(of: store) ?? .release1 >= .release4 { send(.order(order), to: store) }
         case .send(let message, let store): send(message, to: store)
         case .note(let note): state.tellHost(.note(note))
         case .requestRegionID:

@@ -27,7 +27,7 @@ extension Shard {
         case .snapshotTooLarge(let group): halveForSnapshots(group)
         case .asked(let ticket, let request, let wait):
             // A leader that runs an earlier program would never answer.
-            if let leader = groupStatus?.leader?.store, level(of: leader) ?? .current < .services {
+            if let leader = groupStatus?.leader?.store, level(of: leader) ?? .current < .release3 {
                 return state.tellHost(.answer(number: ticket, .outdated(leader: leader)))
             }
             if case .configure(let change) = request, let leader = leaderOfFirst,
@@ -36,7 +36,7 @@ extension Shard {
                 return state.tellHost(.answer(number: ticket, .outdated(leader: leader)))
             }
             if case .quotas = request, let leader = leaderOfFirst,
-                level(of: leader) ?? .current < .zones
+                level(of: leader) ?? .current < .release6
             {
                 return state.tellHost(.answer(number: ticket, .outdated(leader: leader)))
             }

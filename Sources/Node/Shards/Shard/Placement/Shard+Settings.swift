@@ -30,7 +30,7 @@ extension Shard {
         state.store.demands.isInLeaderZone = zone == state.store.demands.leaderZone
         // History otherwise: (1) an earlier program gives a leader to a far store for equal counts,
         // (2) it moves near region 1, (3) that store gives it to the earlier program, without end.
-        if state.levels.hasStore(below: .zones) {
+        if state.levels.hasStore(below: .release6) {
             state.store.demands.nearness = .unknown
         } else if let leader = leaderOfFirst {
             let nearness =
@@ -66,7 +66,9 @@ extension Shard {
             placement.followed.ofStore = .raising
             state.tellHost(.raiseFormat)
         case (.raising, .raised):
-            guard let leader = leaderOfFirst, level(of: leader) ?? .first >= .zones else { break }
+            guard let leader = leaderOfFirst, level(of: leader) ?? .release1 >= .release6 else {
+                break
+            }
             send(.formatRaised, to: leader)
         case (.absent, _), (_, .raising), (.raised, .raised): break
         }

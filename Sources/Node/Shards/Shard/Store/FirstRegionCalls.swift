@@ -138,7 +138,7 @@ package struct FirstRegionCalls: Sendable {
             if call.end <= now.instant { return end(place, with: .refused(.notLeader)) }
             calls[place].dueAt = now.instant + (keeper == nil ? Self.keeperPause : Self.keeperWait)
             guard let (store, level) = keeper else { return nil }
-            if level < .services { return end(place, with: .refused(.storeOutdated, store)) }
+            if level < .release3 { return end(place, with: .refused(.storeOutdated, store)) }
             calls[place].receiver = store
             guard let applied else { return .askKeeper(.ask(number: number, request), on: store) }
             return .askKeeper(.confirm(number: number, revision: applied.revision), on: store)

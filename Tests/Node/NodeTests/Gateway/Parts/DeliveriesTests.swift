@@ -197,7 +197,7 @@ private final class Host {
     @Test func anEarlierProgramIsNotSentAStepThatItCannotRead() {
         let host = Host()
         var levels = ClusterLevel()
-        levels[StoreID(2)] = .first
+        levels[StoreID(2)] = .release1
         host.routing.learn(levels)
         host.send(status)
         let replies = host.sent.compactMap {

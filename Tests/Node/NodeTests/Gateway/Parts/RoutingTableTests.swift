@@ -65,9 +65,9 @@ import Testing
         levels[other] = .current
         routing.learn(levels)
         #expect(routing.outdatedProgram(at: remote)?.level == nil)
-        levels[other] = .regions
+        levels[other] = .release2
         routing.learn(levels)
-        #expect(routing.outdatedProgram(at: remote)?.level == .regions)
+        #expect(routing.outdatedProgram(at: remote)?.level == .release2)
         #expect(routing.outdatedProgram(at: local(0))?.level == nil)
     }
 }

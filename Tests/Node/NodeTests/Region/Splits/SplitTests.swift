@@ -163,7 +163,7 @@ import Testing
         for store in cluster.stores { #expect(store.starts == ["", "c", "f", "h", "m"]) }
     }
 
-    @Test(arguments: [nil, ProgramLevel.first])
+    @Test(arguments: [nil, ProgramLevel.release1])
     func theFirstSplitNeedsEveryStore(_ level: ProgramLevel?) throws {
         let cluster = try RegionCluster(2)
         var levels = ClusterLevel()
