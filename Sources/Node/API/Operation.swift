@@ -27,9 +27,9 @@ package struct CommandRequest: Hashable, Sendable {
     package var rule: ReadRule?
     /// `timeout_ms`
     package var timeout: Duration?
-    /// Whether a command has an insert, and whether one has a patch or compares a member.
-    package internal(set) var hasInserts = false
-    var scansJSON = false
+    /// Whether any command has these needs (`noteNeeds`).
+    package internal(set) var hasNewKeys = false
+    var needsAllStores = false
 
     package init(commands: [Command], answer: AnswerFormat) {
         self.commands = commands

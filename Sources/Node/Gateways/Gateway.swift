@@ -319,9 +319,9 @@ package struct Gateway {
     ) {
         var exchange = CommandExchange(question)
         exchange.reads.distinguishRegions(of: routing.regions)
-        let (run, hasInserts) = (exchange.firstRun(), exchange.request.hasInserts)
+        let (run, hasNewKeys) = (exchange.firstRun(), exchange.request.hasNewKeys)
         let handle = requests.add(consume exchange)
-        if hasInserts { return drawKeys(for: handle, at: now, into: &effects) }
+        if hasNewKeys { return drawKeys(for: handle, at: now, into: &effects) }
         if let plan {
             requests[handle]?.run = run
             beginCommit(plan, of: handle, at: now, into: &effects)

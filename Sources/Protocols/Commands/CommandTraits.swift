@@ -129,13 +129,7 @@ extension Transaction {
         if hold?.keys.contains(where: { $0.mode < .update }) == true { level = .release6 }
         for operation in then { level = max(level, operation.traits.level) }
         for operation in otherwise { level = max(level, operation.traits.level) }
-        for comparison in comparisons {
-            switch comparison.expectation {
-            case .otherValue, .number: level = max(level, .release3)
-            case .member: level = max(level, .release5)
-            case .present, .absent, .value, .anyVersion, .noVersion: break
-            }
-        }
+        for comparison in comparisons { level = max(level, comparison.traits.level) }
         return level
     }
 }

@@ -21,11 +21,12 @@ struct StepLocks {
                 mode = locked
                 required.insert(key)
                 if buffer.writes[key] == nil, !written.contains(key) { read.insert(key) }
-            case .patch where buffer.writes[key] == nil && !written.contains(key):
-                required.insert(key)
-                read.insert(key)
+            case _ where operation.isWrite:
+                if operation.traits.reads, buffer.writes[key] == nil, !written.contains(key) {
+                    required.insert(key)
+                    read.insert(key)
+                }
                 written.add(key)
-            case _ where operation.isWrite: written.add(key)
             default: continue
             }
             if let known = named.add(key) {

@@ -1,10 +1,15 @@
 /// What the operations of a transaction have among them. Every step of a request asks for that.
+package import Base
+
 struct OperationKinds: OptionSet, Sendable {
     static var write: Self { Self(rawValue: 1) }
     static var store: Self { Self(rawValue: 2) }
     static var read: Self { Self(rawValue: 4) }
     /// An operation with a transaction of its own.
     static var lone: Self { Self(rawValue: 8) }
+    static var newKey: Self { Self(rawValue: 16) }
+    static var json: Self { Self(rawValue: 32) }
+    static var allStores: Self { Self(rawValue: 64) }
 
     let rawValue: UInt8
 }
@@ -16,6 +21,9 @@ extension OperationTraits {
         if change != .nothing { kinds.formUnion(.write) }
         if change == .stores { kinds.formUnion(.store) }
         if scope == .alone || scope == .leader { kinds.formUnion(.lone) }
+        if case .newKey = target { kinds.formUnion(.newKey) }
+        if needs.contains(.json) { kinds.formUnion(.json) }
+        if needs.contains(.allStores) { kinds.formUnion(.allStores) }
         return kinds
     }
 }
@@ -39,4 +47,24 @@ extension Transaction {
 
     /// Whether it is an undo, a query, an expiry, an inspection or a change of the settings.
     package var hasLoneOperation: Bool { has(.lone) }
+
+    /// Whether the gateway chooses one of its keys.
+    package var hasNewKeys: Bool { has(.newKey) }
+
+    package var scansJSON: Bool {
+        has(.json) || comparisons.contains { $0.traits.needs.contains(.json) }
+    }
+
+    /// The level that every store must have; nil if that of the leaders suffices.
+    package var levelOfAllStores: ProgramLevel? {
+        var highest: ProgramLevel?
+        func note(_ level: ProgramLevel, _ needs: OperationTraits.Needs) {
+            if needs.contains(.allStores) { highest = max(highest ?? level, level) }
+        }
+        for comparison in comparisons { note(comparison.traits.level, comparison.traits.needs) }
+        guard has(.allStores) else { return highest }
+        for operation in then { note(operation.traits.level, operation.traits.needs) }
+        for operation in otherwise { note(operation.traits.level, operation.traits.needs) }
+        return highest
+    }
 }

@@ -1,7 +1,8 @@
 /// The one description of each operation on versioned keys.
 ///
-/// Its rights, footprint, regions, size, program level and metric follow from its row in `traits`.
-/// Besides that row, an operation needs only its rule, its JSON and its record between stores.
+/// Its rights, footprint, regions, size, program level, metric and further needs follow from its
+/// row in `traits`. Besides that row, an operation needs only its rule, its JSON and its record
+/// between stores.
 package import Base
 internal import JSONPatches
 internal import QueryEngine
@@ -38,6 +39,20 @@ package struct OperationTraits: Sendable {
         case leader
     }
 
+    /// What it needs besides its region.
+    package struct Needs: OptionSet, Sendable {
+        package static var nothing: Self { Self(rawValue: 0) }
+        /// It scans a stored value as JSON, which takes much longer than to read it.
+        package static var json: Self { Self(rawValue: 1) }
+        /// All stores must have its level, and not only the leader. A successor may have to read
+        /// its recorded outcome, or take the commit of its open transaction.
+        package static var allStores: Self { Self(rawValue: 2) }
+
+        package let rawValue: UInt8
+
+        package init(rawValue: UInt8) { self.rawValue = rawValue }
+    }
+
     /// The operation of the metrics as which it counts when it is alone.
     package enum Label: Sendable {
         case get, put, delete, scan, count, deleteRange, touch, increment, transaction
@@ -53,14 +68,15 @@ package struct OperationTraits: Sendable {
     package let valueBytes: Int
     /// The level of the first program that understands it.
     package let level: ProgramLevel
+    package let needs: Needs
 
     @inline(__always)
     fileprivate init(
         _ label: Label, _ target: Target, _ change: Change, _ scope: Scope, reads: Bool = true,
-        bytes: Int = 0, since level: ProgramLevel
+        bytes: Int = 0, since level: ProgramLevel, needs: Needs = .nothing
     ) {
         (self.label, self.target, self.change, self.scope) = (label, target, change, scope)
-        (self.reads, valueBytes, self.level) = (reads, bytes, level)
+        (self.reads, valueBytes, self.level, self.needs) = (reads, bytes, level, needs)
     }
 }
 
@@ -90,11 +106,11 @@ extension Transaction.Operation {
         case .patch(let write):
             .init(
                 .put, .key(write.key), .stores, .everywhere, bytes: write.patch.text.count,
-                since: .release5)
+                since: .release5, needs: .json.union(.allStores))
         case .insert(let insert):
             .init(
                 .put, .newKey(insert.key, prefix: insert.prefix), .stores, .oneRequest,
-                bytes: insert.value.count, since: .release5)
+                bytes: insert.value.count, since: .release5, needs: .allStores)
         case .putExpiring(let key, let value, _):
             .init(
                 .put, .key(key), .stores, .oneRequest, reads: false, bytes: value.count,
@@ -166,7 +182,18 @@ extension Transaction.Operation {
     package var isReverseScan: Bool {
         if case .scan(let scan) = self { scan.reverse } else { false }
     }
+}
 
+extension Transaction.Comparison {
+    /// The traits that it shares with operations.
+    @inline(__always)
+    package var traits: (level: ProgramLevel, needs: OperationTraits.Needs) {
+        switch expectation {
+        case .present, .absent, .value, .anyVersion, .noVersion: (.release2, .nothing)
+        case .otherValue, .number: (.release3, .nothing)
+        case .member: (.release5, .json.union(.allStores))
+        }
+    }
 }
 
 extension QueryStep {

@@ -158,28 +158,3 @@ extension Problem {
         self.step = failure.step
     }
 }
-
-extension CommandRequest {
-    /// Notes what the gateway has to do before it sends the commands.
-    mutating func notePatchesAndInserts() {
-        for command in commands {
-            guard let work = command.transaction ?? command.call?.work else { continue }
-            // Hot path: each write of a batch. Patches, inserts and comparisons all read.
-            if work.isBlind { continue }
-            if work.scansJSON { scansJSON = true }
-            if work.missingKeyCount > 0 { hasInserts = true }
-        }
-    }
-
-    /// Patches and inserts need all stores, and not only the leader: its successor may have to read
-    /// their recorded outcome, or take the commit of their open transaction.
-    @inline(__always)
-    package func outdatedStore(in levels: ClusterLevel) -> Problem? {
-        guard scansJSON || hasInserts, let store = levels.store(below: .release5) else {
-            return nil
-        }
-        var problem = Problem(Refusal.notUnderstood(.outdated(store)))
-        if isNamed { problem.warnOfEarlierAttempts() }
-        return problem
-    }
-}

@@ -12,7 +12,8 @@ extension CommandRequest {
         if fields.isStep(on: route) || route == .scan && cursor?.transaction != nil {
             try becomeStep(request, fields)
         }
-        if request.method == .post || request.method == .patch { notePatchesAndInserts() }
+        // Hot path: the other methods only get, put and delete.
+        if request.method == .post || request.method == .patch { noteNeeds() }
         answer.alteredVersions = preconditions.ifMatch?.alteredVersions ?? []
         try identify(by: request, orByAliasOn: route)
         answer.isPretty = try fields.isPretty()

@@ -19,7 +19,7 @@ extension Gateway {
             return
         }
         guard var exchange = requests.remove(handle) else { return }
-        if exchange.request.hasInserts, exchange.parent == nil, !exchange.isExpired, !endsRequest,
+        if exchange.request.hasNewKeys, exchange.parent == nil, !exchange.isExpired, !endsRequest,
             exchange.batch.dropsTakenKeys(after: outcomes)
         {
             return drawKeys(for: requests.add(exchange), at: now, into: &effects)

@@ -66,15 +66,6 @@ extension TransactionOutcome {
     }
 }
 
-extension Transaction {
-    /// Whether it has a patch, or compares a member.
-    package var scansJSON: Bool {
-        for case .patch in then { return true }
-        for case .patch in otherwise { return true }
-        return comparisons.contains { if case .member = $0.expectation { true } else { false } }
-    }
-}
-
 extension Evaluation {
     mutating func patch(_ write: PatchWrite) throws(Interruption) -> OperationResult {
         let previous = try value(of: write.key)

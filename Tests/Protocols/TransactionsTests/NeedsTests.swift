@@ -1,0 +1,32 @@
+// What a transaction needs follows from the traits of its operations and comparisons.
+import Base
+import JSONPatches
+import Testing
+import Transactions
+
+@Suite struct NeedsTests {
+    private let key = Key(Bytes("a".utf8))
+
+    @Test func aPatchCountsInEitherBranchAndAfterAChange() throws {
+        let patch = Transaction.Operation.patch(
+            PatchWrite(key, try Patch(.merge, Bytes("{}".utf8))))
+        var changed = Transaction(then: [.get(key)])
+        changed.then.append(patch)
+        for work in [Transaction(then: [patch]), .init(then: [], otherwise: [patch]), changed] {
+            #expect(work.scansJSON && !work.hasNewKeys)
+            #expect(work.levelOfAllStores == .release5)
+        }
+    }
+
+    @Test func anInsertNeedsAKeyAndAllStores() {
+        let work = Transaction(then: [.insert(Insert(prefix: key, []))])
+        #expect(work.hasNewKeys && !work.scansJSON)
+        #expect(work.levelOfAllStores == .release5)
+    }
+
+    @Test func otherOperationsOfALaterReleaseNeedOnlyTheirLeader() {
+        let put = Transaction.Operation.putExpiring(key, [], at: WallTime(milliseconds: 1))
+        #expect(put.traits.level == .release5)
+        #expect(Transaction(then: [put, .unlock(key)]).levelOfAllStores == nil)
+    }
+}
