@@ -58,8 +58,8 @@ extension Client {
                     self.initialEntries = nil
                     return Commit(initial: entries, at: watch.since)
                 }
-                var pauses = RetryPauses(within: nil)
-                var round = FailureRound(nodes: nodes.count, timeout: watch.pool.timeout)
+                var round = FailureRound(
+                    among: nodes, RetryPauses(within: nil), timeout: watch.pool.timeout)
                 while true {
                     try Task.checkCancellation()
                     let failure: MartletError
@@ -78,8 +78,7 @@ extension Client {
                     } catch let error as ClientError {
                         failure = MartletError(error)
                     }
-                    nodes.moveOn()
-                    try await round.wait(after: failure, &pauses)
+                    try await round.wait(after: failure)
                 }
             }
 

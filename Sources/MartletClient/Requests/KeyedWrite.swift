@@ -41,13 +41,12 @@ package struct KeyedWrite: Sendable {
         at nodes: NodeAddresses, within limit: Duration, attemptLimit: Duration,
         isGenuine: (ClientResponse) -> Bool = { _ in true }
     ) async -> ClientResponse? {
-        var pauses = RetryPauses(within: limit)
+        var failover = Failover(among: nodes, .byAttempt, pauses: RetryPauses(within: limit))
         var repetition = request
         repetition.silence = attemptLimit
         var unknown: ClientResponse?
-        while await pauses.wait() {
-            nodes.moveOn()
-            repetition.timeout = pauses.remaining
+        while await failover.goOn(mayWait: true) {
+            repetition.timeout = failover.remaining
             // The caller reports the failure of the first attempt.
             guard let response = try? await nodes.send(repetition, isWrite: true),
                 isGenuine(response)

@@ -37,7 +37,8 @@ package final class NodeAddresses {
 
     package var count: Int { clients.count }
 
-    /// Continues with the next node, for a write that takes effect only once.
+    /// Continues with the next node. Only a caller with a schedule of its own needs this in place
+    /// of `Failover`.
     package func moveOn() {
         isBound = false
         index = (index + 1) % clients.count
@@ -80,16 +81,14 @@ package final class NodeAddresses {
         isWrite: Bool, failed: (ClientError) async -> Void,
         _ attempt: () async throws(ClientError) -> Answer
     ) async throws(ClientError) -> Answer {
-        var failures = 0
+        var failover = Failover(among: self, .byRound)
         while true {
             do throws(ClientError) {
                 return try await attempt()
             } catch {
                 await failed(error)
-                failures += 1
                 if isWrite, error.mayHaveHappened { isBound = true }
-                guard !isBound, failures < clients.count else { throw error }
-                moveOn()
+                guard !isBound, await failover.goOn(mayWait: false) else { throw error }
             }
         }
     }

@@ -100,8 +100,8 @@ final class NodePool: Sendable {
     private func attempt(
         _ request: ClientRequest, _ kind: Kind, at nodes: NodeAddresses, _ pauses: RetryPauses
     ) async throws -> ClientResponse {
-        var (request, pauses) = (request, pauses)
-        var round = FailureRound(nodes: nodes.count, timeout: timeout)
+        var request = request
+        var round = FailureRound(among: nodes, pauses, timeout: timeout)
         request.silence = silence
         while true {
             request.timeout =
@@ -117,13 +117,11 @@ final class NodePool: Sendable {
             if case .keyed(let write, _) = kind, failure.mayHaveHappened {
                 return try await settle(write, at: nodes, within: pauses.remaining, cause: failure)
             }
-            // This includes a cancelled call. History otherwise: (1) a node hangs, (2) the caller's
-            // own timeout cancels each first attempt, (3) no call ever reaches another node.
-            if failure.scope != .request { nodes.moveOn() }
             if kind.isWrite, failure.mayHaveHappened {
+                if failure.scope != .request { nodes.moveOn() }
                 throw MartletError.unknownOutcome(after: failure, isRepeatable: false)
             }
-            try await round.wait(after: failure, &pauses)
+            try await round.wait(after: failure)
         }
     }
 

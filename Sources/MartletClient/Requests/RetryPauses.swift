@@ -1,6 +1,6 @@
 /// The growing pauses between the attempts of one request.
 
-package struct RetryPauses {
+package struct RetryPauses: Sendable {
     private let end: ContinuousClock.Instant?
     private var pause: Duration
 

@@ -238,11 +238,11 @@ package final class ArchiveWriter: Sendable {
 extension NodeClient {
     /// Outlasts an election, which would otherwise cost the whole backup.
     fileprivate func presentAfterBackup() async throws(CommandFailure) -> Timestamp {
-        var failover = Failover(self)
-        failover.noteProgress()
+        var outage = Outage(of: .transfer, at: self)
+        outage.end()
         while true {
             do { return try await segment().content.cursor.version } catch {
-                try await failover.goOn(after: error)
+                try await outage.wait(after: error)
             }
         }
     }

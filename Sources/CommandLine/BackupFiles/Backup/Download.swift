@@ -40,20 +40,20 @@ package struct Download {
     }
 
     package mutating func run() async throws(CommandFailure) -> BackupReader.Progress {
-        var failover = Failover(server)
+        var outage = Outage(of: .transfer, at: server)
         while true {
             do throws(CommandFailure) {
                 defer { line.clear() }
-                try await receiveRest(&failover)
+                try await receiveRest(&outage)
                 return reader.checked
             } catch {
                 reader.rewind()
-                try await failover.goOn(after: error)
+                try await outage.wait(after: error)
             }
         }
     }
 
-    private mutating func receiveRest(_ failover: inout Failover) async throws(CommandFailure) {
+    private mutating func receiveRest(_ outage: inout Outage) async throws(CommandFailure) {
         let request = ClientRequest("GET", server.target("backup", query), timeout: server.timeout)
         var response = try await server.stream(request)
         let refusal: ClientResponse?
@@ -73,7 +73,7 @@ package struct Download {
                 if before == 0 { try checkChain() }
                 try await output.write(Bytes(unwritten[..<count]))
                 unwritten.removeFirst(count)
-                failover.noteProgress()
+                outage.end()
                 let size = ByteSize(bytes: reader.checked.byteCount)
                 line.show("\(counted(reader.checked.entryCount)) saved, \(size)")
             }

@@ -1,7 +1,8 @@
 /// The connection of the client commands: addresses, timeouts, and the conversion of a failed
 /// request to a message and an exit status.
 ///
-/// An unreachable node is reported within a second, with the address that was tried.
+/// The library chooses the node (`Failover`) and repeats writes (`KeyedWrite`). An unreachable node
+/// is reported within a second, with the address that was tried.
 internal import API
 package import Base
 internal import Glibc

@@ -26,7 +26,7 @@ package struct InitialState {
         self.isOneKey = isOneKey
         self.hasValues = hasValues
         self.server = server
-        outage = Outage(at: server)
+        outage = Outage(of: .waiting, at: server)
     }
 
     /// Returns the JSON of the next event, or nil after the last. There is at least one.

@@ -24,7 +24,7 @@ package struct WatchFeed {
     package init(_ query: [String], since version: String?, hasBegun: Bool, at server: NodeClient) {
         self.server = server
         position = WatchPosition(query, since: version)
-        outage = Outage(at: server)
+        outage = Outage(of: .waiting, at: server)
         if hasBegun { outage.end() }
     }
 

@@ -96,11 +96,11 @@ struct RestoreCommand: AsyncParsableCommand {
         if withTokens, case let last?? = headers.last, last.tokens == nil {
             throw ValidationError("The last file has no tokens. Leave out --with-tokens.")
         }
-        var failover = Failover(server)
+        var outage = Outage(of: .transfer, at: server)
         for (index, file) in sources.enumerated() {
             let isLast = index + 1 == sources.count
             var transfer = try transfer(of: file, headers[index], isLast: isLast, to: server)
-            emit(try await result(transfer.run(&failover), of: file, from: server))
+            emit(try await result(transfer.run(&outage), of: file, from: server))
         }
     }
 
@@ -115,10 +115,10 @@ struct RestoreCommand: AsyncParsableCommand {
             let pinned = "--at \(export.header.versionText)"
             let advice = dryRun ? "" : "\nafter an interruption, repeat this command with \(pinned)"
             writeLine(export.times + advice, to: STDERR_FILENO)
-            var failover = Failover(server)
+            var outage = Outage(of: .transfer, at: server)
             var transfer = try transfer(of: export, export.header, isLast: true, to: server)
             transfer.pinnedMoment = pinned
-            return try await self.result(transfer.run(&failover), of: export, from: server)
+            return try await self.result(transfer.run(&outage), of: export, from: server)
         }
         emit(result)
     }
@@ -216,19 +216,19 @@ private struct Transfer {
     var unsent: SteadyInput?
 
     /// - Returns: the body of the response.
-    mutating func run(_ failover: inout Failover) async throws(CommandFailure) -> Bytes {
+    mutating func run(_ outage: inout Outage) async throws(CommandFailure) -> Bytes {
         var furthest = 0
         while true {
             do throws(CommandFailure) {
                 let answer = try await send(continuing: mayBeComplete ? try await ownID() : nil)
-                failover.noteProgress()
+                outage.end()
                 return answer
             } catch {
                 // A pipe cannot be read again.
                 guard header != nil || sentBytes == 0 else { throw final(error) }
-                if sentBytes > furthest { failover.noteProgress() }
+                if sentBytes > furthest { outage.end() }
                 furthest = max(furthest, sentBytes)
-                do { try await failover.goOn(after: error) } catch { throw final(error) }
+                do { try await outage.wait(after: error) } catch { throw final(error) }
             }
         }
     }
@@ -265,7 +265,7 @@ private struct Transfer {
         guard response.status != 200 else { return response.body }
         let problem = ServerProblem(response)
         refusal = problem
-        // The status tells `Failover` whether to go on. `final` reports the refusal itself.
+        // The status tells `Outage` whether to go on. `final` reports the refusal itself.
         var failure = problem.failure(of: server, json: false)
         switch ProblemCode(rawValue: problem.code ?? "") {
         case .outcomeUnknown: (mayBeComplete, failure.status) = (true, .tryAgain)

@@ -89,9 +89,9 @@ struct TokenSubmission {
             guard error.status == .outcomeUnknown else { throw error }
             unknown = error
         }
-        var pauses = RetryPauses(within: server.timeout)
-        while await pauses.wait() {
-            server.nodes.moveOn()
+        var failover = Failover(
+            among: server.nodes, .byAttempt, pauses: RetryPauses(within: server.timeout))
+        while await failover.goOn(mayWait: true) {
             do throws(CommandFailure) {
                 return try await attempt()
             } catch {

@@ -28,7 +28,7 @@ struct ClusterLock: Sendable {
     func acquire(
         at server: NodeClient, until deadline: Instant
     ) async throws(CommandFailure) -> (token: String, term: LockTerm)? {
-        var outage = Outage(at: server)
+        var outage = Outage(of: .waiting, at: server)
         while true {
             do throws(CommandFailure) {
                 // Waiting clients only read, because the cluster records each write's outcome.
@@ -68,18 +68,19 @@ struct ClusterLock: Sendable {
     /// Deletes the key if it is still this client's. Returns false if it was not. After a failure
     /// the lock expires by itself.
     func release(_ term: LockTerm, at server: NodeClient) async -> Bool {
-        for attempt in 1...server.nodes.count {
+        var failover = Failover(among: server.nodes, .byRound)
+        while true {
             do throws(CommandFailure) {
                 let answer = try await transaction(
                     isOwn, operation("delete"), at: server, within: term.attemptLimit)
                 // An earlier attempt may have deleted the key.
-                return answer.flag("succeeded") == true || attempt > 1
+                return answer.flag("succeeded") == true || failover.failures > 0
             } catch {
-                if attempt == server.nodes.count { warn("lock_not_released", error) }
-                server.nodes.moveOn()
+                if await failover.goOn(mayWait: false) { continue }
+                warn("lock_not_released", error)
+                return true
             }
         }
-        return true
     }
 
     private func take(
