@@ -55,7 +55,7 @@ struct NodeParts {
             log: store.log, engine: engine, stores: applied, cluster: cluster, directory: directory,
             logBytes: beginning.replicas.reduce(0) { $0 + $1.logBytes }, receiver: receiver,
             threads: threads, failpoints: failpoints,
-            report: { switchboard.post($0, $1.map { Delivery(to: .shard, $0) }) },
+            report: { switchboard.post($0, $1.map { .shard($0) }) },
             failed: { error in
                 Self.tell(error, store, to: switchboard.all, logger)
                 failed(.store(error))
@@ -238,8 +238,8 @@ struct NodeParts {
             metadata: ["event": "store_failed", "error": "\(error)", "try": "\(cause.advice)"])
         for core in cores {
             core.post([
-                Delivery(to: .gateway, .storeFailed(error)),
-                Delivery(to: .shard, .storeFailed(error)),
+                .gateway(.storeFailed(error)),
+                .shard(.storeFailed(error)),
             ])
             core.serving.fail(error)
         }
@@ -279,7 +279,7 @@ final class Switchboard: Sendable {
     var all: [Core] { cores.withLock { $0 } }
 
     /// Drops events for a node that has stopped.
-    @Sendable func post(_ core: Int, _ events: [Delivery]) {
+    @Sendable func post(_ core: Int, _ events: [Event]) {
         let cores = all
         if core < cores.count { cores[core].post(events) }
     }

@@ -163,7 +163,7 @@ package final class RunningNode: Sendable {
         parts.diagnosis.profiler.stop()
         // This comes first, while all ports are open. Load balancers that read /readyz then stop
         // sending requests, and those that still arrive are served normally.
-        for core in parts.cores { core.post([Delivery(to: .gateway, .stopping)]) }
+        for core in parts.cores { core.post([.gateway(.stopping)]) }
         if notice > .zero, try await !parts.stores.isAlone() { try await Task.sleep(for: notice) }
         if await failpoints.reachedAside(.drainYield) != .kept { try await parts.stores.yield() }
         try await listeners.close()

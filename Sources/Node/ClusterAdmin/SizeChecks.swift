@@ -88,10 +88,11 @@ package struct SizeChecks: Sendable {
     }
 
     /// Returns the events for the shard of core 0.
-    package mutating func end(_ visit: Visit, on shard: borrowing Shard, at now: Instant) -> [Event]
+    package mutating func end(_ visit: Visit, on shard: borrowing Shard, at now: Instant)
+        -> [ShardEvent]
     {
         maySplit = visit.maySplit
-        var events: [Event] = []
+        var events: [ShardEvent] = []
         // A region that has split meanwhile has another size.
         for (route, key) in visit.splits
         where shard.regions(from: key, limit: 1).first?.route == route {

@@ -113,7 +113,7 @@ package struct Gateway {
     /// Every step ends by sending its runs. Only the requests of `Units.serve` collect for longer:
     /// until the next step, which is the end of their turn at the latest.
     package mutating func step(
-        _ event: consuming Event, at now: Now, into effects: inout Effects
+        _ event: consuming GatewayEvent, at now: Now, into effects: inout Effects
     ) {
         defer { deliveries.sendRuns(into: &effects) }
         noteTime(now)
@@ -122,8 +122,6 @@ package struct Gateway {
             if let question = begin(request, exchange, at: now, into: &effects) {
                 ask(question, at: now, into: &effects)
             }
-        case .received(let envelope):
-            receive(envelope, at: now, into: &effects)
         case .refused(let exchange, let request, let problem):
             refuse(request, exchange, problem, at: now, into: &effects)
         case .cancelled(let exchange): cancel(exchange, at: now, into: &effects)
@@ -153,7 +151,8 @@ package struct Gateway {
         case .failpoints(let token, let states):
             failpoints(token, states, at: now, into: &effects)
         case .stores(let token, let result): stores(token, result, at: now, into: &effects)
-        case .access(let event): handle(event, into: &effects)
+        case .secretsDrawn(let ticket, let secret, let digest, let peerSecret):
+            continueChange(ticket, secret: secret, digest, peerSecret, into: &effects)
         case .diskSpace(let disk): health.note(.disk(disk.space))
         case .storeFailed(let error): health.note(.storeFailed(error))
         case .removed(let reason): health.note(.removed(reason: reason))
@@ -165,42 +164,25 @@ package struct Gateway {
             stopOpen(at: now, into: &effects)
             stopJobs(at: now, into: &effects)
             stopStreams(at: now, into: &effects)
-        case .logged, .applied, .flushed, .readFinished, .snapshotEnded, .change, .peerUnreachable,
-            .placement:
-            invariant(false, "a gateway receives no replica events")
         }
     }
 
-    @inline(__always)
-    private mutating func receive(_ envelope: Envelope, at now: Now, into effects: inout Effects) {
-        switch envelope.body {
-        case .reply(let reply): receive(reply, from: envelope.from.store, at: now, into: &effects)
+    package mutating func step(
+        _ message: consuming Envelope.ForGateway, from sender: UnitAddress, at now: Now,
+        into effects: inout Effects
+    ) {
+        defer { deliveries.sendRuns(into: &effects) }
+        noteTime(now)
+        switch consume message {
+        case .reply(let reply): receive(reply, from: sender.store, at: now, into: &effects)
         case .replies(let replies):
             for reply in replies {
-                receive(reply, from: envelope.from.store, at: now, into: &effects)
+                receive(reply, from: sender.store, at: now, into: &effects)
             }
-        case .leader(let place): follow(place, at: now, into: &effects)
-        case .region(let notice): follow(notice, at: now, into: &effects)
-        case .overdueLock(let lock, let primary):
-            resolve(lock, primary: primary, at: now, into: &effects)
-        case .overdueIntent(let intent): resolve(intent, at: now, into: &effects)
-        case .oracle(let call): askOracle(call, at: now, into: &effects)
-        case .caughtUp: health.note(.caughtUp)
-        case .drained(let isDrained): health.note(.drained(isDrained))
-        case .time(let told): follow(told, at: now)
-        case .hungDisk(let isHung): health.note(.hungDisk(isHung))
-        case .writesStopped(let areStopped): health.note(.writesStopped(areStopped))
-        case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
-        case .located(let locations): follow(locations, at: now, into: &effects)
-        case .asyncOutcomes: routing.allowsAsyncOutcomes = true
-        case .zones(let zones): routing.learn(zones: zones)
-        case .accessNotice(let notice):
-            receive(notice, fromCore: envelope.from.core, at: now, into: &effects)
-        case .request(let call): receive(call, from: envelope.from, at: now, into: &effects)
+        case .request(let call): receive(call, from: sender, at: now, into: &effects)
         case .expire(let number):
-            cancel(call: RequestName(envelope.from, number), at: now, into: &effects)
-        case .run, .raft, .serving, .servingSeen, .shard, .placement, .access:
-            invariant(false, "a gateway receives no messages for shards")
+            cancel(call: RequestName(sender, number), at: now, into: &effects)
+        case .notice(let notice): receive(notice, fromCore: sender.core, at: now, into: &effects)
         }
     }
 

@@ -9,7 +9,6 @@ package import Placement
 internal import Raft
 package import Replication
 package import TokenRules
-package import Transactions
 
 package struct UnitAddress: Hashable, Sendable {
     package enum Unit: UInt8, Hashable, Sendable {
@@ -49,48 +48,12 @@ package struct Envelope: Sendable {
         /// have not begun, and replies at once with the outcomes that it knows.
         case expire(RegionRequest.Number)
         case raft(PeerMessage)
-        /// Tells the local gateways where the leader is.
-        case leader(LeaderPlace)
-        /// After the first split, tells the local gateways the range and leader of a region. The
-        /// shards of other cores receive it for region 1.
-        indirect case region(RegionNotice)
-        /// Tells the local gateways, once, that this store has applied every entry that was
-        /// committed when it started.
-        case caughtUp
-        /// Tells the local gateways whether this store was drained and has not led since.
-        case drained(Bool)
-        /// Tells the local gateways whether log syncs are so slow that this store avoids leading.
-        case slowDisk(Bool)
-        /// To gateways: whether a sync of the log does not end.
-        case hungDisk(Bool)
-        /// To gateways: whether writes of the data have waited long for the storage engine.
-        case writesStopped(Bool)
-        /// To gateways: the time of region 1, whenever it differs from what they were told.
-        case time(ToldTime)
-        /// Tells the shards of other cores whether they may read the shared engine directly (the
-        /// group has one replica) or must forward reads. Carries an increasing sequence number and
-        /// the group's time.
-        case serving(Bool, number: UInt64, time: WallTime)
-        /// Acknowledges `serving`: the shard no longer acts on an earlier one.
-        case servingSeen(number: UInt64)
-        /// Between the shards of core 0 of two stores. Like `raft`, it may be lost.
+        /// Between the shards of core 0 of two stores. Like `raft`, these two may be lost.
         indirect case placement(PlacementMessage)
-        /// Tells the local gateways where to find regions of which this store may have no replica.
-        case located([RegionLocation])
-        /// Tells the local gateways the zones of the stores, for reads from a near replica.
-        case zones([StoreID: String])
-        /// Tells the local gateways that the cluster has reached `OutcomeFormat.raised`.
-        case asyncOutcomes
-        /// About tokens: between the shards of core 0, where it may be lost, and within a node.
         indirect case access(AccessMessage)
-        indirect case accessNotice(AccessNotice)
-        case shard(any MessageOfShards)
-        /// From a leader to the gateway of its core: the lock has outlived its time to live.
-        indirect case overdueLock(LockID, primary: LockID)
-        /// Between a leader and the gateway of its core, which asks region 1 for timestamps.
-        indirect case oracle(OracleCall)
-        /// The same for the intent of a range delete that spans regions.
-        indirect case overdueIntent(DeletionIntent)
+        /// Notices never leave a node.
+        case toGateway(GatewayNotice)
+        case toShard(ShardNotice)
     }
 
     package var from: UnitAddress
@@ -114,25 +77,6 @@ package struct Envelope: Sendable {
             to.skipsDirectory = to.core != 0
         default: break
         }
-    }
-}
-
-/// Where a group's leader is, as far as this node knows.
-package enum LeaderPlace: Hashable, Sendable {
-    case here
-    case store(StoreID)
-    case unknown
-}
-
-/// A region as its local replica knows it. The range is empty until the replica has data, and
-/// again after it has stopped for good.
-package struct RegionNotice: Hashable, Sendable {
-    package var descriptor: RegionDescriptor
-    package var leader: LeaderPlace
-
-    package init(descriptor: RegionDescriptor, leader: LeaderPlace) {
-        self.descriptor = descriptor
-        self.leader = leader
     }
 }
 
@@ -208,10 +152,4 @@ package struct RequestName: Hashable, Sendable {
     package func hash(into hasher: inout Hasher) {
         hasher.combine(number ^ UInt64(requester.core) << 48 ^ UInt64(requester.connection) << 40)
     }
-}
-
-/// A message whose content only shards know.
-package protocol MessageOfShards: AnyObject, Sendable {
-    /// For traces.
-    var subject: (kind: StaticString, region: GroupID?) { get }
 }

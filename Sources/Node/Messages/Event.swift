@@ -1,46 +1,34 @@
-/// The inputs (events) and outputs (effects) of a node's units.
-///
-/// A `Gateway` and a `Shard` have one entry, `step(event, at:, into:)`. A host executes the
-/// effects: `Runtime` with sockets, threads and RocksDB, `Simulation` in one thread from a seed.
-/// Durability is an event (`logged`), never a return; a unit answers a write only when its
-/// entry is committed and `applied`.
+/// The inputs of a node's units. Each kind of unit has its own type, so that a host cannot give it
+/// an event of the other kind.
 package import API
-package import Base
 package import Commands
-package import DequeModule
 package import Failpoints
 package import Raft
 package import Replication
 package import Storage
 package import Telemetry
+package import TokenRules
 
 package typealias ReadToken = UInt64
 package typealias ScrapeToken = UInt64
 
+/// An input of a core, as it waits in the queue of a host.
 package enum Event: Sendable {
+    case gateway(GatewayEvent)
+    case shard(ShardEvent)
     case received(Envelope)
-    /// The group's log, up to that write, is on disk.
-    case logged(GroupID, DurabilityToken)
-    /// The data has every entry of the group up to that index, for reads; not yet on disk.
-    case applied(GroupID, through: LogIndex)
-    /// The data has every entry of the group up to that index on disk.
-    case flushed(GroupID, through: LogIndex)
-    /// The connection to that store broke, and messages in flight are lost. For a shard this is the
-    /// incoming connection.
-    case peerLost(StoreID)
-    /// The shard's outgoing connection to that store broke. Requests from that store use another
-    /// connection and continue.
-    case peerUnreachable(StoreID)
-    /// The feature levels of other stores, after a connection opened or broke. A store is never
-    /// sent anything above its level.
-    case levels(ClusterLevel)
-    /// Requests a change of a group. The table of stores, if given, is proposed first.
-    indirect case change(GroupID, GroupChangeID, GroupChange, StoreTable?)
-    /// A snapshot at that index was delivered to that replica; nil if the delivery failed.
-    case snapshotEnded(GroupID, to: ReplicaID, at: LogIndex?)
-    indirect case placement(PlacementEvent)
-    indirect case access(AccessEvent)
-    case readFinished(ReadToken, Result<Outcome, StorageError>, ReadCost = ReadCost())
+
+    @inline(__always)
+    package var unit: UnitAddress.Unit {
+        switch self {
+        case .gateway: .gateway
+        case .shard: .shard
+        case .received(let envelope): envelope.to.unit
+        }
+    }
+}
+
+package enum GatewayEvent: Sendable {
     case request(ExchangeID, Request)
     /// A failpoint of the host rejects the request with this problem before any work is done.
     indirect case refused(ExchangeID, Request, Problem)
@@ -55,12 +43,11 @@ package enum Event: Sendable {
     case writable(ExchangeID)
     /// The next piece of a streamed request body, after `readBody`.
     indirect case body(ExchangeID, BodyPiece)
-    case diskSpace(DiskGuard)
-    /// A write has failed permanently; the host stops the node.
-    case storeFailed(StorageError)
     indirect case scraped(ScrapeToken, Scrape)
     case failpoints(ScrapeToken, [FailpointState])
     indirect case stores(ScrapeToken, Result<ClusterReport, Problem>)
+    /// A secret for a token with its digest, and one for the stores.
+    indirect case secretsDrawn(ScrapeToken, secret: String, SecretDigest, PeerSecret)
     /// The cluster has removed this store permanently; the text tells the operator what to do.
     case removed(String)
     /// Another cluster claims this store or its address; nil: it no longer does.
@@ -69,92 +56,45 @@ package enum Event: Sendable {
     case outOfService(String?)
     /// The node takes no new work from now on.
     case stopping
+    /// The connection to that store broke, and messages in flight are lost.
+    case peerLost(StoreID)
+    /// The feature levels of other stores, after a connection opened or broke. A store is never
+    /// sent anything above its level.
+    case levels(ClusterLevel)
+    case diskSpace(DiskGuard)
+    /// A write has failed permanently; the host stops the node.
+    case storeFailed(StorageError)
     /// Everything that arrived in this turn of the loop has been handed over.
     case turnEnded
     /// `nextDeadline` has passed: a timeout is due, or deferred work can continue.
     case deadlineReached
 }
 
-package enum Effect: Sendable {
-    /// Persist this write in the log, then report `logged`. A failure stops the node. If the write
-    /// has a snapshot, install that first, after every earlier `apply`.
-    case append(LogAppend)
-    /// Apply this to the data, atomically and in order, then report `applied`. A failure stops the
-    /// node.
-    case apply(LogApply)
-    /// Drop the group's log entries up to that base.
-    case compact(GroupID, GroupBase)
-    /// A replica has found its log corrupt; stop the node.
-    case damaged(StorageError)
-    /// That store has committed entries that this leader lacks; refuse its connections.
-    case outdone(by: StoreID, through: LogIndex)
-    /// The leader of a group with several replicas has changed; for the operator's log.
-    case ledBy(LeaderPlace)
-    /// A write was refused because the disk is full, so the engine should reclaim space. Sent at
-    /// most once per disk check.
-    case refusedForSpace(awaitedBytes: Int)
-    /// Run the read on a reader thread, on that view or on the newest state.
-    case read(ReadToken, EngineRead, (any EngineView)?, ReadTime, Payer)
-    /// The read was cancelled and may end early. Report `readFinished` nevertheless.
-    case stopRead(ReadToken)
-    case send(Envelope)
-    /// Load the payloads of this append from the log and send it. It may be dropped.
-    case sendFromLog(GroupID, RaftMessage)
-    /// Build a snapshot of the group's data at that index or later, send it to that replica with a
-    /// `snapshot` message of this term, and report `snapshotEnded`.
-    case sendSnapshot(GroupID, to: ReplicaID, term: Term, beat: Beat, atLeast: LogIndex)
-    /// Cancel the group's outgoing snapshots, because the leadership that requested them has ended.
-    /// Do not report `snapshotEnded` for them.
-    case stopSnapshots(GroupID)
-    /// The result of a `change`.
-    case changed(GroupChangeID, GroupChangeResult)
-    /// Delete the staged snapshot with that position.
-    case discardSnapshot(GroupID, LogPosition)
-    indirect case placement(PlacementEffect)
-    indirect case access(AccessEffect)
-    case respond(ExchangeID, Response, AccessRecord)
-    /// The next step of a streamed response; report `writable` as `StreamStep` describes. The last
-    /// step has the record, and releases an exchange that was cancelled.
-    indirect case stream(ExchangeID, StreamStep, AccessRecord?)
-    /// Report the next piece of a streamed request body as `body`.
-    case readBody(ExchangeID)
-    case compute(GatewayTask)
-    indirect case news(RequestNews)
-    /// The work for an exchange that was cancelled has ended; there is no answer.
-    case released(ExchangeID)
-    /// Ask every unit and the host itself for their metrics.
-    case scrape(ScrapeToken)
-    /// Run the command, then report `failpoints` with their states.
-    case commandFailpoints(ScrapeToken, FailpointCommand)
-    /// Run the command, then report `stores` with its result.
-    case commandStores(ScrapeToken, StoreCommand, timeout: Duration)
+package enum ShardEvent: Sendable {
+    /// The group's log, up to that write, is on disk.
+    case logged(GroupID, DurabilityToken)
+    /// The data has every entry of the group up to that index, for reads; not yet on disk.
+    case applied(GroupID, through: LogIndex)
+    /// The data has every entry of the group up to that index on disk.
+    case flushed(GroupID, through: LogIndex)
+    case readFinished(ReadToken, Result<Outcome, StorageError>, ReadCost = ReadCost())
+    /// Requests a change of a group. The table of stores, if given, is proposed first.
+    indirect case change(GroupID, GroupChangeID, GroupChange, StoreTable?)
+    /// A snapshot at that index was delivered to that replica; nil if the delivery failed.
+    case snapshotEnded(GroupID, to: ReplicaID, at: LogIndex?)
+    indirect case placement(PlacementEvent)
+    /// For core 0; nil if the write has failed.
+    case tokensSaved(revision: UInt64?)
+    /// The incoming connection from that store broke, and messages in flight are lost.
+    case peerLost(StoreID)
+    /// The shard's outgoing connection to that store broke. Requests from that store use another
+    /// connection and continue.
+    case peerUnreachable(StoreID)
+
+    // These mean the same as for a gateway.
+    case levels(ClusterLevel)
+    case diskSpace(DiskGuard)
+    case storeFailed(StorageError)
+    case turnEnded
+    case deadlineReached
 }
-
-/// The fields of an access log line. It contains no keys and no values.
-package struct AccessRecord: Sendable {
-    package var method: Method
-    package var route: Route
-    package var status: Int
-    /// The problem's code; nil for a success.
-    package var code: ProblemCode?
-    /// The cause of a storage failure, which the client is not shown.
-    package var failure: String?
-    package var requestID: Bytes
-    /// The time from the request to its response.
-    package var nanoseconds: UInt64
-    package var responseBytes: Int
-
-    @inline(__always)
-    package init(
-        method: Method, route: Route, status: Int, code: ProblemCode?, failure: String? = nil,
-        requestID: Bytes, nanoseconds: UInt64, responseBytes: Int
-    ) {
-        (self.method, self.route, self.status, self.code) = (method, route, status, code)
-        (self.failure, self.requestID) = (failure, requestID)
-        (self.nanoseconds, self.responseBytes) = (nanoseconds, responseBytes)
-    }
-}
-
-/// Effects in execution order. A deque lets the host move each effect out instead of copying its
-/// many references.
-package typealias Effects = Deque<Effect>

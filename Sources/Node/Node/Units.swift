@@ -47,12 +47,17 @@ package struct Units: ~Copyable {
     }
 
     package mutating func step(
-        _ event: consuming Event, of unit: UnitAddress.Unit, at now: Now,
-        _ execute: (consuming Effect) -> Void
+        _ event: consuming Event, at now: Now, _ execute: (consuming Effect) -> Void
     ) {
-        switch unit {
-        case .gateway: gateway.step(event, at: now, into: &effects)
-        case .shard: shard.step(event, at: now, into: &effects)
+        switch consume event {
+        case .gateway(let event): gateway.step(event, at: now, into: &effects)
+        case .shard(let event): shard.step(event, at: now, into: &effects)
+        case .received(let envelope):
+            let sender = envelope.from
+            switch envelope.open() {
+            case .gateway(let message): gateway.step(message, from: sender, at: now, into: &effects)
+            case .shard(let message): shard.step(message, from: sender, at: now, into: &effects)
+            }
         }
         while let effect = effects.popFirst() { execute(effect) }
     }

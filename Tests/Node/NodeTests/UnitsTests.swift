@@ -69,8 +69,9 @@ import Testing
         var host = Self.filled()
         let other = StoreID(2)
         let place = Envelope(
-            from: NodeHost.shardAddress, to: NodeHost.gatewayAddress, body: .leader(.store(other)))
-        host.handle(.gateway, .received(place))
+            from: NodeHost.shardAddress, to: NodeHost.gatewayAddress,
+            body: .toGateway(.leader(.store(other))))
+        host.handle(.received(place))
         let effects = Self.serve("/v1/raw/kv/a", by: &host)
         guard effects.count == 1, case .send(let envelope) = effects[0] else {
             Issue.record("\(effects)")

@@ -43,15 +43,15 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
         case .screen(let new): copy = new
         case .draw(let ticket):
             let (secret, peers) = (Secrets.draw(), Secrets.draw(prefix: "mlp_"))
-            let event = AccessEvent.drawn(
+            let event = GatewayEvent.secretsDrawn(
                 ticket, secret: secret, Secrets.digest(of: Bytes(secret.utf8)),
                 PeerSecret(text: peers, digest: Secrets.digest(of: Bytes(peers.utf8))))
-            services.post(core, [Delivery(to: .gateway, .access(event))])
+            services.post(core, [.gateway(event)])
         case .save(let table):
             // The hub shares this event loop, so it has followed before the store confirms.
             services.peers.later { $0.follow(tokens: table.head) }
             services.tokens.save(table) { [post = services.post] revision in
-                post(0, [Delivery(to: .shard, .access(.saved(revision: revision)))])
+                post(0, [.shard(.tokensSaved(revision: revision))])
             }
         }
     }

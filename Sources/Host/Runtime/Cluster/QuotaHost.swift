@@ -19,7 +19,7 @@ final class QuotaHost: Sendable {
         surveyor.peers.later { [surveyor] peers in
             let stores = surveyor.reader.state == nil ? [] : surveyor.stores
             surveyor.begin(.sizes(asked), among: stores, wait: Limits.sizeSurveyWait) {
-                peers.switchboard.post(0, [Delivery(to: .shard, .placement(.sizesSurveyed($0)))])
+                peers.switchboard.post(0, [.shard(.placement(.sizesSurveyed($0)))])
             }
         }
     }

@@ -65,7 +65,7 @@ final class SplitChecker: @unchecked Sendable {
 
     private func checkPortion() {
         let timed = PlacementEvent.timed(loopClocks.map(\.elapsed), maySplit: checks.maySplit)
-        peers.switchboard.post(0, [Delivery(to: .shard, .placement(timed))])
+        peers.switchboard.post(0, [.shard(.placement(timed))])
         guard let core = peers.switchboard.all.first,
             let visit = core.inspect({ checks.begin(on: $0, at: Clocks.monotonic()) })
         else { return schedule() }
@@ -92,7 +92,7 @@ final class SplitChecker: @unchecked Sendable {
         do {
             let visit = try result.get()
             let events = core.inspect { checks.end(visit, on: $0, at: Clocks.monotonic()) }
-            if !events.isEmpty { core.post(events.map { Delivery(to: .shard, $0) }) }
+            if !events.isEmpty { core.post(events.map { .shard($0) }) }
         } catch {
             warn("\(error)")
         }

@@ -62,8 +62,8 @@ final class StoreDirectory: @unchecked Sendable {
     ) {
         lastNumber += 1
         callers[lastNumber] = done
-        let event = Event.placement(.asked(number: lastNumber, request, wait: wait))
-        switchboard.post(0, [Delivery(to: .shard, event)])
+        let event = ShardEvent.placement(.asked(number: lastNumber, request, wait: wait))
+        switchboard.post(0, [.shard(event)])
     }
 
     func answered(_ number: UInt64, _ answer: AdminAnswer) {
@@ -77,7 +77,7 @@ final class StoreDirectory: @unchecked Sendable {
     private func answer(_ result: Result<ClusterReport, Problem>, _ asker: Asker) {
         let isOfChange = pending.remove(asker) != nil
         if isOfChange, failpoints.reached(.changeAnswer) != nil { return }
-        switchboard.post(asker.core, [Delivery(to: .gateway, .stores(asker.token, result))])
+        switchboard.post(asker.core, [.gateway(.stores(asker.token, result))])
     }
 
     private func reply(to asker: Asker) -> ClusterReader.Reply { { self.answer($0, asker) } }
@@ -186,12 +186,12 @@ final class StoreDirectory: @unchecked Sendable {
             if let fault = failpoints.reached(.changeBegin) {
                 return changed(id, GroupChangeResult(injected: fault))
             }
-            switchboard.post(0, [Delivery(to: .shard, .change(group, id, change, table))])
+            switchboard.post(0, [.shard(.change(group, id, change, table))])
         case .call(let call):
             ask(call.request, wait: call.wait) { [self] answer in
                 step(for: call.asker, firstStatus) { .answered(call, answer, $0) }
             }
-        case .undrain: switchboard.post(0, [Delivery(to: .shard, .placement(.undrained))])
+        case .undrain: switchboard.post(0, [.shard(.placement(.undrained))])
         case .learn(let store, let address): peers.addresses.learn(store, address)
         case .forget(let store):
             peers.logger.notice(

@@ -43,7 +43,7 @@ extension Surveyor {
         core.loop.execute {
             guard core.units.gateway.isRunning(id) else { return done([]) }
             let isProfile = core.units.gateway.isProfile(id)
-            core.post([Delivery(to: .gateway, .interrupted(id))])
+            core.post([.gateway(.interrupted(id))])
             if isProfile { profiler.interrupt() }
             done([Finding(at: Clocks.wall(), json: Bytes(#"{"id":"\#(id.text)"}"#.utf8))])
         }

@@ -88,7 +88,7 @@ final class Surveyor: @unchecked Sendable {
         var question = CopyQuestion(absent: Set(failed))
         (question.examinesFiles, shouldExamineFiles) = (shouldExamineFiles, false)
         count(question, triesLeft: Limits.healthSurveysMax) { [self] copies in
-            peers.switchboard.post(0, [Delivery(to: .shard, .placement(.surveyed(copies)))])
+            peers.switchboard.post(0, [.shard(.placement(.surveyed(copies)))])
             for done in callers { done(copies) }
             if let next = nextCount.take(), !next.isEmpty { beginCount(for: next) }
         }

@@ -28,7 +28,7 @@ extension Core {
         var clock: CompactionClock
         var failpoints: FailpointRegistry
         var access: AccessLog
-        var post: @Sendable (_ core: Int, _ events: [Delivery]) -> Void
+        var post: @Sendable (_ core: Int, _ events: [Event]) -> Void
         var scrape: @Sendable (_ core: Int, _ token: ScrapeToken) -> Void
         var peers: PeerHub
         var stores: StoreDirectory
@@ -53,7 +53,7 @@ extension Core {
         func run(_ task: GatewayTask, for core: Int) {
             parserThread.submit { [post] state in
                 if state == .active {
-                    post(core, [Delivery(to: .gateway, .computed(task.run()))])
+                    post(core, [.gateway(.computed(task.run()))])
                 }
             }
         }

@@ -39,7 +39,7 @@ final class Core: Serving, @unchecked Sendable {
     private let accessHost: AccessHost
     private let inbox = CoreInbox()
 
-    private var queue: Deque<Delivery> = []
+    private var queue: Deque<Event> = []
     private var isRunning = false
     private var turnIsOpen = false
     private var turnWall = Clocks.wall()
@@ -81,16 +81,16 @@ final class Core: Serving, @unchecked Sendable {
     // MARK: Serving
 
     /// Starts the timers of the units.
-    func start() { loop.execute { self.handle(.shard, .deadlineReached) } }
+    func start() { loop.execute { self.handle(.shard(.deadlineReached)) } }
 
     func serve(_ request: Request, _ exchange: ExchangeID) {
         if let problem = services.failpoints.refusal(of: request) {
-            return handle(.gateway, .refused(exchange, request, problem))
+            return handle(.gateway(.refused(exchange, request, problem)))
         }
         // The failpoint of the shard applies only to envelopes, so the shortcut is not used while
         // it is set.
         guard !isRunning, !services.failpoints.isSet(.shardRead) else {
-            return handle(.gateway, .request(exchange, request))
+            return handle(.gateway(.request(exchange, request)))
         }
         loop.assertInEventLoop()
         isRunning = true
@@ -129,25 +129,25 @@ final class Core: Serving, @unchecked Sendable {
         }
         services.failpoints.reached(.gatewayCancel)
         guard !parser.cancel(exchange) else { return front.release(exchange) }
-        handle(.gateway, .cancelled(exchange))
+        handle(.gateway(.cancelled(exchange)))
     }
 
     func close(_ connection: ExchangeID) {
         if isRunning || units.gateway.hasOpenTransactions {
-            handle(.gateway, .disconnected(connection))
+            handle(.gateway(.disconnected(connection)))
         }
     }
 
-    func resume(_ exchange: ExchangeID) { handle(.gateway, .writable(exchange)) }
+    func resume(_ exchange: ExchangeID) { handle(.gateway(.writable(exchange))) }
 
     func take(_ piece: BodyPiece, _ exchange: ExchangeID) {
-        handle(.gateway, .body(exchange, piece))
+        handle(.gateway(.body(exchange, piece)))
     }
 
     // MARK: From other threads
 
     /// Passes events to this core's units in order. Can be called from any thread.
-    func post(_ events: [Delivery]) {
+    func post(_ events: [Event]) {
         if inbox.add(events) { loop.execute { self.takeInbox() } }
     }
 
@@ -158,9 +158,9 @@ final class Core: Serving, @unchecked Sendable {
         inbox.empty(into: &queue)
         // Usually there are none of these, and checking an event costs as much as its size.
         while applies.isWaitingForThread || !tickets.isEmpty, place < queue.count {
-            switch queue[place].event {
-            case .readFinished(let token, _, _): tickets[token] = nil
-            case .applied: applies.threadHasApplied()
+            switch queue[place] {
+            case .shard(.readFinished(let token, _, _)): tickets[token] = nil
+            case .shard(.applied): applies.threadHasApplied()
             default: break
             }
             place += 1
@@ -170,9 +170,9 @@ final class Core: Serving, @unchecked Sendable {
 
     // MARK: The loop
 
-    private func handle(_ unit: UnitAddress.Unit, _ event: Event) {
+    private func handle(_ event: Event) {
         loop.assertInEventLoop()
-        queue.append(Delivery(to: unit, event))
+        queue.append(event)
         run()
     }
 
@@ -189,12 +189,14 @@ final class Core: Serving, @unchecked Sendable {
     /// of both are measured.
     private func takeQueue() {
         var now = Now(instant: Clocks.monotonic(), wall: turnWall)
-        while let next = queue.popFirst() {
-            units.step(next.event, of: next.unit, at: now) { execute($0) }
-            let isLast = queue.isEmpty
-            if isLast { writeApplies() }
-            guard !queue.isEmpty, isLast || queue[0].unit == .gateway else { continue }
-            now.instant = Clocks.monotonic()
+        var isFresh = true
+        while let event = queue.popFirst() {
+            if !isFresh, event.unit == .gateway { now.instant = Clocks.monotonic() }
+            units.step(event, at: now) { execute($0) }
+            isFresh = queue.isEmpty
+            guard isFresh else { continue }
+            writeApplies()
+            if !queue.isEmpty { now.instant = Clocks.monotonic() }
         }
     }
 
@@ -246,7 +248,7 @@ final class Core: Serving, @unchecked Sendable {
             tickets[token] = ticket
             services.failpoints.reached(.readQueue)
             services.readers.run(read, view, at: time, as: ticket) { [self] result in
-                post([Delivery(to: .shard, .readFinished(token, result, ticket.cost))])
+                post([.shard(.readFinished(token, result, ticket.cost))])
             }
         case .stopRead(let token):
             services.failpoints.reached(.readStop)
@@ -255,7 +257,7 @@ final class Core: Serving, @unchecked Sendable {
             services.scrape(index, token)
         case .commandFailpoints(let token, let command):
             let states = services.failpoints.perform(command)
-            queue.append(Delivery(to: .gateway, .failpoints(token, states)))
+            queue.append(.gateway(.failpoints(token, states)))
         }
     }
 
@@ -270,7 +272,7 @@ final class Core: Serving, @unchecked Sendable {
         let to = envelope.to
         guard to.store == nil else { return leaving.append(envelope) }
         guard to.core == index else { return outgoing[to.core].append(envelope) }
-        queue.append(Delivery(to: to.unit, .received(envelope)))
+        queue.append(.received(envelope))
     }
 
     /// The batches of a core keep their order. A new region starts after its split is written.
@@ -283,7 +285,7 @@ final class Core: Serving, @unchecked Sendable {
 
     private func writeApplies() {
         applies.write(core: index, atOnce: services.applyAtOnce) {
-            queue.append(Delivery(to: .shard, $0))
+            queue.append(.shard($0))
         }
     }
 
@@ -311,16 +313,16 @@ final class Core: Serving, @unchecked Sendable {
         turnIsOpen = false
         isRunning = true
         // The gateway sends its runs first, so that they are in the entries of this turn.
-        queue.append(Delivery(to: .gateway, .turnEnded))
+        queue.append(.gateway(.turnEnded))
         takeQueue()
-        queue.append(Delivery(to: .shard, .turnEnded))
+        queue.append(.shard(.turnEnded))
         takeQueue()
         isRunning = false
         if index == 0 { noteExpiry() }
         submit()
         for core in outgoing.indices where !outgoing[core].isEmpty {
             services.failpoints.reached(.corePost)
-            services.post(core, outgoing[core].map { Delivery(to: $0.to.unit, .received($0)) })
+            services.post(core, outgoing[core].map { .received($0) })
             outgoing[core].removeAll(keepingCapacity: true)
         }
         if !leaving.isEmpty {
@@ -366,8 +368,8 @@ final class Core: Serving, @unchecked Sendable {
         let task = loop.schedule(at: next, restMin: Self.restMin) {
             self.deadline = nil
             self.services.failpoints.reached(.coreDeadline)
-            self.handle(.gateway, .deadlineReached)
-            self.handle(.shard, .deadlineReached)
+            self.handle(.gateway(.deadlineReached))
+            self.handle(.shard(.deadlineReached))
         }
         deadline = (next, task)
     }

@@ -30,7 +30,7 @@ struct CoreApplies {
     /// - Parameters:
     ///   - atOnce: writes the batches, or returns false if that would block.
     ///   - report: receives the events of what `atOnce` has written.
-    mutating func write(core: Int, atOnce: ([LogApply]) -> Bool, report: (Event) -> Void) {
+    mutating func write(core: Int, atOnce: ([LogApply]) -> Bool, report: (ShardEvent) -> Void) {
         guard !committed.isEmpty else { return }
         if underWay == 0, atOnce(committed) {
             for apply in committed { report(.applied(apply.group, through: apply.through)) }

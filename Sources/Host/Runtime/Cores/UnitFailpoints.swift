@@ -43,7 +43,6 @@ extension FailpointRegistry {
     // Hot path: for each envelope.
     func loss(of body: Envelope.Body) -> PeerCounters.Loss? {
         switch body {
-        case .placement, .located, .zones, .asyncOutcomes, .access, .accessNotice: return nil
         case .raft(let message):
             if case .timeoutNow = message.message.body, reached(.leadOffer) != nil {
                 return .unreachable
@@ -51,12 +50,7 @@ extension FailpointRegistry {
             return reached(.peerSend) == nil ? nil : .unreachable
         case .request:
             return reached(.forwardSend).map { $0 == .overloaded ? .full : .unreachable }
-        case .run, .replies, .reply, .expire, .leader, .region, .caughtUp, .drained, .slowDisk,
-            .hungDisk, .writesStopped, .time,
-            .oracle,
-            .serving,
-            .servingSeen, .overdueLock, .overdueIntent, .shard:
-            return nil
+        case .run, .replies, .reply, .expire, .placement, .access, .toGateway, .toShard: return nil
         }
     }
 }

@@ -66,8 +66,9 @@ final class DiskProbe: Sendable {
             if state.isHung != (state.ticks >= Self.hungTicks) {
                 state.isHung.toggle()
                 let shard = UnitAddress(core: 0, unit: .shard)
-                let notice = Envelope(from: shard, to: shard, body: .hungDisk(state.isHung))
-                core?.post([Delivery(to: .shard, .received(notice))])
+                let notice = Envelope(
+                    from: shard, to: shard, body: .toShard(.hungDisk(state.isHung)))
+                core?.post([.received(notice)])
             }
             start()
         }

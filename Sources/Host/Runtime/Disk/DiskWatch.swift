@@ -150,8 +150,8 @@ final class DiskWatch: Sendable {
     /// A node never calls itself ready while it refuses writes. History otherwise: (1) the shard of
     /// core 0 hears of a full disk, (2) a client of core 1 gets 507, (3) `/readyz` there says 200.
     private func announce(_ space: DiskGuard) {
-        let shard = Delivery(to: .shard, .diskSpace(space))
-        let gateway = Delivery(to: .gateway, .diskSpace(space))
+        let shard = Event.shard(.diskSpace(space))
+        let gateway = Event.gateway(.diskSpace(space))
         for delivery in space.isFull ? [gateway, shard] : [shard, gateway] {
             for core in cores { core.post([delivery]) }
         }
@@ -168,9 +168,9 @@ final class DiskWatch: Sendable {
         guard let change = state.withLock({ $0.events.observe(waited: waited) }) else { return }
         for (index, core) in cores.enumerated() {
             let gateway = UnitAddress(core: index, unit: .gateway)
-            let body = Envelope.Body.writesStopped(change == .writesStopped)
+            let body = Envelope.Body.toGateway(.writesStopped(change == .writesStopped))
             let notice = Envelope(from: gateway, to: gateway, body: body)
-            core.post([Delivery(to: .gateway, .received(notice))])
+            core.post([.received(notice)])
         }
         logger.log(change)
     }
@@ -243,7 +243,7 @@ final class DiskWatch: Sendable {
                 let advanced = try positions.advance(in: store.engine)
                 guard !advanced.isEmpty else { return false }
                 cores[0].post(
-                    advanced.map { Delivery(to: .shard, .flushed($0.key, through: $0.value)) })
+                    advanced.map { .shard(.flushed($0.key, through: $0.value)) })
                 return true
             }
             guard hasAdvanced else { return }

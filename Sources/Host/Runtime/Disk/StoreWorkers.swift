@@ -71,7 +71,7 @@ final class StoreWorkers: Sendable {
     let engine: RocksEngine
     let stores: AppliedStores
     let directory: DataDirectory
-    let report: @Sendable (_ core: Int, _ events: [Event]) -> Void
+    let report: @Sendable (_ core: Int, _ events: [ShardEvent]) -> Void
     private let failed: @Sendable (StorageError) -> Void
     let state: Mutex<State>
     let cluster: KeptCluster
@@ -90,7 +90,7 @@ final class StoreWorkers: Sendable {
         log: any RaftLogStore, engine: RocksEngine, stores: AppliedStores, cluster: KeptCluster,
         directory: DataDirectory, logBytes: Int, receiver: SnapshotReceiver, threads: NodeThreads,
         failpoints: FailpointRegistry,
-        report: @escaping @Sendable (_ core: Int, _ events: [Event]) -> Void,
+        report: @escaping @Sendable (_ core: Int, _ events: [ShardEvent]) -> Void,
         failed: @escaping @Sendable (StorageError) -> Void
     ) {
         self.log = log
@@ -160,7 +160,7 @@ final class StoreWorkers: Sendable {
         var rest = items[...]
         while !rest.isEmpty {
             var batch = LogBatch()
-            var events: [Int: [Event]] = [:]
+            var events: [Int: [ShardEvent]] = [:]
             repeat {
                 add(rest.removeFirst(), to: &batch, &events)
             } while !rest.isEmpty
@@ -171,7 +171,8 @@ final class StoreWorkers: Sendable {
         for case .destroy(let destruction) in items { start(.finishDestruction(destruction)) }
     }
 
-    private func add(_ item: LogItem, to batch: inout LogBatch, _ events: inout [Int: [Event]]) {
+    private func add(_ item: LogItem, to batch: inout LogBatch, _ events: inout [Int: [ShardEvent]])
+    {
         switch item {
         case .append(let core, let append):
             batch.add(append)
@@ -269,7 +270,7 @@ final class StoreWorkers: Sendable {
         return isDone
     }
 
-    private func event(of apply: LogApply) -> Event {
+    private func event(of apply: LogApply) -> ShardEvent {
         .applied(apply.group, through: apply.through)
     }
 

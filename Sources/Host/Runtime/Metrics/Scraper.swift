@@ -44,7 +44,7 @@ struct Scraper: Sendable {
 
     var scrape: @Sendable (_ core: Int, _ token: ScrapeToken) -> Void {
         { [self] asker, token in
-            collect { switchboard.post(asker, [Delivery(to: .gateway, .scraped(token, $0))]) }
+            collect { switchboard.post(asker, [.gateway(.scraped(token, $0))]) }
         }
     }
 

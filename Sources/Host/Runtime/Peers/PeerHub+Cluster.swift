@@ -57,7 +57,7 @@ extension PeerHub {
 
     func formatWasRaised(_ isDone: Bool) {
         refuseEarlierPrograms()
-        switchboard.post(0, [Delivery(to: .shard, .placement(.formatRaised(isDone: isDone)))])
+        switchboard.post(0, [.shard(.placement(.formatRaised(isDone: isDone)))])
     }
 
     private func refuseEarlierPrograms() {

@@ -17,7 +17,7 @@ extension PeerHub {
     }
 
     private func publishDistances() {
-        switchboard.post(0, [Delivery(to: .shard, .placement(.distances(distances)))])
+        switchboard.post(0, [.shard(.placement(.distances(distances)))])
     }
 
     /// The slowest links, because those of all stores grow with the square of their number.

@@ -58,7 +58,7 @@ extension PeerHub {
         logger.info(
             "a stream of another store has ended",
             metadata: ["event": "peer_stream_ended", "store": "\(store)"])
-        switchboard.post(0, [Delivery(to: .shard, .peerLost(store))])
+        switchboard.post(0, [.shard(.peerLost(store))])
     }
 
     // MARK: Input
@@ -97,7 +97,7 @@ extension PeerHub {
         func deliver(_ body: Envelope.Body) {
             let from = UnitAddress(core: 0, unit: .shard, store: store)
             let delivery = Envelope(from: from, to: UnitAddress(core: 0, unit: .shard), body: body)
-            switchboard.post(0, [Delivery(to: .shard, .received(delivery))])
+            switchboard.post(0, [.received(delivery)])
         }
         switch envelope.body {
         case .raft(var message):

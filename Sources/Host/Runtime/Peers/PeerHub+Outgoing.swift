@@ -57,6 +57,6 @@ extension PeerHub {
         let outcomes = request.commands.map { _ in Outcome.refused(refusal) }
         let reply = RegionReply(number: request.number, outcomes: outcomes)
         let answer = Envelope(from: envelope.to, to: envelope.from, body: .reply(reply))
-        switchboard.post(envelope.from.core, [Delivery(to: .gateway, .received(answer))])
+        switchboard.post(envelope.from.core, [.received(answer)])
     }
 }

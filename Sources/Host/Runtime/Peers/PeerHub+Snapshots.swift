@@ -91,11 +91,11 @@ extension PeerHub {
     }
 
     private func report(_ wanted: SnapshotRequest, _ index: LogIndex?) {
-        let event = Event.snapshotEnded(wanted.group, to: wanted.to, at: index)
+        let event = ShardEvent.snapshotEnded(wanted.group, to: wanted.to, at: index)
         // An immediate retry would fail again.
         let rest = index == nil ? Limits.snapshotPause : .zero
         loop.scheduleTask(in: TimeAmount(rest)) { [switchboard] in
-            switchboard.post(0, [Delivery(to: .shard, event)])
+            switchboard.post(0, [.shard(event)])
         }
     }
 
@@ -123,7 +123,7 @@ extension PeerHub {
         if case .answered(let answer) = event, answer.lacksSpace,
             let group = senders[store]?.wanted.group
         {
-            switchboard.post(0, [Delivery(to: .shard, .placement(.snapshotTooLarge(group)))])
+            switchboard.post(0, [.shard(.placement(.snapshotTooLarge(group)))])
         }
         guard let sender = senders[store] else { return }
         guard case .welcomed(let granted) = event else { return sender.step(event) }

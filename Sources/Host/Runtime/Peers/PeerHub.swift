@@ -137,7 +137,7 @@ final class PeerHub: @unchecked Sendable {
             ]
             defer { hub.beginProbation() }
             if let address {
-                hub.switchboard.post(0, [Delivery(to: .shard, .placement(.advertised(address)))])
+                hub.switchboard.post(0, [.shard(.placement(.advertised(address)))])
             }
             if let reason = hub.addresses.notedRemoval { hub.isRemoved(reason) }
             if let state = hub.addresses.cluster.state { return hub.start(with: state) }
@@ -244,7 +244,7 @@ final class PeerHub: @unchecked Sendable {
         levels[store] = level
         if level == nil { note(roundTrip: nil, to: store) }
         tellGateways(.levels(levels))
-        switchboard.post(0, [Delivery(to: .shard, .levels(levels))])
+        switchboard.post(0, [.shard(.levels(levels))])
     }
 
     /// Reports that all unanswered messages to that store are lost.
@@ -253,7 +253,7 @@ final class PeerHub: @unchecked Sendable {
         note(nil, of: store)
         // The port has closed the connection by then, so no reply follows.
         port(for: store)?.onLoop { $0.hub.tellGateways(.peerLost(store)) }
-        switchboard.post(0, [Delivery(to: .shard, .peerUnreachable(store))])
+        switchboard.post(0, [.shard(.peerUnreachable(store))])
     }
 
     /// Logs changes of the leader, which operators need first after a failure. A short time without
@@ -302,9 +302,9 @@ final class PeerHub: @unchecked Sendable {
     }
 
     /// Can be called from any thread.
-    func tellGateways(_ event: Event) {
+    func tellGateways(_ event: GatewayEvent) {
         for core in switchboard.all.indices {
-            switchboard.post(core, [Delivery(to: .gateway, event)])
+            switchboard.post(core, [.gateway(event)])
         }
     }
 

@@ -34,7 +34,7 @@ final class PeerPort: @unchecked Sendable {
     /// This port's part of `PeerTotals.queuedBytes`.
     private var publishedBytes = 0
     /// What has been read and not passed on yet, by core.
-    private var arrivals: [[Delivery]]
+    private var arrivals: [[Event]]
     private var runs = Runs()
 
     init(core: Int, of coreCount: Int, loop: any EventLoop, front: Front, hub: PeerHub) {
@@ -170,7 +170,7 @@ final class PeerPort: @unchecked Sendable {
     }
 
     private func queue(_ envelope: Envelope) {
-        arrivals[envelope.to.core].append(Delivery(to: envelope.to.unit, .received(envelope)))
+        arrivals[envelope.to.core].append(.received(envelope))
     }
 
     /// Core 0 is last, because it passes on an `expire`, which must not overtake its request.

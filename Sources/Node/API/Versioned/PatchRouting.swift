@@ -2,7 +2,7 @@
 internal import Base
 internal import Commands
 internal import JSONPatches
-package import Replication
+internal import Replication
 internal import Transactions
 
 extension Request {

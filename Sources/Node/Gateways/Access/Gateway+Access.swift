@@ -126,23 +126,15 @@ extension Gateway {
         min(min(access.nextDeadline, meter.nextDeadline), throttle.nextDeadline)
     }
 
-    mutating func receive(
-        _ notice: AccessNotice, fromCore core: Int, at now: Now, into effects: inout Effects
-    ) {
-        switch notice {
-        case .copy(let copy):
-            health.note(.tokensConfirmed(copy.confirmedAt != nil))
-            effects.append(.access(.screen(copy)))
-            meter.tidy(isOpen: isOpen, at: now.instant)
-            guard access.adopt(copy) else { break }
-            endForbidden(at: now, into: &effects)
-            throttle.follow(copy.table, at: now.instant)
-            endOpenOfChangedTokens(at: now, into: &effects)
-            tellAccess(.adopted(revision: copy.table.revision), into: &effects)
-        case .answer(let ticket, let answer): finishChange(ticket, answer, at: now, into: &effects)
-        case .used(let share): meter.take(share, fromCore: core, at: now.instant)
-        case .adopted, .ask: invariant(false, "this notice is for the shard of core 0")
-        }
+    mutating func adopt(_ copy: AccessCopy, at now: Now, into effects: inout Effects) {
+        health.note(.tokensConfirmed(copy.confirmedAt != nil))
+        effects.append(.access(.screen(copy)))
+        meter.tidy(isOpen: isOpen, at: now.instant)
+        guard access.adopt(copy) else { return }
+        endForbidden(at: now, into: &effects)
+        throttle.follow(copy.table, at: now.instant)
+        endOpenOfChangedTokens(at: now, into: &effects)
+        tellAccess(.tokensAdopted(revision: copy.table.revision), into: &effects)
     }
 
     mutating func reachAccessDeadline(at now: Now, into effects: inout Effects) {
@@ -153,13 +145,13 @@ extension Gateway {
         for core in 0..<cores where core != address.core {
             let other = UnitAddress(core: core, unit: .gateway)
             effects.append(
-                .send(Envelope(from: address, to: other, body: .accessNotice(.used(share)))))
+                .send(Envelope(from: address, to: other, body: .toGateway(.tokensUsed(share)))))
         }
     }
 
-    func tellAccess(_ notice: AccessNotice, into effects: inout Effects) {
+    func tellAccess(_ notice: ShardNotice, into effects: inout Effects) {
         let shard = UnitAddress(core: 0, unit: .shard)
-        effects.append(.send(Envelope(from: address, to: shard, body: .accessNotice(notice))))
+        effects.append(.send(Envelope(from: address, to: shard, body: .toShard(notice))))
     }
 
     /// Ends the streams and the waiting requests that the copy does not allow. A request ends as at

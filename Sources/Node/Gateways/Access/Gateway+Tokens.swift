@@ -58,10 +58,10 @@ extension Gateway {
         answer(context, response, at: now, into: &effects)
     }
 
-    mutating func handle(_ event: AccessEvent, into effects: inout Effects) {
-        guard case .drawn(let ticket, let secret, let digest, let peerSecret) = event else {
-            return invariant(false, "a gateway saves no tokens")
-        }
+    mutating func continueChange(
+        _ ticket: ScrapeToken, secret: String, _ digest: SecretDigest, _ peerSecret: PeerSecret,
+        into effects: inout Effects
+    ) {
         // nil: the client has left.
         guard let exchange = requests.remove(scrape: ScrapeExchange.Handle(number: ticket)),
             case .token(var question) = exchange.question
@@ -73,7 +73,7 @@ extension Gateway {
             context: exchange.context, question: .token(question), deadline: exchange.deadline)
         let request = TokenRequest(
             question.change, caller: exchange.context.caller?.digest, peerSecret: peerSecret)
-        tellAccess(.ask(requests.add(scrape: waiting).number, request), into: &effects)
+        tellAccess(.tokenRequest(requests.add(scrape: waiting).number, request), into: &effects)
     }
 
     mutating func finishChange(

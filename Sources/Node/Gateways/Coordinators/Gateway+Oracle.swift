@@ -37,7 +37,7 @@ extension Gateway {
     private func answer(_ call: OracleCall, into effects: inout Effects) {
         guard call.region != .first else { return }
         let leader = routing.shard(of: call.region)
-        effects.append(.send(Envelope(from: address, to: leader, body: .oracle(call))))
+        effects.append(.send(Envelope(from: address, to: leader, body: .toShard(.oracle(call)))))
     }
 
     mutating func finishOracleCalls(

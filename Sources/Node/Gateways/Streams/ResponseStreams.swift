@@ -3,9 +3,9 @@
 ///     open → begin → (markReady → nextReady → send)… → close
 ///
 /// A stream is open from its request on, but begins only when its status is certain. Until then it
-/// can be refused like any request. It is ready when its connection has room (`Event.writable`) and
-/// its producer has something to do. Ready streams wait in one queue and get one part each, so a
-/// fast client delays neither the other streams nor other requests.
+/// can be refused like any request. It is ready when its connection has room
+/// (`GatewayEvent.writable`) and its producer has something to do. Ready streams wait in one queue
+/// and get one part each, so a fast client delays neither the other streams nor other requests.
 package import API
 package import Base
 internal import DequeModule

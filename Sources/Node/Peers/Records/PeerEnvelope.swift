@@ -49,13 +49,7 @@ package struct PeerEnvelope: Sendable {
         case .raft(let message): own = .raft(message)
         case .placement(let message): own = .placement(message)
         case .access(let message): own = .access(message)
-        case .shard, .leader, .region, .caughtUp, .drained, .slowDisk, .hungDisk, .writesStopped,
-            .time, .oracle,
-            .serving,
-            .servingSeen, .overdueLock, .overdueIntent, .located, .zones, .asyncOutcomes,
-            .accessNotice, .run,
-            .replies:
-            return nil
+        case .run, .replies, .toGateway, .toShard: return nil
         }
         self.init(core: core, body: own)
     }

@@ -51,22 +51,15 @@ struct StoreAccess: Sendable {
 }
 
 extension Shard {
-    mutating func handle(_ event: AccessEvent, at now: Now) {
-        guard case .saved(let revision) = event else {
-            return invariant(false, "a shard draws no secrets")
-        }
-        stepReporter(.saved(revision: revision), at: now)
+    mutating func noteTokensAdopted(_ revision: UInt64, byCore core: Int, at now: Now) {
+        access.isInUse = true
+        stepReporter(.adopted(revision: revision, core: core), at: now)
     }
 
-    mutating func receive(_ notice: AccessNotice, fromCore core: Int, at now: Now) {
+    mutating func begin(_ request: TokenRequest, _ ticket: ScrapeToken, core: Int, at now: Now) {
         access.isInUse = true
-        switch notice {
-        case .adopted(let revision): stepReporter(.adopted(revision: revision, core: core), at: now)
-        case .ask(let ticket, let request):
-            execute(call: placement.calls.begin(request, core: core, ticket: ticket, at: now))
-            placement.deadline = .origin
-        case .copy, .answer, .used: invariant(false, "this notice is for gateways")
-        }
+        execute(call: placement.calls.begin(request, core: core, ticket: ticket, at: now))
+        placement.deadline = .origin
     }
 
     mutating func receive(_ message: AccessMessage, from sender: StoreID, at now: Now) {
@@ -129,13 +122,13 @@ extension Shard {
         state.send(.access(message), to: receiver)
     }
 
-    private mutating func stepReporter(_ event: TokenReporter.Event, at now: Now) {
+    mutating func stepReporter(_ event: TokenReporter.Event, at now: Now) {
         var effects: [TokenReporter.Effect] = []
         access.reporter.step(event, leader: leaderOfFirst, at: now.instant, into: &effects)
         for effect in effects {
             switch effect {
             case .send(let message, let store): send(access: message, to: store)
-            case .tellGateways(let copy): state.tellGateways(.accessNotice(.copy(copy)))
+            case .tellGateways(let copy): state.tellGateways(.tokens(copy))
             case .save(let table): state.effects.append(.access(.save(table)))
             }
         }

@@ -162,34 +162,9 @@ struct Region {
         if shard.slowSince != nil || preference.isSlow { updatePreference(at: now, on: &shard) }
     }
 
-    mutating func receive(_ envelope: Envelope, at now: Now, on shard: inout ShardState) {
-        switch envelope.body {
-        case .request(let request): receive(request, from: envelope.from, at: now, on: &shard)
-        case .run(let requests):
-            for request in requests { receive(request, from: envelope.from, at: now, on: &shard) }
-        case .expire(let number): expire(number, from: envelope.from, on: &shard)
-        case .raft(let message): receive(message, at: now, on: &shard)
-        case .serving(let mayRead, let number, let wall):
-            time.raiseClock(to: wall)
-            if mayRead || rules.revokesDirectReads { standing.hearOfLease(mayRead) }
-            shard.send(.servingSeen(number: number), to: envelope.from)
-        case .oracle(let call): receive(call, at: now, on: &shard)
-        case .region(let notice): adopt(notice.descriptor)
-        case .servingSeen(let number):
-            standing.readerSaw(number, core: envelope.from.core)
-            goOnWithChange(at: now, on: &shard)
-        case .reply, .replies, .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .writesStopped,
-            .time,
-            .overdueLock,
-            .overdueIntent, .shard,
-            .placement, .located, .zones, .asyncOutcomes, .access, .accessNotice:
-            invariant(false, "a region receives no messages for gateways or shards")
-        }
-    }
-
     /// Requests from other stores are never forwarded again, so a request makes at most one hop
     /// even if stores disagree about the leader.
-    private mutating func receive(
+    mutating func receive(
         _ request: RegionRequest, from requester: UnitAddress, at now: Now,
         on shard: inout ShardState
     ) {

@@ -13,55 +13,85 @@ internal import Storage
 internal import Transactions
 
 extension Shard {
-    mutating func receive(_ envelope: Envelope, at now: Now) {
-        var slot: RegionSlot? = RegionTable.firstSlot
-        switch envelope.body {
-        case .request(let request):
-            if let call = request.commands[0].call {
-                state.hasPassedCalls = true
-                let core = call.id.core % state.settings.cores
-                return state.passOn(envelope.body, from: envelope.from, toCore: core, .gateway)
-            }
-            slot = route(request, from: envelope.from)
-        case .run(let requests):
-            slot = table.slot(of: requests[0].route.region)
-            guard let slot, requests.allSatisfy({ accepts($0, in: slot) }) else {
-                for member in envelope.members { receive(member, at: now) }
-                return
-            }
-        case .expire(let number): return expire(number, from: envelope.from, at: now)
-        case .oracle(let call): slot = table.slot(of: call.region)
-        case .raft(let message) where envelope.to.skipsDirectory:
-            slot = route(direct: message, from: envelope.from)
-        case .raft(let message): slot = route(message, from: envelope.from, at: now)
-        case .hungDisk(let isHung):
-            state.syncPace.isProbeHung = isHung
-            return
-        case .shard(let message):
-            guard let message = message as? ShardMessage else {
-                return invariant(false, "only shards send their messages")
-            }
-            return receive(message.content, at: now)
+    @inline(__always)
+    mutating func receive(_ message: Envelope.ForShard, from sender: UnitAddress, at now: Now) {
+        switch message {
+        case .request(let request): receive(request, from: sender, at: now)
+        case .run(let requests): receive(requests, from: sender, at: now)
+        case .expire(let number): expire(number, from: sender, at: now)
+        case .raft(let message, let isDirect):
+            let slot =
+                isDirect
+                ? route(direct: message, from: sender) : route(message, from: sender, at: now)
+            if let slot { withRegion(slot, at: now) { $0.receive(message, at: $1, on: &$2) } }
         case .access(let message):
-            guard let sender = envelope.from.store ?? ownStore else { return }
-            return receive(message, from: sender, at: now)
-        case .accessNotice(let notice):
-            return receive(notice, fromCore: envelope.from.core, at: now)
+            if let store = sender.store ?? ownStore { receive(message, from: store, at: now) }
         case .placement(let message):
             guard state.failure == nil else { return }
-            if let store = envelope.from.store { return receive(message, from: store, at: now) }
+            if let store = sender.store { return receive(message, from: store, at: now) }
             if case .lookUp(let key) = message { lookUp(key, at: now) }
             if case .exceeded(let new) = message {
                 state.exceeded = ExceededQuotas(new.exceeded, after: state.exceeded)
             }
-            return
-        default: break
+        case .notice(let notice): receive(notice, from: sender, at: now)
         }
-        guard let slot else { return }
-        withRegion(slot, at: now) { $0.receive(envelope, at: $1, on: &$2) }
+    }
+
+    private mutating func receive(_ notice: ShardNotice, from sender: UnitAddress, at now: Now) {
+        switch notice {
+        case .region(let notice):
+            withFirst(at: now) { region, _, _ in region.adopt(notice.descriptor) }
+        case .serving(let mayRead, let number, let wall):
+            withFirst(at: now) { region, _, state in
+                region.time.raiseClock(to: wall)
+                if mayRead || region.rules.revokesDirectReads {
+                    region.standing.hearOfLease(mayRead)
+                }
+                state.send(.toShard(.servingSeen(number: number)), to: sender)
+            }
+        case .servingSeen(let number):
+            withFirst(at: now) {
+                $0.standing.readerSaw(number, core: sender.core)
+                $0.goOnWithChange(at: $1, on: &$2)
+            }
+        case .hungDisk(let isHung): state.syncPace.isProbeHung = isHung
+        case .oracle(let call):
+            guard let slot = table.slot(of: call.region) else { return }
+            withRegion(slot, at: now) { $0.receive(call, at: $1, on: &$2) }
+        case .tokensAdopted(let revision): noteTokensAdopted(revision, byCore: sender.core, at: now)
+        case .tokenRequest(let ticket, let request):
+            begin(request, ticket, core: sender.core, at: now)
+        case .shard(let message):
+            guard let message = message as? ShardMessage else {
+                return invariant(false, "only shards send their messages")
+            }
+            receive(message.content, at: now)
+        }
     }
 
     // MARK: Requests
+
+    private mutating func receive(_ request: RegionRequest, from sender: UnitAddress, at now: Now) {
+        if let call = request.commands[0].call {
+            state.hasPassedCalls = true
+            let core = call.id.core % state.settings.cores
+            return state.passOn(.request(request), from: sender, toCore: core, .gateway)
+        }
+        guard let slot = route(request, from: sender) else { return }
+        withRegion(slot, at: now) { $0.receive(request, from: sender, at: $1, on: &$2) }
+    }
+
+    private mutating func receive(_ run: [RegionRequest], from sender: UnitAddress, at now: Now) {
+        guard let slot = table.slot(of: run[0].route.region),
+            run.allSatisfy({ accepts($0, in: slot) })
+        else {
+            for request in run { receive(request, from: sender, at: now) }
+            return
+        }
+        withRegion(slot, at: now) {
+            for request in run { $0.receive(request, from: sender, at: $1, on: &$2) }
+        }
+    }
 
     private mutating func accepts(_ request: RegionRequest, in slot: RegionSlot) -> Bool {
         request.commands.allSatisfy { table.accepts($0, by: request.route, in: slot) }

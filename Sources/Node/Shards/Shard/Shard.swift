@@ -129,14 +129,10 @@ package struct Shard {
     }
 
     package mutating func step(
-        _ event: consuming Event, at now: Now, into effects: inout Effects
+        _ event: consuming ShardEvent, at now: Now, into effects: inout Effects
     ) {
-        // The step appends to what the host has already.
-        swap(&state.effects, &effects)
-        defer { swap(&state.effects, &effects) }
-        (state.wallClock, state.now, state.unbilledWork) = (now.wall, now.instant, 0)
+        beginStep(at: now, &effects)
         switch consume event {
-        case .received(let envelope): receive(envelope, at: now)
         case .turnEnded: endTurn(at: now)
         case .logged(let group, let token):
             if group == state.timedGroup { state.syncPace.ended(token, at: now.instant) }
@@ -170,17 +166,33 @@ package struct Shard {
         case .snapshotEnded(let group, let id, let index):
             state.tell(group, .snapshotEnded(group, to: id, at: index))
         case .placement(let event): handle(event, at: now)
-        case .access(let event): handle(event, at: now)
+        case .tokensSaved(let revision): stepReporter(.saved(revision: revision), at: now)
         case .storeFailed(let error): fail(error, at: now)
-        case .stopping, .removed, .outside, .request, .refused, .cancelled, .disconnected,
-            .computed, .interrupted, .outOfService,
-            .scraped, .failpoints,
-            .stores, .writable, .body:
-            invariant(false, "a shard receives no gateway events")
         }
+        endStep(at: now, &effects)
+    }
+
+    package mutating func step(
+        _ message: consuming Envelope.ForShard, from sender: UnitAddress, at now: Now,
+        into effects: inout Effects
+    ) {
+        beginStep(at: now, &effects)
+        receive(message, from: sender, at: now)
+        endStep(at: now, &effects)
+    }
+
+    /// The step appends to what the host has already.
+    @inline(__always)
+    private mutating func beginStep(at now: Now, _ effects: inout Effects) {
+        swap(&state.effects, &effects)
+        (state.wallClock, state.now, state.unbilledWork) = (now.wall, now.instant, 0)
+    }
+
+    private mutating func endStep(at now: Now, _ effects: inout Effects) {
         while let next = state.work.runnable.popFirst() { run(next, at: now) }
         state.replies.send(into: &state.effects)
         if state.isSplit, isCoordinator { noteStoreState(at: now) }
+        swap(&state.effects, &effects)
     }
 
     // MARK: Steps of regions

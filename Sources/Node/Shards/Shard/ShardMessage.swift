@@ -168,7 +168,7 @@ extension ShardState {
     mutating func tell(core: Int, _ content: ShardMessage.Content) {
         let message = ShardMessage(content: content)
         guard core != address.core else { return work.runnable.append(.message(message)) }
-        send(.shard(message), to: UnitAddress(core: core, unit: .shard))
+        send(.toShard(.shard(message)), to: UnitAddress(core: core, unit: .shard))
     }
 
     mutating func tell(_ group: GroupID, _ content: ShardMessage.Content) {

@@ -204,9 +204,9 @@ struct ShardState {
 
     mutating func tellHost(_ effect: PlacementEffect) { effects.append(.placement(effect)) }
 
-    mutating func tellOtherShards(_ body: Envelope.Body) {
+    mutating func tellOtherShards(_ notice: ShardNotice) {
         for core in 0..<settings.cores where core != address.core {
-            send(body, to: UnitAddress(core: core, unit: .shard))
+            send(.toShard(notice), to: UnitAddress(core: core, unit: .shard))
         }
     }
 
@@ -216,12 +216,14 @@ struct ShardState {
         effects.append(.send(Envelope(from: address, to: unit, body: body)))
     }
 
-    mutating func tellOwnGateway(_ body: Envelope.Body) {
-        send(body, to: UnitAddress(core: address.core, unit: .gateway))
+    mutating func tellOwnGateway(_ notice: GatewayNotice) {
+        send(.toGateway(notice), to: UnitAddress(core: address.core, unit: .gateway))
     }
 
-    mutating func tellGateways(_ body: Envelope.Body) {
-        for core in 0..<settings.cores { send(body, to: UnitAddress(core: core, unit: .gateway)) }
+    mutating func tellGateways(_ notice: GatewayNotice) {
+        for core in 0..<settings.cores {
+            send(.toGateway(notice), to: UnitAddress(core: core, unit: .gateway))
+        }
     }
 
     /// Forwards to the shard with the replica, which replies to the requester directly.

@@ -22,8 +22,9 @@ extension World {
             case .access(.draw(let ticket)):
                 let text = "peers \(events.now.nanoseconds)"
                 let peers = PeerSecret(text: text, digest: TokenClients.digest(text))
-                let event = AccessEvent.drawn(ticket, secret: "", TokenClients.digest(""), peers)
-                post(.access(event), to: node.place(core.index), .gateway, from: -3, delay: 0)
+                let event = GatewayEvent.secretsDrawn(
+                    ticket, secret: "", TokenClients.digest(""), peers)
+                post(.gateway(event), to: node.place(core.index), from: -3, delay: 0)
             case .access(.save(let table)):
                 node.tokens = table.head
                 schedule(.saveTokens(table), on: node, after: drawHostDelay())
@@ -36,7 +37,7 @@ extension World {
 
     func save(_ table: TokenTable, on node: SimNode) {
         node.disk.tokens = table
-        arrives(node.place(0), .shard, .access(.saved(revision: table.revision)))
+        arrives(node.place(0), .shard(.tokensSaved(revision: table.revision)))
     }
 
     /// Whether a node's hub takes a stream that shows this secret.
@@ -103,9 +104,9 @@ extension World {
         deliver(.request(exchange, TokenClients.request(action, use)), of: exchange, to: node)
     }
 
-    private func deliver(_ event: Event, of exchange: ExchangeID, to node: SimNode) {
+    private func deliver(_ event: GatewayEvent, of exchange: ExchangeID, to node: SimNode) {
         let core = Int(exchange.stream) % node.cores.count
-        post(event, to: node.place(core), .gateway, from: -4, delay: 50_000)
+        post(.gateway(event), to: node.place(core), from: -4, delay: 50_000)
     }
 
     // MARK: Responses

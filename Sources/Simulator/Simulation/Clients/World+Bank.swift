@@ -25,7 +25,7 @@ extension World {
         bank.tellers[teller].exchange = exchange
         bank.tellers[teller].node = node.id
         post(
-            .request(exchange, request), to: node.place(teller % node.cores.count), .gateway,
+            .gateway(.request(exchange, request)), to: node.place(teller % node.cores.count),
             from: 2_000 + teller, delay: 50_000)
     }
 

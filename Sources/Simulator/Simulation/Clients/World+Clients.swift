@@ -57,7 +57,7 @@ extension World {
             exchange: exchange, node: node.id, calls: calls, commands: commands, lane: lane)
         let core = client % node.cores.count
         post(
-            .request(exchange, request), to: node.place(core), .gateway, from: 1_000 + client,
+            .gateway(.request(exchange, request)), to: node.place(core), from: 1_000 + client,
             delay: 50_000)
         guard !isVerifier, shape.leavesEvery > 0,
             clients.generator.chance(1, in: shape.leavesEvery)
@@ -168,7 +168,7 @@ extension World {
         node.abandoned += waiting.calls
         let core = client % node.cores.count
         post(
-            .cancelled(exchange), to: node.place(core), .gateway, from: 1_000 + client,
+            .gateway(.cancelled(exchange)), to: node.place(core), from: 1_000 + client,
             delay: 50_000)
         events.schedule(.clientActs(client), after: 1_000_000)
     }

@@ -28,9 +28,8 @@ extension World {
         versioned.clients[client].exchange = exchange
         versioned.clients[client].node = node.id
         post(
-            .request(exchange, request.http(cursor: cursor)),
-            to: node.place(client % node.cores.count), .gateway, from: 3_000 + client,
-            delay: 50_000)
+            .gateway(.request(exchange, request.http(cursor: cursor))),
+            to: node.place(client % node.cores.count), from: 3_000 + client, delay: 50_000)
     }
 
     func versionedAnswered(_ exchange: ExchangeID, _ response: Response) {

@@ -25,9 +25,9 @@ extension World {
         _ event: WorldEvent
     ) -> (point: Failpoint, node: Int, incarnation: Int)? {
         switch event {
-        case .arrives(let place, .gateway, .request):
+        case .arrives(let place, .gateway(.request)):
             (.gatewayAdmit, place.node, place.incarnation)
-        case .arrives(let place, .shard, .change):
+        case .arrives(let place, .shard(.change)):
             (.changeBegin, place.node, place.incarnation)
         case .carries(.raft, let link): (.peerReceive, link.to, nodes[link.to].incarnation)
         case .carries(.request, let link):
@@ -76,7 +76,7 @@ extension World {
     private func waits(_ event: WorldEvent, _ node: SimNode, until instant: Instant) -> Bool {
         let place: CorePlace
         switch event {
-        case .arrives(let of, _, _), .turn(let of), .deadline(let of, _): place = of
+        case .arrives(let of, _), .turn(let of), .deadline(let of, _): place = of
         case .answered(let exchange, _, _, _):
             place = node.place(Int(exchange.slot) % node.cores.count)
         case .carries: place = node.place(0)
@@ -95,10 +95,10 @@ extension World {
     ) -> Bool {
         let reason = "the failpoint \(point.name) says \(fault.rawValue)"
         switch event {
-        case .arrives(let place, let unit, .request(let exchange, let request)):
+        case .arrives(let place, .gateway(.request(let exchange, let request))):
             guard let problem = Problem(injected: fault, at: point) else { return true }
-            arrives(place, unit, .refused(exchange, request, problem))
-        case .arrives(_, _, .change(_, let id, _, _)):
+            arrives(place, .gateway(.refused(exchange, request, problem)))
+        case .arrives(_, .shard(.change(_, let id, _, _))):
             changed(id, fault == .overloaded ? .overloaded : .notLeader(nil), on: node)
         case .carries(.raft, let link): mayResend(link)
         case .carries: network.noteArrival()
@@ -121,7 +121,7 @@ extension World {
         let node = nodes[place.node]
         node.core(place)?.stoppedReads.remove(read.token)
         node.count(read, by: -1)
-        arrives(place, .shard, .readFinished(read.token, .failure(error)))
+        arrives(place, .shard(.readFinished(read.token, .failure(error))))
     }
 
     /// Closes a connection instead of responding. The client does not learn the outcome.

@@ -156,10 +156,8 @@ extension World {
         let space = node.disk.space.look()
         note(node.id, .named("disk"), "has \(space.space.freeBytes) bytes left")
         for core in node.cores where node.isUp {
-            for unit in [UnitAddress.Unit.gateway, .shard] {
-                post(
-                    .diskSpace(space), to: node.place(core.index), unit, from: -2,
-                    delay: 10_000_000)
+            for event: Event in [.gateway(.diskSpace(space)), .shard(.diskSpace(space))] {
+                post(event, to: node.place(core.index), from: -2, delay: 10_000_000)
             }
         }
     }

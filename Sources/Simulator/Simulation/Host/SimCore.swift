@@ -48,7 +48,7 @@ final class SimCore {
     let index: Int
     private let incarnation: Int
     private(set) var units: Units
-    private(set) var inbox: [(unit: UnitAddress.Unit, event: Event)] = []
+    private(set) var inbox: [Event] = []
     /// Its replicas after the last turn.
     private(set) var samples: [ReplicaSample] = []
     var turnIsScheduled = false
@@ -64,7 +64,7 @@ final class SimCore {
     private var isStopLate = false
     private let rules: HostRules
 
-    private var queue: Deque<(unit: UnitAddress.Unit, event: Event)> = []
+    private var queue: Deque<Event> = []
     private var effects: Effects = []
 
     init(index: Int, incarnation: Int, units: consuming Units, rules: HostRules) {
@@ -82,7 +82,7 @@ final class SimCore {
     /// A compaction may drop values that expired up to this time.
     func timeOfExpiry(at now: Now) -> WallTime? { units.shard.timeOfExpiry(at: now) }
 
-    func receive(_ unit: UnitAddress.Unit, _ event: Event) { inbox.append((unit, event)) }
+    func receive(_ event: Event) { inbox.append(event) }
 
     /// The work of a reader thread.
     func run(_ read: Read, on engine: any KeyValueEngine, limits: RuleLimits = RuleLimits())
@@ -110,10 +110,10 @@ final class SimCore {
         queue.append(contentsOf: inbox.prefix(count))
         inbox.removeFirst(min(count, inbox.count))
         run(at: now, &output, trace)
-        queue.append((.gateway, .turnEnded))
+        queue.append(.gateway(.turnEnded))
         run(at: now, &output, trace)
         output.touched = units.touchedGroups()
-        queue.append((.shard, .turnEnded))
+        queue.append(.shard(.turnEnded))
         run(at: now, &output, trace)
         samples = units.sampleReplicas(at: now)
         return output
@@ -123,19 +123,20 @@ final class SimCore {
         at now: Now, _ output: inout Output,
         _ trace: (_ unit: UnitAddress.Unit, Trace.Content) -> Void
     ) {
-        while let (unit, event) = queue.popFirst() {
+        while let event = queue.popFirst() {
+            let unit = event.unit
             // Observers see each member of a run.
             if case .received(let envelope) = event {
                 for member in envelope.members { trace(unit, .event(.received(member))) }
             } else {
                 trace(unit, .event(event))
             }
-            if case .request(let exchange, let request) = event {
+            if case .gateway(.request(let exchange, let request)) = event {
                 units.serve(request, exchange, at: now, clock: { now.instant }) {
                     effects.append($0)
                 }
             } else {
-                units.step(event, of: unit, at: now) { effects.append($0) }
+                units.step(event, at: now) { effects.append($0) }
             }
             while let effect = effects.popFirst() {
                 if case .send(let envelope) = effect {
@@ -155,7 +156,7 @@ final class SimCore {
         case .access: break  // taken above
         case .send(let envelope):
             if envelope.to.store == nil, envelope.to.core == index {
-                queue.append((envelope.to.unit, .received(envelope)))
+                queue.append(.received(envelope))
             } else {
                 output.envelopes += envelope.members
             }
@@ -181,7 +182,7 @@ final class SimCore {
         case .refusedForSpace: break  // `World` decides when a simulated disk has room again
         case .append(let append):
             output.logged.append(.append(core: index, append))
-            rules.awaitSync(of: append) { queue.append((.shard, $0)) }
+            rules.awaitSync(of: append) { queue.append(.shard($0)) }
         case .compact(let group, let base): output.logged.append(.compact(group, base))
         case .apply(let apply):
             output.applied.append(.apply(core: index, apply))
@@ -192,14 +193,14 @@ final class SimCore {
         case .read(let token, let read, let view, let time, _):
             output.reads.append(Read(token: token, read: read, view: view, time: time))
         case .commandStores(let token, .settings(_, let rest), _):
-            queue.append((.gateway, .stores(token, .success(.settings(then: rest)))))
+            queue.append(.gateway(.stores(token, .success(.settings(then: rest)))))
         case .commandFailpoints, .commandStores:
             invariant(false, "a simulated node takes its faults from the world")
         case .compute(let task): output.results.append(task.run())
         case .scrape(let token):
             var scrape = Scrape()
             units.measure(into: &scrape)
-            queue.append((.gateway, .scraped(token, scrape)))
+            queue.append(.gateway(.scraped(token, scrape)))
         }
     }
 }

@@ -121,7 +121,7 @@ struct SimDisk {
     }
 
     /// Returns the events that report the batch to the cores; none if it failed.
-    mutating func reportLog() -> [(core: Int, event: Event)] {
+    mutating func reportLog() -> [(core: Int, event: ShardEvent)] {
         let items = logQueue.finish()
         guard failure == nil else { return [] }
         return items.compactMap { item in
@@ -234,10 +234,10 @@ struct SimDisk {
     /// Returns the events for the cores, and the log items that waited for an installation.
     mutating func reportData(
         at now: Instant
-    ) -> (told: [(core: Int, event: Event)], log: [LogItem]) {
+    ) -> (told: [(core: Int, event: ShardEvent)], log: [LogItem]) {
         let items = dataQueue.finish()
         guard failure == nil else { return ([], []) }
-        var told: [(core: Int, event: Event)] = []
+        var told: [(core: Int, event: ShardEvent)] = []
         var log: [LogItem] = []
         for item in items {
             switch item {

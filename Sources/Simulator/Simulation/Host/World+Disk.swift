@@ -110,7 +110,7 @@ extension World {
     func reports(_ part: SimDisk.Part, _ node: SimNode, _ incarnation: Int) {
         guard node.isUp, node.incarnation == incarnation else { return }
         let cleared = node.disk.failure == nil ? node.disk.clearSteps(of: part) : []
-        var told: [(core: Int, event: Event)]
+        var told: [(core: Int, event: ShardEvent)]
         switch part {
         case .log: told = rules.reportAfterSync(node.disk.reportLog())
         case .data:
@@ -120,7 +120,7 @@ extension World {
         }
         for (core, event) in told {
             if case .applied(let group, let index) = event { noteApplied(index, node[group], node) }
-            post(event, to: node.place(core), .shard, from: -1, delay: 0)
+            post(.shard(event), to: node.place(core), from: -1, delay: 0)
         }
         settle(node)
         let goesOn = part == .log ? node.disk.takeNextLog() : node.disk.takeNextData()
@@ -145,8 +145,8 @@ extension World {
         node.hasFailed = true
         note(node.id, .named("disk"), "has failed: \(failure)")
         for core in node.cores {
-            for unit in [UnitAddress.Unit.gateway, .shard] {
-                post(.storeFailed(failure), to: node.place(core.index), unit, from: -1, delay: 0)
+            for event: Event in [.gateway(.storeFailed(failure)), .shard(.storeFailed(failure))] {
+                post(event, to: node.place(core.index), from: -1, delay: 0)
             }
         }
         events.schedule(
@@ -176,7 +176,7 @@ extension World {
                     node.id, .named("disk"),
                     "is flushed up to entry \(index)" + replica.group.suffix)
                 post(
-                    .flushed(replica.group, through: index), to: node.place(0), .shard, from: -3,
+                    .shard(.flushed(replica.group, through: index)), to: node.place(0), from: -3,
                     delay: 1_000_000)
             }
         } catch {

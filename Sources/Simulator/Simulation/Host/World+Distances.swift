@@ -42,7 +42,7 @@ extension World {
                 if other.isUp { distances.follow(.nanoseconds(there), to: other.store) }
                 distances.zones[other.store] = shape.distances.zone(of: other.id)
             }
-            arrives(node.place(0), .shard, .placement(.distances(distances)))
+            arrives(node.place(0), .shard(.placement(.distances(distances))))
         }
     }
 
@@ -61,8 +61,8 @@ extension World {
         for core in node.cores {
             let notice = Envelope(
                 from: UnitAddress(core: 0, unit: .shard),
-                to: UnitAddress(core: core.index, unit: .gateway), body: .asyncOutcomes)
-            arrives(node.place(core.index), .gateway, .received(notice))
+                to: UnitAddress(core: core.index, unit: .gateway), body: .toGateway(.asyncOutcomes))
+            arrives(node.place(core.index), .received(notice))
         }
     }
 
@@ -71,7 +71,7 @@ extension World {
         guard node.level >= .release6 else { return }
         if !node.hasOutcomeFormat { tally.countChange("raised the format") }
         node.hasOutcomeFormat = true
-        arrives(node.place(0), .shard, .placement(.formatRaised(isDone: true)))
+        arrives(node.place(0), .shard(.placement(.formatRaised(isDone: true))))
     }
 
     /// Returns false for any other command.

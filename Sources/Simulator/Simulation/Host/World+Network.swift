@@ -59,12 +59,7 @@ extension World {
             let payload = Payload.answer(
                 envelope, asker: target, connection: envelope.to.connection)
             shipOnce(payload, link, over: way)
-        case .run, .replies, .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .writesStopped,
-            .time, .serving,
-            .servingSeen,
-            .overdueLock,
-            .overdueIntent, .oracle, .region, .shard, .located, .zones, .asyncOutcomes,
-            .accessNotice:
+        case .run, .replies, .toGateway, .toShard:
             invariant(false, "\(envelope.body) does not leave a node")
         }
     }
@@ -80,7 +75,7 @@ extension World {
         let outcomes = request.commands.map { _ in Outcome.refused(.noLeader) }
         let reply = RegionReply(number: request.number, outcomes: outcomes)
         let answer = Envelope(from: envelope.to, to: envelope.from, body: .reply(reply))
-        arrives(node.place(envelope.from.core), .gateway, .received(answer))
+        arrives(node.place(envelope.from.core), .received(answer))
     }
 
     /// Sends an append message whose entries must be read from the log.
@@ -156,7 +151,7 @@ extension World {
             let envelope = Envelope(
                 from: UnitAddress(core: 0, unit: .shard, store: store),
                 to: UnitAddress(core: 0, unit: .shard), body: body)
-            arrives(node.place(0), .shard, .received(envelope))
+            arrives(node.place(0), .received(envelope))
         } catch {
             violate(.answers, "a message of placement cannot be read: \(error)")
         }
@@ -180,7 +175,7 @@ extension World {
         var envelope = envelope
         envelope.to = UnitAddress(core: 0, unit: .shard)
         envelope.addressRegion(cores: shape.cores)
-        arrives(node.place(envelope.to.core), .shard, .received(envelope))
+        arrives(node.place(envelope.to.core), .received(envelope))
     }
 
     func carries(_ payload: Payload, _ link: Link) {
@@ -232,7 +227,7 @@ extension World {
             arrived.to.store = nil
             arrived.to.connection = 0
             arrived.from.store = nodes[link.from].store
-            arrives(node.place(arrived.to.core), .gateway, .received(arrived))
+            arrives(node.place(arrived.to.core), .received(arrived))
         }
     }
 
@@ -256,11 +251,11 @@ extension World {
 
     func learnsLoss(_ node: SimNode, of store: StoreID, isAsker: Bool) {
         groups.noteLoss(between: node.replica, and: ReplicaID(on: store))
-        guard isAsker else { return arrives(node.place(0), .shard, .peerLost(store)) }
+        guard isAsker else { return arrives(node.place(0), .shard(.peerLost(store))) }
         for core in node.cores {
-            arrives(node.place(core.index), .gateway, .peerLost(store))
+            arrives(node.place(core.index), .gateway(.peerLost(store)))
         }
-        arrives(node.place(0), .shard, .peerUnreachable(store))
+        arrives(node.place(0), .shard(.peerUnreachable(store)))
     }
 
     func breakConnections(of node: SimNode) {

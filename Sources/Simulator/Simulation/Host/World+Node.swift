@@ -83,7 +83,7 @@ extension World {
             return
         }
         note(node.id, .named("node"), "starts for the \(node.incarnation). time")
-        for core in node.cores { arrives(node.place(core.index), .shard, .deadlineReached) }
+        for core in node.cores { arrives(node.place(core.index), .shard(.deadlineReached)) }
         events.schedule(
             .looksAtSpace(node: node.id, incarnation: node.incarnation), after: 1_000)
         scheduleFlush(node)
@@ -107,9 +107,9 @@ extension World {
 
     // MARK: A core's loop
 
-    func arrives(_ place: CorePlace, _ unit: UnitAddress.Unit, _ event: Event) {
+    func arrives(_ place: CorePlace, _ event: Event) {
         guard let core = nodes[place.node].core(place) else { return }
-        core.receive(unit, event)
+        core.receive(event)
         scheduleTurn(of: core, place)
     }
 
@@ -134,7 +134,9 @@ extension World {
             trace.note(world, node: node.id, .unit(unit, core: core.index), content)
             observeSteps(content, node)
             if case .event(.received(let envelope)) = content { observeReleases(in: envelope) }
-            if case .event(.received(let envelope)) = content, case .caughtUp = envelope.body {
+            if case .event(.received(let envelope)) = content,
+                case .toGateway(.caughtUp) = envelope.body
+            {
                 node.hasCaughtUp = true
             }
             steady?.observe(content)
@@ -186,7 +188,7 @@ extension World {
         }
         for result in output.results {
             post(
-                .computed(result), to: place, .gateway, from: 9_001,
+                .gateway(.computed(result)), to: place, from: 9_001,
                 delay: shape.readMicroseconds * 1_000)
         }
         for (group, message) in output.fromLog {
@@ -202,8 +204,8 @@ extension World {
                 continue
             }
             post(
-                .received(envelope), to: node.place(envelope.to.core), envelope.to.unit,
-                from: core.index, delay: shape.crossCoreMicroseconds * 1_000)
+                .received(envelope), to: node.place(envelope.to.core), from: core.index,
+                delay: shape.crossCoreMicroseconds * 1_000)
         }
         for (exchange, response) in output.responses {
             responded(exchange, node)
@@ -230,14 +232,13 @@ extension World {
 
     /// Delivers an event after a delay. Events from one source keep their order.
     func post(
-        _ event: Event, to place: CorePlace, _ unit: UnitAddress.Unit, from source: Int,
-        delay: UInt64
+        _ event: Event, to place: CorePlace, from source: Int, delay: UInt64
     ) {
         guard let core = nodes[place.node].core(place) else { return }
         let wanted = events.now + .nanoseconds(Int64(hostStream.next() % (delay + 1)))
         let at = max(wanted, core.lastArrivals[source] ?? .origin)
         core.lastArrivals[source] = at
-        events.schedule(.arrives(place, unit, event), at: at)
+        events.schedule(.arrives(place, event), at: at)
     }
 
     private func scheduleDeadline(_ core: SimCore, _ node: SimNode) {
@@ -257,8 +258,8 @@ extension World {
             return
         }
         core.scheduledDeadline = nil
-        arrives(place, .gateway, .deadlineReached)
-        arrives(place, .shard, .deadlineReached)
+        arrives(place, .gateway(.deadlineReached))
+        arrives(place, .shard(.deadlineReached))
     }
 
     /// A reader thread reads now and tells the core a little later.
@@ -267,7 +268,7 @@ extension World {
         guard let core = node.core(place) else { return }
         let result = core.run(read, on: node.disk.engine, limits: shape.readerLimits)
         let delay = diskStream.next() % 100_000
-        events.schedule(.arrives(place, .shard, .readFinished(read.token, result)), after: delay)
+        events.schedule(.arrives(place, .shard(.readFinished(read.token, result))), after: delay)
         node.count(read, by: -1)
     }
 
@@ -275,16 +276,15 @@ extension World {
         guard node.isUp, node.incarnation == incarnation else { return }
         let space = node.disk.space.look()
         for core in node.cores {
-            for unit in [UnitAddress.Unit.gateway, .shard] {
-                post(
-                    .diskSpace(space), to: node.place(core.index), unit, from: -2, delay: 0)
+            for event: Event in [.gateway(.diskSpace(space)), .shard(.diskSpace(space))] {
+                post(event, to: node.place(core.index), from: -2, delay: 0)
             }
         }
         if nodes.count > 1, node.status?.isServing == true {
             let copies = surveyHealth(from: node).copies
             // Only the planner acts on it, and a scenario decides itself what happens.
             if shape.placement != nil, options.script == nil {
-                arrives(node.place(0), .shard, .placement(.surveyed(copies)))
+                arrives(node.place(0), .shard(.placement(.surveyed(copies))))
             }
         }
         // Each look also lets the node follow `leader_zone` and the leader of region 1.

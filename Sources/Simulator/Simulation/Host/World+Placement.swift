@@ -129,7 +129,7 @@ extension World {
         case .erase(let range): event = .erased(range)
         case .plant(let group, _): event = .planted(group)
         }
-        post(.placement(event), to: node.place(0), .shard, from: -1, delay: 0)
+        post(.shard(.placement(event)), to: node.place(0), from: -1, delay: 0)
     }
 
     // MARK: Periodic work
@@ -145,7 +145,7 @@ extension World {
         let times = node.cores.map { core -> Duration in
             core.index == 0 && node.id.isMultiple(of: 2) ? events.now.since(.origin) : .zero
         }
-        arrives(node.place(0), .shard, .placement(.timed(times, maySplit: false)))
+        arrives(node.place(0), .shard(.placement(.timed(times, maySplit: false))))
     }
 
     /// - Parameter border: the region with this key counts as too large, and has its middle there.
@@ -166,7 +166,7 @@ extension World {
                 min(try scaledBytes(of: region.range, on: node), Self.scaledBytesMax)
             }
             for event in node.sizeChecks.end(found, on: core.units.shard, at: now) {
-                arrives(node.place(0), .shard, event)
+                arrives(node.place(0), .shard(event))
             }
         } catch {
             violate(.durability, "the regions of node \(node.id) cannot be measured: \(error)")

@@ -11,8 +11,8 @@ internal import Storage
 extension World {
     func beginTransfer(_ wanted: SnapshotWanted, _ node: SimNode) {
         guard let target = self.node(of: wanted.to.store) else {
-            let lost = Event.snapshotEnded(wanted.group, to: wanted.to, at: nil)
-            events.schedule(.arrives(node.place(0), .shard, lost), after: 100_000_000)
+            let lost = ShardEvent.snapshotEnded(wanted.group, to: wanted.to, at: nil)
+            events.schedule(.arrives(node.place(0), .shard(lost)), after: 100_000_000)
             return
         }
         do throws(StorageError) {
@@ -53,9 +53,10 @@ extension World {
         case .ends(let identity):
             if let identity { announce(identity, route) }
             arrives(
-                sender.place(0), .shard,
-                .snapshotEnded(
-                    route.wanted.group, to: route.wanted.to, at: identity?.position.index))
+                sender.place(0),
+                .shard(
+                    .snapshotEnded(
+                        route.wanted.group, to: route.wanted.to, at: identity?.position.index)))
         }
     }
 
@@ -76,7 +77,7 @@ extension World {
             {
                 let event = PlacementEvent.snapshotTooLarge(chunk.group)
                 post(
-                    .placement(event), to: nodes[route.link.from].place(0), .shard, from: -1,
+                    .shard(.placement(event)), to: nodes[route.link.from].place(0), from: -1,
                     delay: 0)
                 return SnapshotAnswer(origin: chunk.origin, refusal: "no space", lacksSpace: true)
             }
@@ -112,6 +113,6 @@ extension World {
         var source = shard
         if shape.placement != nil { source.store = sender.store }
         let envelope = Envelope(from: source, to: shard, body: .raft(peer))
-        arrives(receiver.place(0), .shard, .received(envelope))
+        arrives(receiver.place(0), .received(envelope))
     }
 }

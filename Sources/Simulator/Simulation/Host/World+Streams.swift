@@ -5,9 +5,9 @@ internal import Node
 
 extension World {
     /// The events of a connection keep their order, like those of any other source.
-    func post(_ event: Event, of exchange: ExchangeID, to node: SimNode) {
+    func post(_ event: GatewayEvent, of exchange: ExchangeID, to node: SimNode) {
         let slot = Int(exchange.slot)
-        post(event, to: node.place(slot % node.cores.count), .gateway, from: slot, delay: 50_000)
+        post(.gateway(event), to: node.place(slot % node.cores.count), from: slot, delay: 50_000)
     }
 
     /// Sends a request whose response may be a stream.

@@ -22,12 +22,14 @@ struct HostRules: Sendable {
 
     /// A core hears nothing of an append before it is on disk (docs/dev/bugs-of-other-systems.md
     /// row 2).
-    func awaitSync(of append: LogAppend, report: (Event) -> Void) {
+    func awaitSync(of append: LogAppend, report: (ShardEvent) -> Void) {
         if bug == .reportedBeforeWrite { report(.logged(append.group, append.write.token)) }
     }
 
     /// The cores hear of their appends after the sync.
-    func reportAfterSync(_ reports: [(core: Int, event: Event)]) -> [(core: Int, event: Event)] {
+    func reportAfterSync(_ reports: [(core: Int, event: ShardEvent)]) -> [(
+        core: Int, event: ShardEvent
+    )] {
         bug == .reportedBeforeWrite ? [] : reports
     }
 

@@ -51,7 +51,7 @@ extension World {
         do throws(StorageError) {
             let answer = try MergePart.read(region, in: node.disk.engine.view())
             if case .part? = answer { recorder.noteStep("part") }
-            arrives(node.place(0), .shard, .placement(.partRead(region.route.region, answer)))
+            arrives(node.place(0), .shard(.placement(.partRead(region.route.region, answer))))
         } catch {
             violate(.durability, "the part of \(region.shown) cannot be read: \(error)")
         }

@@ -73,7 +73,7 @@ extension World {
         for effect in node.changes.step(event, at: node.clock.now(at: events.now).instant) {
             switch effect {
             case .change(let group, let id, let change, let table):
-                arrives(node.place(0), .shard, .change(group, id.mirrored, change, table))
+                arrives(node.place(0), .shard(.change(group, id.mirrored, change, table)))
             case .call(let wanted):
                 node.plannerCalls[wanted.asker.token] = wanted
                 call(wanted.request, number: wanted.asker.token, wait: wanted.wait, on: node)
@@ -91,7 +91,7 @@ extension World {
     private func call(_ request: AdminRequest, number: UInt64, wait: Duration, on node: SimNode) {
         let isBrief = recorder.isRecording && request.keepsStores
         let wait = min(wait, isBrief ? Limits.adminPause * 3 : Limits.leaderWait)
-        arrives(node.place(0), .shard, .placement(.asked(number: number, request, wait: wait)))
+        arrives(node.place(0), .shard(.placement(.asked(number: number, request, wait: wait))))
     }
 
     func answered(_ number: UInt64, _ answer: AdminAnswer, on node: SimNode) {

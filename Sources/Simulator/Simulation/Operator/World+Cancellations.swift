@@ -9,7 +9,7 @@ extension World {
         let now = Now(instant: .origin, wall: WallTime(milliseconds: 0))
         for core in node.cores {
             for request in core.units.gateway.runningRequests(Inquiry(.requests), at: now) {
-                arrives(node.place(core.index), .gateway, .interrupted(request.id))
+                arrives(node.place(core.index), .gateway(.interrupted(request.id)))
             }
         }
     }

@@ -37,9 +37,9 @@ extension World {
         let id = operation.begin(change, of: node.id, at: events.now)
         tally.countChange("\(change.kind) asked")
         note(-1, .named("operator"), "asks node \(node.id): \(change)")
-        let event = Event.change(.first, id, change, nil)
-        guard mayHappen(.arrives(node.place(0), .shard, event)) else { return }
-        arrives(node.place(0), .shard, event)
+        let event = ShardEvent.change(.first, id, change, nil)
+        guard mayHappen(.arrives(node.place(0), .shard(event))) else { return }
+        arrives(node.place(0), .shard(event))
         scheduleTargetedFault(node)
     }
 
@@ -48,7 +48,7 @@ extension World {
         guard let node = leader(of: group) else { return }
         let id = operation.beginInRegion(change, of: node.id, at: events.now)
         note(-1, .named("operator"), "asks node \(node.id): \(change)" + group.suffix)
-        arrives(node.place(0), .shard, .change(group, id, change, nil))
+        arrives(node.place(0), .shard(.change(group, id, change, nil)))
     }
 
     func changed(_ id: GroupChangeID, _ result: GroupChangeResult, on node: SimNode) {

@@ -65,11 +65,11 @@ extension World {
         for node in nodes where node.isUp {
             levels[node.store] = rules.announcedLevel(of: node)
         }
-        for node in nodes { arrives(node.place(0), .shard, .levels(levels)) }
+        for node in nodes { arrives(node.place(0), .shard(.levels(levels))) }
         // The outdated node only keeps the cluster from splitting, and serves all commands.
         for node in nodes where levels[node.store] == .release1 { levels[node.store] = .release2 }
         for node in nodes {
-            for core in node.cores { arrives(node.place(core.index), .gateway, .levels(levels)) }
+            for core in node.cores { arrives(node.place(core.index), .gateway(.levels(levels))) }
         }
     }
 

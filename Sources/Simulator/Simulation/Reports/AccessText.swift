@@ -1,17 +1,8 @@
-/// The events, effects and messages about tokens in a few words, for the columns of a trace.
+/// The effects and messages about tokens in a few words, for the columns of a trace.
 internal import API
 internal import Base
 internal import Node
 internal import TokenRules
-
-extension AccessEvent {
-    var shown: String {
-        switch self {
-        case .drawn: "drew secrets"
-        case .saved(let revision): revision.map { "saved the tokens of \($0)" } ?? "saved no tokens"
-        }
-    }
-}
 
 extension AccessEffect {
     var shown: String {
@@ -39,20 +30,8 @@ extension AccessMessage {
     }
 }
 
-extension AccessNotice {
-    var shown: String {
-        switch self {
-        case .copy(let copy): "tokens of \(copy.table.revision)"
-        case .adopted(let revision): "checks by the tokens of \(revision)"
-        case .ask(_, let request): "change the token \(request.change.name)"
-        case .answer(_, let answer): answer.shown
-        case .used: "use of tokens"
-        }
-    }
-}
-
 extension TokenAnswer {
-    fileprivate var shown: String {
+    var shown: String {
         switch self {
         case .done(_, _, let pending): "token changed, \(pending.count) stores pending"
         case .refused(let refusal, _): "token not changed: \(refusal)"

@@ -133,23 +133,14 @@ struct TraceHash {
 
     mutating func mix(_ event: Event) {
         switch event {
-        case .placement: mix(100)
-        case .access: mix(150)
+        case .gateway(let event): mix(event)
+        case .shard(let event): mix(event)
         case .received(let envelope): mix(envelope)
-        case .logged(_, let token): mix(1, token.number)
-        case .applied(_, let index): mix(2, index)
-        case .flushed(_, let index): mix(12, index)
-        case .peerLost(let store): mix(13, UInt64(store.number))
-        case .peerUnreachable(let store): mix(16, UInt64(store.number))
-        case .levels: mix(17)
-        case .removed: mix(71)
-        case .outside: mix(73)
-        case .outOfService: mix(190)
-        case .change(_, let id, _, _): mix(80, id.number)
-        case .snapshotEnded(_, let id, let index): mix(15, id.number << 32 ^ (index ?? .max))
-        case .readFinished(let token, let result, _):
-            mix(3, token)
-            if case .success(let outcome) = result { mix(outcome) }
+        }
+    }
+
+    private mutating func mix(_ event: GatewayEvent) {
+        switch event {
         case .request(let exchange, let request):
             mix(4, UInt64(exchange.slot) << 32 | UInt64(UInt32(bitPattern: exchange.stream)))
             mix(request.target)
@@ -157,18 +148,46 @@ struct TraceHash {
         case .refused(let exchange, let request, _):
             mix(81, UInt64(UInt32(bitPattern: exchange.stream)))
             mix(request.target)
-        case .disconnected, .computed, .interrupted: mix(170)
         case .cancelled(let exchange): mix(5, UInt64(UInt32(bitPattern: exchange.stream)))
+        case .disconnected, .computed, .interrupted: mix(170)
         case .writable(let exchange): mix(90, UInt64(UInt32(bitPattern: exchange.stream)))
         case .body(let exchange, _): mix(161, UInt64(UInt32(bitPattern: exchange.stream)))
-        case .diskSpace(let space): mix(6, space.space.freeBytes)
         case .scraped(let token, _): mix(7, token)
         case .failpoints(let token, _): mix(14, token)
         case .stores(let token, _): mix(70, token)
+        case .secretsDrawn: mix(150)
+        case .removed: mix(71)
+        case .outside: mix(73)
+        case .outOfService: mix(190)
         case .stopping: mix(8)
+        case .peerLost(let store): mix(13, UInt64(store.number))
+        case .levels: mix(17)
+        case .diskSpace(let space): mix(6, space.space.freeBytes)
+        case .storeFailed: mix(11)
         case .turnEnded: mix(9)
         case .deadlineReached: mix(10)
+        }
+    }
+
+    private mutating func mix(_ event: ShardEvent) {
+        switch event {
+        case .logged(_, let token): mix(1, token.number)
+        case .applied(_, let index): mix(2, index)
+        case .flushed(_, let index): mix(12, index)
+        case .readFinished(let token, let result, _):
+            mix(3, token)
+            if case .success(let outcome) = result { mix(outcome) }
+        case .change(_, let id, _, _): mix(80, id.number)
+        case .snapshotEnded(_, let id, let index): mix(15, id.number << 32 ^ (index ?? .max))
+        case .placement: mix(100)
+        case .tokensSaved: mix(150)
+        case .peerLost(let store): mix(13, UInt64(store.number))
+        case .peerUnreachable(let store): mix(16, UInt64(store.number))
+        case .levels: mix(17)
+        case .diskSpace(let space): mix(6, space.space.freeBytes)
         case .storeFailed: mix(11)
+        case .turnEnded: mix(9)
+        case .deadlineReached: mix(10)
         }
     }
 
@@ -221,39 +240,56 @@ struct TraceHash {
         mix(UInt64(envelope.from.core) << 16 | UInt64(envelope.to.core))
         mix(UInt64(envelope.from.store?.number ?? 0) << 32 | UInt64(envelope.to.store?.number ?? 0))
         switch envelope.body {
-        case .placement(let message):
-            var bytes = Bytes()
-            message.append(1, to: &bytes)
-            mix(bytes)
-        case .run, .replies: for member in envelope.members { mix(member) }
-        case .located(let locations): mix(102, UInt64(locations.count))
-        case .access, .accessNotice: mix(152)
-        case .asyncOutcomes: mix(162)
-        case .zones(let zones): mix(103, UInt64(zones.count))
         case .request(let request):
             mix(30, request.number)
             mix(UInt64(request.commands.count))
         case .reply(let reply):
             mix(31, reply.number)
             for outcome in reply.outcomes { mix(outcome) }
+        case .run, .replies: for member in envelope.members { mix(member) }
         case .expire(let number): mix(32, number)
-        case .serving(let isServing, let number, _): mix(33, number << 1 | (isServing ? 1 : 0))
-        case .servingSeen(let number): mix(34, number)
-        case .region(let notice): mix(64, notice.descriptor.route.region.number)
-        case .overdueIntent(let intent): mix(65, intent.id.number)
-        case .shard(let message): mix(80, message.subject.region?.number ?? 0)
-        case .caughtUp: mix(38)
-        case .drained(let isDrained): mix(39, isDrained ? 1 : 0)
-        case .overdueLock(let id, _): mix(61, id.start.rawValue)
-        case .oracle(let call): mix(71, call.grant?.first.rawValue ?? 0)
-        case .time: mix(29, 4)
-        case .hungDisk(let isHung): mix(29, isHung ? 3 : 2)
-        case .writesStopped(let areStopped): mix(29, areStopped ? 5 : 4)
-        case .slowDisk(let isSlow): mix(29, isSlow ? 1 : 0)
+        case .raft(let message): mix(message.encoded)
+        case .placement(let message):
+            var bytes = Bytes()
+            message.append(1, to: &bytes)
+            mix(bytes)
+        case .access: mix(152)
+        case .toGateway(let notice): mix(notice)
+        case .toShard(let notice): mix(notice)
+        }
+    }
+
+    private mutating func mix(_ notice: GatewayNotice) {
+        switch notice {
         case .leader(.here): mix(35)
         case .leader(.unknown): mix(36)
         case .leader(.store(let store)): mix(37, UInt64(store.number))
-        case .raft(let message): mix(message.encoded)
+        case .region(let notice): mix(64, notice.descriptor.route.region.number)
+        case .located(let locations): mix(102, UInt64(locations.count))
+        case .zones(let zones): mix(103, UInt64(zones.count))
+        case .caughtUp: mix(38)
+        case .drained(let isDrained): mix(39, isDrained ? 1 : 0)
+        case .slowDisk(let isSlow): mix(29, isSlow ? 1 : 0)
+        case .hungDisk(let isHung): mix(29, isHung ? 3 : 2)
+        case .writesStopped(let areStopped): mix(29, areStopped ? 5 : 4)
+        case .time: mix(29, 4)
+        case .asyncOutcomes: mix(162)
+        case .overdueLock(let id, _): mix(61, id.start.rawValue)
+        case .overdueIntent(let intent): mix(65, intent.id.number)
+        case .oracle(let call): mix(71, call.grant?.first.rawValue ?? 0)
+        case .tokens, .tokenAnswer, .tokensUsed: mix(152)
+        }
+    }
+
+    private mutating func mix(_ notice: ShardNotice) {
+        switch notice {
+        case .region(let notice): mix(64, notice.descriptor.route.region.number)
+        case .serving(let isServing, let number, _): mix(33, number << 1 | (isServing ? 1 : 0))
+        case .servingSeen(let number): mix(34, number)
+        case .hungDisk(let isHung): mix(29, isHung ? 3 : 2)
+        case .oracle(let call): mix(71, call.grant?.first.rawValue ?? 0)
+        case .tokensAdopted, .tokenRequest: mix(152)
+        case .shard(let message): mix(80, message.subject.region?.number ?? 0)
         }
     }
 

@@ -7,49 +7,74 @@ internal import Raft
 internal import Raw
 internal import Replication
 internal import Storage
+internal import TokenRules
 internal import Transactions
 
 extension Event {
     var shown: String {
         switch self {
-        case .placement(let event): event.shown
-        case .access(let event): event.shown
+        case .gateway(let event): event.shown
+        case .shard(let event): event.shown
         case .received(let envelope): "← \(envelope.shown)"
+        }
+    }
+}
+
+extension GatewayEvent {
+    fileprivate var shown: String {
+        switch self {
+        case .request(let exchange, let request):
+            "request \(exchange.shown) \(request.method.name) \(Key(request.target).shown)"
+        case .refused(let exchange, _, let problem):
+            "refused \(exchange.shown): \(problem.code.rawValue)"
+        case .cancelled(let exchange): "cancelled \(exchange.shown)"
+        case .interrupted(let id): "interrupted \(id.text)"
+        case .disconnected(let exchange): "disconnected \(exchange.shown)"
+        case .computed: "computed"
+        case .writable(let exchange): "writable \(exchange.shown)"
+        case .body(let exchange, _): "body \(exchange.shown)"
+        case .scraped: "scraped"
+        case .failpoints: "failpoints"
+        case .stores: "stores"
+        case .secretsDrawn: "drew secrets"
+        case .removed(let reason): "removed: \(reason)"
+        case .outside(let claim): claim.map { "outside: \($0.reason)" } ?? "inside"
+        case .outOfService(let reason): reason ?? "in service"
+        case .stopping: "stopping"
+        case .peerLost(let store): "store \(store) is lost"
+        case .levels(let levels): ShardEvent.levels(levels).shown
+        case .diskSpace(let space): "disk space: \(space.space.freeBytes) free"
+        case .storeFailed(let error): "store failed: \(error)"
+        case .turnEnded: "turn ended"
+        case .deadlineReached: "deadline reached"
+        }
+    }
+}
+
+extension ShardEvent {
+    fileprivate var shown: String {
+        switch self {
         case .logged(let group, let token): "logged \(token)\(group.suffix)"
         case .applied(let group, let index): "applied up to entry \(index)\(group.suffix)"
         case .flushed(let group, let index): "flushed up to entry \(index)\(group.suffix)"
-        case .peerLost(let store): "store \(store) is lost"
-        case .peerUnreachable(let store): "store \(store) is not reached"
-        case .levels(let levels):
-            "levels: "
-                + (levels.store(below: .current).map { "store \($0) is outdated" } ?? "current")
-        case .removed(let reason): "removed: \(reason)"
-        case .outOfService(let reason): reason ?? "in service"
-        case .outside(let claim): claim.map { "outside: \($0.reason)" } ?? "inside"
-        case .change(_, let id, let change, _): "change \(id.number): \(change)"
-        case .snapshotEnded(_, let id, let index):
-            "snapshot for replica \(id) ended \(index.map { "at \($0)" } ?? "with a failure")"
         case .readFinished(let token, let result, _):
             switch result {
             case .success(let outcome): "read \(token & 0xFFFF_FFFF): \(outcome.shown)"
             case .failure(let error): "read \(token & 0xFFFF_FFFF): \(error)"
             }
-        case .request(let exchange, let request):
-            "request \(exchange.shown) \(request.method.name) \(Key(request.target).shown)"
-        case .refused(let exchange, _, let problem):
-            "refused \(exchange.shown): \(problem.code.rawValue)"
-        case .disconnected(let exchange): "disconnected \(exchange.shown)"
-        case .interrupted(let id): "interrupted \(id.text)"
-        case .computed: "computed"
-        case .cancelled(let exchange): "cancelled \(exchange.shown)"
-        case .writable(let exchange): "writable \(exchange.shown)"
-        case .body(let exchange, _): "body \(exchange.shown)"
+        case .change(_, let id, let change, _): "change \(id.number): \(change)"
+        case .snapshotEnded(_, let id, let index):
+            "snapshot for replica \(id) ended \(index.map { "at \($0)" } ?? "with a failure")"
+        case .placement(let event): event.shown
+        case .tokensSaved(let revision):
+            revision.map { "saved the tokens of \($0)" } ?? "saved no tokens"
+        case .peerLost(let store): "store \(store) is lost"
+        case .peerUnreachable(let store): "store \(store) is not reached"
+        case .levels(let levels):
+            "levels: "
+                + (levels.store(below: .current).map { "store \($0) is outdated" } ?? "current")
         case .diskSpace(let space): "disk space: \(space.space.freeBytes) free"
-        case .scraped: "scraped"
-        case .failpoints: "failpoints"
-        case .stores: "stores"
         case .storeFailed(let error): "store failed: \(error)"
-        case .stopping: "stopping"
         case .turnEnded: "turn ended"
         case .deadlineReached: "deadline reached"
         }
@@ -142,13 +167,6 @@ extension Envelope {
     var shown: String {
         let route = "\(from.shown)→\(to.shown)"
         switch body {
-        case .placement(let message): return "\(route) \(message.shown)"
-        case .access(let message): return "\(route) \(message.shown)"
-        case .accessNotice(let notice): return "\(route) \(notice.shown)"
-        case .run, .replies: return members.map(\.shown).joined(separator: "; ")
-        case .located(let locations): return "\(route) located \(locations.shown)"
-        case .asyncOutcomes: return "\(route) async outcomes"
-        case .zones(let zones): return "\(route) zones of \(zones.count) stores"
         case .request(let request):
             let commands = request.commands.map(\.shown).joined(separator: "; ")
             return
@@ -157,26 +175,61 @@ extension Envelope {
         case .reply(let reply):
             let outcomes = reply.outcomes.map(\.shown).joined(separator: "; ")
             return "\(route) reply \(reply.number & 0xFFFF_FFFF): \(outcomes)"
+        case .run, .replies: return members.map(\.shown).joined(separator: "; ")
         case .expire(let number): return "\(route) expire \(number & 0xFFFF_FFFF)"
-        case .serving(let isServing, _, _): return "\(route) serving: \(isServing)"
-        case .servingSeen: return "\(route) serving seen"
-        case .region(let notice): return "\(route) \(notice.descriptor.shown): \(notice.leader)"
-        case .overdueIntent(let intent): return "\(route) overdue intent \(intent.keys.shown)"
-        case .shard(let message):
-            return "\(route) \(message.subject.kind)\(message.subject.region?.suffix ?? "")"
-        case .caughtUp: return "\(route) caught up"
-        case .drained(let isDrained): return "\(route) \(isDrained ? "drained" : "leads again")"
-        case .overdueLock(let id, _): return "\(route) overdue lock \(id.start.rawValue)/\(id.part)"
-        case .oracle(let call):
-            let first = call.grant.map { " from \($0.first.rawValue)" } ?? ""
-            return "\(route) \(call.request.count) timestamps\(first) for region \(call.region)"
-        case .time: return "\(route) time of the cluster"
-        case .hungDisk(let isHung): return "\(route) hung disk: \(isHung)"
-        case .writesStopped(let areStopped): return "\(route) writes stopped: \(areStopped)"
-        case .slowDisk(let isSlow): return "\(route) slow disk: \(isSlow)"
-        case .leader(let place): return "\(route) leader: \(place)"
         case .raft(let message): return "\(route) \(message.message.shown)\(message.group.suffix)"
+        case .placement(let message): return "\(route) \(message.shown)"
+        case .access(let message): return "\(route) \(message.shown)"
+        case .toGateway(let notice): return "\(route) \(notice.shown)"
+        case .toShard(let notice): return "\(route) \(notice.shown)"
         }
+    }
+}
+
+extension GatewayNotice {
+    fileprivate var shown: String {
+        switch self {
+        case .leader(let place): "leader: \(place)"
+        case .region(let notice): "\(notice.descriptor.shown): \(notice.leader)"
+        case .located(let locations): "located \(locations.shown)"
+        case .zones(let zones): "zones of \(zones.count) stores"
+        case .caughtUp: "caught up"
+        case .drained(let isDrained): isDrained ? "drained" : "leads again"
+        case .slowDisk(let isSlow): "slow disk: \(isSlow)"
+        case .hungDisk(let isHung): "hung disk: \(isHung)"
+        case .writesStopped(let areStopped): "writes stopped: \(areStopped)"
+        case .time: "time of the cluster"
+        case .asyncOutcomes: "async outcomes"
+        case .overdueLock(let id, _): "overdue lock \(id.start.rawValue)/\(id.part)"
+        case .overdueIntent(let intent): "overdue intent \(intent.keys.shown)"
+        case .oracle(let call): call.shown
+        case .tokens(let copy): "tokens of \(copy.table.revision)"
+        case .tokenAnswer(_, let answer): answer.shown
+        case .tokensUsed: "use of tokens"
+        }
+    }
+}
+
+extension ShardNotice {
+    fileprivate var shown: String {
+        switch self {
+        case .region(let notice): "\(notice.descriptor.shown): \(notice.leader)"
+        case .serving(let isServing, _, _): "serving: \(isServing)"
+        case .servingSeen: "serving seen"
+        case .hungDisk(let isHung): "hung disk: \(isHung)"
+        case .oracle(let call): call.shown
+        case .tokensAdopted(let revision): "checks by the tokens of \(revision)"
+        case .tokenRequest(_, let request): "change the token \(request.change.name)"
+        case .shard(let message):
+            "\(message.subject.kind)\(message.subject.region?.suffix ?? "")"
+        }
+    }
+}
+
+extension OracleCall {
+    fileprivate var shown: String {
+        let first = grant.map { " from \($0.first.rawValue)" } ?? ""
+        return "\(request.count) timestamps\(first) for region \(region)"
     }
 }
 

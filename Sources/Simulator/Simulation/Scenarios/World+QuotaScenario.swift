@@ -30,7 +30,7 @@ extension World {
         }
         let event = PlacementEvent.asked(
             number: Self.quotaTicket, .quotas(request), wait: Limits.leaderWait)
-        post(.placement(event), to: node.place(0), .shard, from: -1, delay: 0)
+        post(.shard(.placement(event)), to: node.place(0), from: -1, delay: 0)
         waitForStep("quotas")
         return true
     }
@@ -56,7 +56,7 @@ extension World {
             answer.sizes = ranges.map { bytes(in: spans.map($0.intersection), on: node) }
             survey.take(answer, from: node.store)
         }
-        post(.placement(.sizesSurveyed(survey)), to: asker.place(0), .shard, from: -1, delay: 0)
+        post(.shard(.placement(.sizesSurveyed(survey))), to: asker.place(0), from: -1, delay: 0)
     }
 
     private func bytes(in ranges: [KeyRange], on node: SimNode) -> UInt64 {

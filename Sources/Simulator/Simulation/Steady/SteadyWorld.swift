@@ -179,7 +179,7 @@ final class SteadyWorld {
         world.trace.note(now, node: -1, .client(client), .text("sends \(request.shown)"))
         checks.requests.begin(request.call, by: client, at: now)
         world.post(
-            .request(exchange, request.http), to: node.place(client % node.cores.count), .gateway,
+            .gateway(.request(exchange, request.http)), to: node.place(client % node.cores.count),
             from: 1_000 + client, delay: 50_000)
     }
 
@@ -260,7 +260,7 @@ final class SteadyWorld {
         if let result {
             node.count(job.read, by: -1)
             readers[node.id].end(job)
-            world.arrives(job.place, .shard, .readFinished(job.read.token, result))
+            world.arrives(job.place, .shard(.readFinished(job.read.token, result)))
         } else {
             readers[node.id].stop(job)
         }

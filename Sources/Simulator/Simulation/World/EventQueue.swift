@@ -17,7 +17,7 @@ struct CorePlace: Hashable, Sendable {
 
 enum WorldEvent: Sendable {
     /// An event reaches a core's inbox.
-    case arrives(CorePlace, UnitAddress.Unit, Event)
+    case arrives(CorePlace, Event)
     /// A core processes its inbox.
     case turn(CorePlace)
     case deadline(CorePlace, Instant)

@@ -254,7 +254,7 @@ package final class World {
 
     private func handle(_ event: WorldEvent) {
         switch event {
-        case .arrives(let place, let unit, let event): arrives(place, unit, event)
+        case .arrives(let place, let event): arrives(place, event)
         case .turn(let place): turn(place)
         case .deadline(let place, let instant): deadline(place, instant)
         case .writes(let part, let node, let life): writes(part, nodes[node], life)

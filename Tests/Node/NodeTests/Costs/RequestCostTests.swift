@@ -32,8 +32,8 @@ extension NodeHost {
         terms.workPerSecond = 1_000
         let copy = AccessCopy(.of(.named("shop", terms)), confirmedAt: now.instant)
         let notice = Envelope(
-            from: Self.shardAddress, to: Self.gatewayAddress, body: .accessNotice(.copy(copy)))
-        handle(.gateway, .received(notice))
+            from: Self.shardAddress, to: Self.gatewayAddress, body: .toGateway(.tokens(copy)))
+        handle(.received(notice))
         sender = Sender(.secret(.of("shop")))
     }
 }
@@ -47,7 +47,7 @@ extension NodeHost {
         host.wait(1)
         host.endTurn()
         host.wait(20)
-        for event in host.store.syncLog() { host.handle(.shard, event) }
+        for event in host.store.syncLog() { host.handle(.shard(event)) }
         host.endTurn()
         host.wait(300)
         host.settle()
@@ -73,7 +73,7 @@ extension NodeHost {
         let put = host.send(.put, "/v1/raw/kv/a" + String(repeating: "%C3%A9", count: 100), "1")
         host.endTurn()
         host.wait(400)
-        host.handle(.gateway, .cancelled(put))
+        host.handle(.gateway(.cancelled(put)))
         let slow = host.news.compactMap { if case .slow(let one) = $0 { one } else { nil } }
         #expect(slow.map(\.status) == [499])
         #expect(slow.first?.cost.phases[.sync] == 400_000 && slow.first?.key?.count == 127)
@@ -86,11 +86,11 @@ extension NodeHost {
         let ids = host.running().map(\.id)
         var ofEarlierStart = ids[0]
         ofEarlierStart.start.milliseconds -= 1
-        host.handle(.gateway, .interrupted(ofEarlierStart))
-        host.handle(.gateway, .interrupted(ids[1]))
+        host.handle(.gateway(.interrupted(ofEarlierStart)))
+        host.handle(.gateway(.interrupted(ids[1])))
         // It takes the place of the second one.
         let third = host.send(.get, "/v1/raw/count", nil, [.requestID: "same"])
-        host.handle(.gateway, .interrupted(ids[1]))
+        host.handle(.gateway(.interrupted(ids[1])))
         host.settle()
         let (codes, stopped) = (
             [host.code(first), host.code(second), host.code(third)], host.stopped
@@ -118,7 +118,7 @@ extension NodeHost {
         host.limitWork()
         host.readCost = ReadCost(looks: 3_000)
         let count = host.send(.get, "/v1/raw/count")
-        host.handle(.gateway, .cancelled(count))
+        host.handle(.gateway(.cancelled(count)))
         host.settle()
         let early = host.run(.get, "/v1/raw/kv/a")?.problem
         host.wait(2_002)

@@ -106,7 +106,7 @@ import Testing
         host.endTurn()
         let done = Self.readsDone(host)
         host.now.instant = host.now.instant + .milliseconds(500)
-        host.handle(.gateway, .deadlineReached)
+        host.handle(.gateway(.deadlineReached))
         let text = host.responses[batch]?.first?.text ?? ""
         #expect(text.components(of: #""value":"v""#) == done)
         #expect(text.components(of: #""code":"deadline_exceeded""#) == 10_000 - done)
@@ -122,7 +122,7 @@ import Testing
         let batch = Self.begun(&host)
         host.endTurn()
         let done = Self.readsDone(host)
-        host.handle(.gateway, .cancelled(batch))
+        host.handle(.gateway(.cancelled(batch)))
         #expect(host.released == [batch])
         host.settle()
         #expect(Self.readsDone(host) == done && host.responses[batch] == nil)

@@ -218,7 +218,7 @@ private func correct(and bugs: Mutation...) -> [Mutation?] {
         for key in ClusterGateway.keys { try gateway.cluster.put(key, "old") }
         gateway.hold(held)
         try gateway.delete()
-        gateway.cluster[1].inbox.append(.diskSpace(.seen(free: 0)))
+        gateway.cluster[1].inbox.append(.shard(.diskSpace(.seen(free: 0))))
         try gateway.release()
         #expect(gateway.responses.first?.status == (status == 200 ? 507 : 200))
         #expect(try gateway.statuses() == [status])

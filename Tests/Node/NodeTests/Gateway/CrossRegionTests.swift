@@ -200,7 +200,8 @@ private struct ModelRegions {
         model.host.step(
             .received(
                 Envelope(
-                    from: NodeHost.shardAddress, to: NodeHost.gatewayAddress, body: .region(notice))
+                    from: NodeHost.shardAddress, to: NodeHost.gatewayAddress,
+                    body: .toGateway(.region(notice)))
             ))
         let target = model.host.targets.last
         #expect(target == StoreID(3))

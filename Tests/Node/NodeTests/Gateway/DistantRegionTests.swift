@@ -201,13 +201,19 @@ import Transactions
     @Test func leadersShareARequestForTimestamps() throws {
         let cluster = try warm()
         cluster.ask(.get, "/livez")
-        for region in 2...5 { cluster.tell(.oracle(Fixture.call(of: UInt64(region), count: 2))) }
+        for region in 2...5 {
+            cluster.tell(.toGateway(.oracle(Fixture.call(of: UInt64(region), count: 2))))
+        }
         try cluster.settle()
         let counts = cluster.served.compactMap {
             if case .commitStep(.grant(let request)) = $0.command { request.count } else { nil }
         }
         let grants = cluster.sent.compactMap {
-            if case .oracle(let call) = $0.body { call.grant?.first.rawValue } else { nil }
+            if case .toShard(.oracle(let call)) = $0.body {
+                call.grant?.first.rawValue
+            } else {
+                nil
+            }
         }
         #expect(counts == [2, 6] && grants == [1_020, 1_030, 1_032, 1_034])
     }

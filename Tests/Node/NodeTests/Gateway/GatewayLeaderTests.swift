@@ -45,7 +45,9 @@ struct LoneGateway {
         step(.request(exchange, request))
     }
 
-    mutating func leads(_ place: LeaderPlace) { receive(.leader(place), from: Self.shard) }
+    mutating func leads(_ place: LeaderPlace) {
+        receive(.toGateway(.leader(place)), from: Self.shard)
+    }
 
     mutating func answer(_ outcomes: [Outcome], stamp: ReplicaStamp) {
         guard case .request(let request)? = sent.last?.body else { return }
@@ -78,9 +80,11 @@ struct LoneGateway {
         step(.received(Envelope(from: from, to: to, body: body)))
     }
 
+    mutating func step(_ event: GatewayEvent) { step(.gateway(event)) }
+
     mutating func step(_ event: Event) {
         var effects: Effects = []
-        gateway.step(event, at: now, into: &effects)
+        gateway.take(event, at: now, into: &effects)
         for effect in effects {
             if case .send(let envelope) = effect { sent += envelope.members }
             if case .respond(_, let response, _) = effect { responses.append(response) }

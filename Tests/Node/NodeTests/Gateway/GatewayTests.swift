@@ -81,7 +81,7 @@ import Testing
         host.endTurn()
         #expect(host.core.units.gateway.nextDeadline == host.now.instant + .milliseconds(500))
         host.now.instant = host.now.instant + .milliseconds(500)
-        host.handle(.gateway, .deadlineReached)
+        host.handle(.gateway(.deadlineReached))
         #expect(host.responses[atDisk]?.first?.problem == .outcomeUnknown)
         #expect(host.responses[behind]?.first?.problem == .deadlineExceeded)
         host.settle()
@@ -103,7 +103,7 @@ import Testing
         ]
         let looks = ["/v1/stores", "/v1/regions"].map { host.send(.get, $0, nil, timeout) }
         host.now.instant = host.now.instant + .milliseconds(500)
-        host.handle(.gateway, .deadlineReached)
+        host.handle(.gateway(.deadlineReached))
         for change in changes {
             #expect(host.responses[change]?.first?.problem == .outcomeUnknown)
             #expect(host.responses[change]?.first?.text.contains("check GET /v1/stores") == true)
@@ -115,8 +115,8 @@ import Testing
         var host = NodeHost()
         let gone = host.send(.put, "/v1/raw/kv/k", "1")
         let goneToo = host.send(.put, "/v1/raw/kv/k", "2", [.ifMatch: "*"])
-        host.handle(.gateway, .cancelled(gone))
-        host.handle(.gateway, .cancelled(goneToo))
+        host.handle(.gateway(.cancelled(gone)))
+        host.handle(.gateway(.cancelled(goneToo)))
         host.settle()
         #expect(host.responses.isEmpty)
         #expect(host.released.count == 2 && Set(host.released) == [gone, goneToo])
@@ -131,7 +131,7 @@ import Testing
         let gone = (0..<10_000).map { _ in
             host.send(.put, "/v1/raw/kv/k", "1", [.ifMatch: "*"])
         }
-        for exchange in gone { host.handle(.gateway, .cancelled(exchange)) }
+        for exchange in gone { host.handle(.gateway(.cancelled(exchange))) }
         host.settle()
         #expect(host.responses[first]?.first?.status == 200)
         #expect(host.responses.count == 1)
@@ -147,8 +147,8 @@ import Testing
         let request = Request(
             method: .get, target: Bytes("/metrics".utf8), headers: RequestHeaders(), body: nil)
         var released: [ExchangeID] = []
-        host.core.units.step(.request(exchange, request), of: .gateway, at: host.now) { _ in }
-        host.core.units.step(.cancelled(exchange), of: .gateway, at: host.now) {
+        host.core.units.step(.gateway(.request(exchange, request)), at: host.now) { _ in }
+        host.core.units.step(.gateway(.cancelled(exchange)), at: host.now) {
             if case .released(let exchange) = $0 { released.append(exchange) }
         }
         #expect(released == [exchange])
@@ -162,11 +162,11 @@ import Testing
             .received(
                 Envelope(
                     from: NodeHost.shardAddress, to: NodeHost.gatewayAddress,
-                    body: .leader(place)))
+                    body: .toGateway(.leader(place))))
         }
-        host.handle(.gateway, leads(.unknown))
+        host.handle(leads(.unknown))
         #expect(host.run(.get, "/readyz")?.status == 200)
-        host.handle(.gateway, .removed("Move its directory away."))
+        host.handle(.gateway(.removed("Move its directory away.")))
         let removed = host.run(.get, "/readyz?verbose=true")
         #expect(removed?.status == 503)
         #expect(removed?.text.contains("Move its directory away.") == true)
@@ -183,7 +183,7 @@ import Testing
     func aStoreThatAnotherClusterClaimsIsNotReady(refusesKeys: Bool) {
         var host = NodeHost()
         let reason = "Cluster b has its store 2 here."
-        host.handle(.gateway, .outside(OutsideClaim(reason: reason, refusesKeys: refusesKeys)))
+        host.handle(.gateway(.outside(OutsideClaim(reason: reason, refusesKeys: refusesKeys))))
         let claimed = host.run(.get, "/readyz?verbose=true")
         #expect(claimed?.status == 503)
         #expect(claimed?.text.contains(reason) == true)
@@ -193,7 +193,7 @@ import Testing
             #expect(answer?.status == (refusesKeys ? 503 : 200))
             #expect(answer?.text.contains(reason) == refusesKeys)
         }
-        host.handle(.gateway, .outside(nil))
+        host.handle(.gateway(.outside(nil)))
         #expect(host.run(.get, "/readyz")?.status == 200)
         #expect(host.run(.put, "/v1/raw/kv/k", "v")?.status == 200)
     }
@@ -202,18 +202,18 @@ import Testing
         var host = NodeHost()
         #expect(host.run(.get, "/readyz")?.status == 200)
         let full = DiskGuard.seen(free: 1)
-        host.handle(.gateway, .diskSpace(full))
+        host.handle(.gateway(.diskSpace(full)))
         #expect(host.run(.get, "/readyz")?.status == 503)
         #expect(host.run(.get, "/livez")?.status == 200, "liveness never depends on the disk")
         let empty = DiskGuard.seen(free: 1 << 29)
-        host.handle(.gateway, .diskSpace(empty))
+        host.handle(.gateway(.diskSpace(empty)))
         #expect(host.run(.get, "/readyz")?.status == 200)
-        host.handle(.gateway, .storeFailed(.failed("sync: input/output error")))
+        host.handle(.gateway(.storeFailed(.failed("sync: input/output error"))))
         #expect(host.run(.get, "/readyz")?.text.contains("input/output error") == true)
         #expect(host.run(.get, "/readyz")?.status == 503)
-        host.handle(.gateway, .diskSpace(empty))
+        host.handle(.gateway(.diskSpace(empty)))
         #expect(host.run(.get, "/readyz")?.status == 503, "space does not mend a failed store")
-        host.handle(.gateway, .stopping)
+        host.handle(.gateway(.stopping))
         let stopping = host.run(.get, "/readyz?verbose=true")
         #expect(stopping?.status == 503)
         #expect(stopping?.text.contains("accepting_requests") == true)

@@ -36,7 +36,7 @@ import Transactions
     @Test(arguments: [0, 1, 2]) func theOthersContinueIfAClientLeaves(leaving: Int) {
         var host = NodeHost(commitLimits: Self.limits)
         let exchanges = ["a", "b", "c"].map { send($0, to: &host) }
-        host.handle(.gateway, .cancelled(exchanges[leaving]))
+        host.handle(.gateway(.cancelled(exchanges[leaving])))
         host.settle()
         let (released, isIdle) = (host.released, host.core.units.gateway.isIdle)
         #expect(released == [exchanges[leaving]] && isIdle)

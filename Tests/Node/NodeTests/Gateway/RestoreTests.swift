@@ -123,7 +123,7 @@ private func correct(and bugs: Mutation...) -> [Mutation?] {
         let gateway = try ClusterGateway.restoring()
         #expect(try gateway.write("old").allSatisfy { $0 < 300 })
         for store: UInt32 in [2, 3] {
-            gateway.cluster[store].inbox.append(.diskSpace(.seen(free: 10 << 20)))
+            gateway.cluster[store].inbox.append(.shard(.diskSpace(.seen(free: 10 << 20))))
         }
         #expect(try gateway.restore(file(), "replace=true") == .diskFull)
         #expect(try gateway.values(["k"]) == ["old"] && !gateway.hasUnfinished)

@@ -31,7 +31,7 @@ import Testing
             host.send(.put, "/v1/kv/held", "v"), host.send(.put, "/v1/kv/a", "v", [.ifMatch: "*"]),
             host.send(.put, "/v1/kv/b", "v"), host.send(.put, "/v1/kv/c", "v"),
         ]
-        host.handle(.gateway, .cancelled(sent[2]))
+        host.handle(.gateway(.cancelled(sent[2])))
         host.settle()
         #expect(sent.map { host.responses[$0]?.first?.status } == [nil, 412, nil, 200])
     }

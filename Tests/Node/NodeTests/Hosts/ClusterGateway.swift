@@ -34,7 +34,7 @@ final class ClusterGateway {
         host = LoneGateway()
         (takenCount, life) = (0, life + 1)
         for notice in cluster[1].notices.values {
-            deliver(.region(notice), from: nil)
+            deliver(.toGateway(.region(notice)), from: nil)
             if notice.descriptor.route.region == .first { host.leads(notice.leader) }
         }
     }
@@ -45,7 +45,7 @@ final class ClusterGateway {
         return scrape.merged().first { $0.metric == metric }?.value
     }
 
-    func step(_ event: Event) throws {
+    func step(_ event: GatewayEvent) throws {
         host.step(event)
         try settle()
     }
@@ -96,10 +96,11 @@ final class ClusterGateway {
                 guard envelope.to.connection == life else { break }
                 reply.outcomes = reply.outcomes.map(replaces)
                 deliver(.reply(reply), from: remote)
-            case .oracle(let call):
+            case .toGateway(.oracle(let call)):
                 callers[call] = store.id
                 deliver(envelope.body, from: nil)
-            case .overdueIntent, .overdueLock: deliver(envelope.body, from: nil)
+            case .toGateway(.overdueIntent), .toGateway(.overdueLock):
+                deliver(envelope.body, from: nil)
             default: if remote == nil { deliver(envelope.body, from: nil) }
             }
         }
@@ -114,7 +115,7 @@ final class ClusterGateway {
     private func sendRequests() -> Bool {
         for var envelope in host.sent[takenCount...] {
             envelope.from.connection = life
-            if case .oracle(var call) = envelope.body {
+            if case .toShard(.oracle(var call)) = envelope.body {
                 call.grant = nil
                 envelope.to.store = callers[call]
             }

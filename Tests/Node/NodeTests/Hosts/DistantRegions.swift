@@ -41,8 +41,8 @@ final class DistantRegions {
             regions.append(Fixture.location(region, on: [2, 3, 4], leader: 3))
         }
         map = regions
-        tell(.region(RegionNotice(descriptor: .empty(.first), leader: .unknown)))
-        tell(.zones(zones))
+        tell(.toGateway(.region(RegionNotice(descriptor: .empty(.first), leader: .unknown))))
+        tell(.toGateway(.zones(zones)))
     }
 
     var now: Instant { host.now.instant }
@@ -139,7 +139,7 @@ final class DistantRegions {
     private func lookUp(_ key: Key?) {
         guard answersLookups else { return }
         let found = map.drop { !$0.region.range.contains(key ?? KeySpace.systemBorder) }
-        tell(.located(Array(found.prefix(Limits.regionsPerRefusal))))
+        tell(.toGateway(.located(Array(found.prefix(Limits.regionsPerRefusal)))))
     }
 
     /// Every region has one key to count, and one lock.

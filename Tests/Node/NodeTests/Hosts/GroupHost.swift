@@ -68,11 +68,12 @@ final class GroupMember {
     var status: GroupStatus? { shard.groupStatus }
 
     func ask(_ change: GroupChange, keeping table: StoreTable? = nil) {
-        inbox.append(.change(Self.group, GroupChangeID(UInt64(results.count)), change, table))
+        inbox.append(
+            .shard(.change(Self.group, GroupChangeID(UInt64(results.count)), change, table)))
     }
 
     /// A look at a disk of a gigabyte finds so much free.
-    func see(free bytes: UInt64) { inbox.append(.diskSpace(.seen(free: bytes))) }
+    func see(free bytes: UInt64) { inbox.append(.shard(.diskSpace(.seen(free: bytes)))) }
 
     var leadsOffered: UInt64 { shard.counters.leadsOffered }
     var appendsWithoutRoom: UInt64 { shard.counters.appendsWithoutRoom }
@@ -104,7 +105,7 @@ final class GroupMember {
         let isIdle = inbox.isEmpty
         let events = inbox
         inbox = []
-        for event in events + [.turnEnded] { step(event, at: now) }
+        for event in events + [.shard(.turnEnded)] { step(event, at: now) }
         let toLog = holdsLog ? [] : appends
         if !holdsLog { appends = [] }
         for append in toLog {
@@ -127,7 +128,7 @@ final class GroupMember {
     func answerReads() throws {
         for (token, read, view, wall) in reads {
             let found = try #require(try read.run(on: engine, view, at: wall, tier: .disk))
-            inbox.append(.readFinished(token, .success(found)))
+            inbox.append(.shard(.readFinished(token, .success(found))))
         }
         reads = []
     }
@@ -145,9 +146,11 @@ final class GroupMember {
         }
     }
 
+    private func step(_ event: ShardEvent, at now: Now) { step(.shard(event), at: now) }
+
     private func step(_ event: Event, at now: Now) {
         var effects: Effects = []
-        shard.step(event, at: now, into: &effects)
+        shard.take(event, at: now, into: &effects)
         for effect in effects {
             switch effect {
             case .append(let append): appends.append(append)
@@ -257,7 +260,7 @@ struct GroupHost {
             now.instant = max(now.instant, next)
             for member in members {
                 if let due = member.shard.nextDeadline, due <= now.instant {
-                    member.inbox.append(.deadlineReached)
+                    member.inbox.append(.shard(.deadlineReached))
                 }
             }
             try settle()

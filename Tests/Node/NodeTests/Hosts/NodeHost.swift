@@ -45,7 +45,7 @@ struct NodeHost: ~Copyable {
     var heldTasks: [GatewayTask]?
     private(set) var stopped: Set<ReadToken> = []
     private(set) var reads: [(ReadToken, EngineRead, (any EngineView)?, ReadTime)] = []
-    private var events: [(UnitAddress.Unit, Event)] = []
+    private var events: [Event] = []
     private var stream: Int32 = 0
     private var failpoints = FailpointTable(generator: SeededGenerator(seed: 1))
 
@@ -69,7 +69,7 @@ struct NodeHost: ~Copyable {
         } catch {
             fatalError("a store in memory opens: \(error)")
         }
-        handle(.shard, .deadlineReached)
+        handle(.shard(.deadlineReached))
         settle()
     }
 
@@ -79,7 +79,7 @@ struct NodeHost: ~Copyable {
         let exchange = ExchangeID(slot: 0, generation: 0, stream: stream)
         let request = Request(method: method, target: Bytes(target.utf8))
         requests[exchange] = request
-        handle(.gateway, .refused(exchange, request, problem))
+        handle(.gateway(.refused(exchange, request, problem)))
         return exchange
     }
 
@@ -99,7 +99,7 @@ struct NodeHost: ~Copyable {
         request.sender = sender
         requests[exchange] = request
         if asksByEnvelope {
-            handle(.gateway, .request(exchange, request))
+            handle(.gateway(.request(exchange, request)))
         } else {
             var effects: [Effect] = []
             core.units.serve(request, exchange, at: now, clock: { now.instant }) {
@@ -120,41 +120,41 @@ struct NodeHost: ~Copyable {
         return responses[exchange]?.first
     }
 
-    mutating func handle(_ unit: UnitAddress.Unit, _ event: Event) {
-        events.append((unit, event))
+    mutating func handle(_ event: Event) {
+        events.append(event)
         takeEvents()
     }
 
     private mutating func takeEvents() {
         while !events.isEmpty {
-            let (unit, event) = events.removeFirst()
+            let event = events.removeFirst()
             var effects: [Effect] = []
-            core.units.step(event, of: unit, at: now) { effects.append($0) }
+            core.units.step(event, at: now) { effects.append($0) }
             for effect in effects { execute(effect) }
         }
     }
 
     /// Ends a turn and, if the gateway asks for that, begins the next one at once.
     mutating func endTurn() {
-        handle(.gateway, .turnEnded)
-        handle(.shard, .turnEnded)
+        handle(.gateway(.turnEnded))
+        handle(.shard(.turnEnded))
         if let due = core.units.gateway.nextDeadline, due <= now.instant {
-            handle(.gateway, .deadlineReached)
+            handle(.gateway(.deadlineReached))
         }
     }
 
     /// Ends a turn, and lets the disk and the readers do their work.
     mutating func turn() {
         endTurn()
-        for event in store.syncLog() { handle(.shard, event) }
-        for event in store.apply() { handle(.shard, event) }
+        for event in store.syncLog() { handle(.shard(event)) }
+        for event in store.apply() { handle(.shard(event)) }
         finishReads()
     }
 
     mutating func pass(_ duration: Duration) {
         now.instant = now.instant + duration
         now.wall.milliseconds += duration.wholeNanoseconds / 1_000_000
-        handle(.shard, .deadlineReached)
+        handle(.shard(.deadlineReached))
         settle()
     }
 
@@ -181,9 +181,9 @@ struct NodeHost: ~Copyable {
                     on: engine, view, at: wall, tier: .disk,
                     isWanted: { !stopped.contains(token) })
                 guard let outcome else { return }
-                handle(.shard, .readFinished(token, .success(outcome), readCost))
+                handle(.shard(.readFinished(token, .success(outcome), readCost)))
             } catch {
-                handle(.shard, .readFinished(token, .failure(error)))
+                handle(.shard(.readFinished(token, .failure(error))))
             }
         }
     }
@@ -196,7 +196,7 @@ struct NodeHost: ~Copyable {
             reads.append((token, read, view, wall))
         case .send(let envelope):
             runLengths.append(envelope.members.count)
-            events.append((envelope.to.unit, .received(envelope)))
+            events.append(.received(envelope))
         case .respond(let exchange, let response, _):
             responses[exchange, default: []].append(response)
             if let request = requests[exchange] { Exchanges.note(request, response) }
@@ -205,15 +205,15 @@ struct NodeHost: ~Copyable {
             .commandStores, .readBody, .stream, .placement, .access:
             break
         case .compute(let task) where heldTasks != nil: heldTasks?.append(task)
-        case .compute(let task): events.append((.gateway, .computed(task.run())))
+        case .compute(let task): events.append(.gateway(.computed(task.run())))
         case .news(let one): news.append(one)
         case .released(let exchange): released.append(exchange)
         case .commandFailpoints(let token, let command):
-            events.append((.gateway, .failpoints(token, failpoints.perform(command))))
+            events.append(.gateway(.failpoints(token, failpoints.perform(command))))
         case .scrape(let token):
             var scrape = Scrape()
             core.units.measure(into: &scrape)
-            events.append((.gateway, .scraped(token, scrape)))
+            events.append(.gateway(.scraped(token, scrape)))
         }
     }
 }

@@ -60,7 +60,7 @@ final class RegionCluster {
     func passBusySecond(upTo regionCount: Int, maySplit: Bool = true) throws {
         if self[1].statuses.count <= regionCount { busyTime += .seconds(1) }
         let times = (0..<settings.cores).map { $0 == 0 ? busyTime : .zero }
-        self[1].inbox.append(.placement(.timed(times, maySplit: maySplit)))
+        self[1].inbox.append(.shard(.placement(.timed(times, maySplit: maySplit))))
         try pass(.seconds(1))
     }
 
@@ -99,7 +99,7 @@ final class RegionCluster {
     func disconnect(_ number: UInt32) {
         cut.insert(number)
         for store in stores where store.id.number != number {
-            store.inbox.append(.peerUnreachable(StoreID(number)))
+            store.inbox.append(.shard(.peerUnreachable(StoreID(number))))
         }
     }
 
@@ -114,7 +114,8 @@ final class RegionCluster {
             }
             for (message, batch) in store.outgoing {
                 let index = arrives(message) ? deliver(message, batch) : nil
-                store.inbox.append(.snapshotEnded(message.group, to: message.message.to, at: index))
+                store.inbox.append(
+                    .shard(.snapshotEnded(message.group, to: message.message.to, at: index)))
             }
             (store.sent, store.outgoing) = ([], [])
         }

@@ -71,7 +71,7 @@ final class RegionStore {
         coreInboxes = shards.map { _ in [] }
         var levels = ClusterLevel()
         for number in UInt32(1)...5 { levels[StoreID(number)] = .current }
-        inbox.append(.levels(levels))
+        inbox.append(.shard(.levels(levels)))
     }
 
     var shard: Shard { shards[0] }
@@ -91,7 +91,7 @@ final class RegionStore {
     /// Makes the data durable, which lets the replicas compact their logs.
     func flush() {
         engine.flush()
-        inbox += statuses.map { .flushed($0.group, through: $0.applied) }
+        inbox += statuses.map { .shard(.flushed($0.group, through: $0.applied)) }
     }
 
     /// The first raw key of each region.
@@ -108,7 +108,7 @@ final class RegionStore {
     @discardableResult
     func ask(_ change: GroupChange, of group: GroupID = .first) -> GroupChangeID {
         lastNumber += 1
-        inbox.append(.change(group, GroupChangeID(lastNumber), change, nil))
+        inbox.append(.shard(.change(group, GroupChangeID(lastNumber), change, nil)))
         return GroupChangeID(lastNumber)
     }
 
@@ -159,17 +159,20 @@ final class RegionStore {
             var events = coreInboxes[core]
             coreInboxes[core] = []
             if let due = shards[core].nextDeadline, due <= now.instant {
-                events.append(.deadlineReached)
+                events.append(.shard(.deadlineReached))
             }
             guard !events.isEmpty else { continue }
             isBusy = true
             var effects: Effects = []
-            for event in events + [.turnEnded] { shards[core].step(event, at: now, into: &effects) }
+            for event in events + [.shard(.turnEnded)] {
+                shards[core].take(event, at: now, into: &effects)
+            }
             for effect in effects { try execute(effect, of: core) }
         }
         return isBusy
     }
 
+    func post(_ event: ShardEvent, to core: Int) { post(.shard(event), to: core) }
     func post(_ event: Event, to core: Int) { coreInboxes[core].append(event) }
 
     private func runDisk() throws {
@@ -225,8 +228,8 @@ final class RegionStore {
             switch envelope.body {
             case .raft(let message): sent.append(try PeerMessage(decoding: message.encoded))
             case .reply(let reply): replies[reply.number] = reply
-            case .region(let notice): notices[notice.descriptor.route.region] = notice
-            case .caughtUp: hasCaughtUp = true
+            case .toGateway(.region(let notice)): notices[notice.descriptor.route.region] = notice
+            case .toGateway(.caughtUp): hasCaughtUp = true
             default: break
             }
         default: break

@@ -125,9 +125,11 @@ struct ShardHost {
         return replies[number]?.first
     }
 
+    mutating func step(_ event: ShardEvent) { step(.shard(event)) }
+
     mutating func step(_ event: Event) {
         var effects: Effects = []
-        shard.step(event, at: now, into: &effects)
+        shard.take(event, at: now, into: &effects)
         for effect in effects {
             switch effect {
             case .read(let token, let read, let view, let wall, _):

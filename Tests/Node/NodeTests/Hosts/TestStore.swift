@@ -53,7 +53,7 @@ struct TestStore {
     }
 
     /// Writes and syncs everything at the log; what the shard is told of it.
-    mutating func syncLog() -> [Event] {
+    mutating func syncLog() -> [ShardEvent] {
         guard !appends.isEmpty else { return [] }
         var batch = LogBatch()
         for append in appends {
@@ -70,7 +70,7 @@ struct TestStore {
         }
     }
 
-    mutating func apply() -> [Event] {
+    mutating func apply() -> [ShardEvent] {
         defer { applies = [] }
         do {
             for apply in applies { try engine.write(apply.batch, sync: false) }

@@ -210,7 +210,7 @@ import Testing
         let gateway = UnitAddress(core: 0, unit: .gateway)
         let envelope = Envelope(from: gateway, to: RegionStore.address, body: .request(request))
         var effects: Effects = []
-        shard.step(.received(envelope), at: cluster.now, into: &effects)
+        shard.take(.received(envelope), at: cluster.now, into: &effects)
         #expect(try #require(shard.nextDeadline) <= cluster.now.instant)
         shard.step(.turnEnded, at: cluster.now, into: &effects)
         #expect(try #require(shard.nextDeadline) > cluster.now.instant)

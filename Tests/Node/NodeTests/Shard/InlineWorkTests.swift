@@ -68,9 +68,9 @@ import Transactions
         let exchange = host.send(.post, "/v1/batch", body, [.contentType: "application/json"])
         host.settle()
         #expect(host.responses[exchange] == nil)
-        if isLeft { host.handle(.gateway, .cancelled(exchange)) }
+        if isLeft { host.handle(.gateway(.cancelled(exchange))) }
         let task = try #require(host.heldTasks?.first)
-        host.handle(.gateway, .computed(task.run()))
+        host.handle(.gateway(.computed(task.run())))
         let sizes = host.responses[exchange]?.map { $0.body.count >> 20 }
         let isIdle = host.core.units.gateway.isIdle
         #expect(sizes == (isLeft ? nil : [6]))

@@ -55,7 +55,7 @@ import Testing
         let exchanges = (0..<40).map { _ in host.send(.get, "/v1/raw/entry?key=large") }
         host.finishReads()
         let last = exchanges[39]
-        host.handle(.gateway, .cancelled(last))
+        host.handle(.gateway(.cancelled(last)))
         host.settle()
         #expect(host.responses[last] == nil)
         #expect(host.released == [last])

@@ -51,12 +51,12 @@ struct SizeChecksTests {
         var disk = DiskGuard()
         let needs = DiskGuard.Needs(flushBytes: 0, compactionBytes: 0, memtableBytes: 0)
         disk.observe(freeBytes: free, capacityBytes: free, freeFiles: nil, needs: needs)
-        return .diskSpace(disk)
+        return .shard(.diskSpace(disk))
     }
 
     @Test func aSnapshotThatDoesNotFitHalvesTheRegionOnce() throws {
         let cluster = try RegionCluster(1)
-        cluster[1].inbox.append(.placement(.snapshotTooLarge(.first)))
+        cluster[1].inbox.append(.shard(.placement(.snapshotTooLarge(.first))))
         #expect(try limit(in: cluster) == Limits.regionBytesMin)
         try cluster.split("m")
         #expect(try limit(in: cluster) == Limits.regionBytes)
@@ -68,7 +68,7 @@ struct SizeChecksTests {
         let cluster = try RegionCluster(3)
         for store in cluster.stores {
             store.inbox += [
-                .placement(.measured([.first: UInt64(bytes)])),
+                .shard(.placement(.measured([.first: UInt64(bytes)]))),
                 Self.disk(free: UInt64(freeGibibytes) << 30),
             ]
         }
@@ -84,7 +84,9 @@ struct SizeChecksTests {
         #expect((cluster[2].statuses[0].base <= last) == isKept)
         cluster.cut = []
         try cluster.pass(.seconds(10))
-        for store in cluster.stores { store.inbox.append(.placement(.measured([.first: 1]))) }
+        for store in cluster.stores {
+            store.inbox.append(.shard(.placement(.measured([.first: 1]))))
+        }
         try cluster.settle()
         #expect(cluster.stores[..<2].allSatisfy { $0.statuses[0].base >= last + 10 })
     }

@@ -164,7 +164,7 @@ private final class Watching {
         #expect(watch.sources == [1, 0])
         var levels = ClusterLevel()
         levels[StoreID(3)] = .release2
-        watch.gateway.cluster[1].inbox.append(.levels(levels))
+        watch.gateway.cluster[1].inbox.append(.shard(.levels(levels)))
         try watch.put("a")
         try watch.read()
         #expect(watch.sources == [1, 1] && watch.events == ["progress", "commit a", "commit a"])

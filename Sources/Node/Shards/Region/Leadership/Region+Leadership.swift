@@ -147,9 +147,9 @@ extension Region {
         let place = standing.place
         let isNoticed = isSplit && (standing.notice(epoch: descriptor.route.epoch) || hasMoved)
         if isNoticed {
-            let notice = Envelope.Body.region(RegionNotice(descriptor: descriptor, leader: place))
-            shard.tellGateways(notice)
-            if group == .first { shard.tellOtherShards(notice) }
+            let notice = RegionNotice(descriptor: descriptor, leader: place)
+            shard.tellGateways(.region(notice))
+            if group == .first { shard.tellOtherShards(.region(notice)) }
         }
         guard group == .first, descriptor.isInitialized else { return }
         // A replica that has just received region 1 has known its leader for longer.

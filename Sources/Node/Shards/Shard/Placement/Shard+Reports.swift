@@ -225,7 +225,8 @@ extension Shard {
         case .answerHost(let ticket, let answer): state.tellHost(.answer(number: ticket, answer))
         case .answerGateway(let core, let ticket, let answer):
             state.send(
-                .accessNotice(.answer(ticket, answer)), to: UnitAddress(core: core, unit: .gateway))
+                .toGateway(.tokenAnswer(ticket, answer)),
+                to: UnitAddress(core: core, unit: .gateway))
         case nil: break
         }
     }

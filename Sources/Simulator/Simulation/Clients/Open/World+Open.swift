@@ -78,7 +78,7 @@ extension World {
             slot: OpenClients.firstSlot, generation: UInt32(node.incarnation),
             stream: open.requestCount)
         let place = node.place(open.workload.generator.pick(node.cores).index)
-        post(.request(exchange, request), to: place, .gateway, from: 9_000, delay: 50_000)
+        post(.gateway(.request(exchange, request)), to: place, from: 9_000, delay: 50_000)
         return (exchange, place)
     }
 
@@ -86,7 +86,7 @@ extension World {
         guard let client = open.client(awaiting: exchange),
             let place = open.clients[client].connection?.place
         else { return }
-        post(.cancelled(exchange), to: place, .gateway, from: 9_000, delay: 50_000)
+        post(.gateway(.cancelled(exchange)), to: place, from: 9_000, delay: 50_000)
         openAnswered(exchange, nil)
     }
 

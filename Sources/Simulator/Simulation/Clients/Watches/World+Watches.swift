@@ -138,7 +138,7 @@ extension World {
     /// The gateways end their streams, as they do after SIGTERM.
     func beginStop(of node: SimNode) {
         note(node.id, .named("node"), "stops")
-        for core in node.cores { arrives(node.place(core.index), .gateway, .stopping) }
+        for core in node.cores { arrives(node.place(core.index), .gateway(.stopping)) }
     }
 
     /// Sees every message to a node whose program has no watches.

@@ -132,7 +132,7 @@ import Testing
         }
         try cluster.pass(.milliseconds(2_500))
         #expect(awake.isEmpty)
-        cluster[2].inbox.append(.peerUnreachable(StoreID(1)))
+        cluster[2].inbox.append(.shard(.peerUnreachable(StoreID(1))))
         try cluster.pass(Limits.regionPortionPause)
         #expect(awake.count == Limits.regionsPerPortion)
         try cluster.pass(Limits.regionPortionPause)

@@ -59,7 +59,7 @@ import Testing
         for key in ["m", "f"] { try cluster.split(key) }
         for key in ["a", "g", "z"] { try cluster.put(key, "2") }
         // With plenty of space, followers keep what the third store lacks.
-        for store in cluster.stores { store.inbox.append(.diskSpace(.seen(free: 1 << 29))) }
+        for store in cluster.stores { store.inbox.append(.shard(.diskSpace(.seen(free: 1 << 29)))) }
         try cluster.pass(.seconds(1))
         for store in cluster.stores { store.flush() }
         try cluster.settle()

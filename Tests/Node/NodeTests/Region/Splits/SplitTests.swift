@@ -168,7 +168,7 @@ import Testing
         let cluster = try RegionCluster(2)
         var levels = ClusterLevel()
         levels[StoreID(2)] = level
-        cluster[1].inbox.append(.levels(levels))
+        cluster[1].inbox.append(.shard(.levels(levels)))
         let last = cluster[1].shard.groupStatus?.last
         let id = cluster[1].ask(middle)
         try cluster.settle()

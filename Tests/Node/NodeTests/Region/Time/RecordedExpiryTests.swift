@@ -156,9 +156,9 @@ import Testing
             wall: host.now.wall.adding(seconds: 11))
         func tell(_ body: Envelope.Body, at now: Now) {
             let envelope = Envelope(from: ShardHost.shardAddress, to: address, body: body)
-            reader.step(.received(envelope), at: now, into: &effects)
+            reader.take(.received(envelope), at: now, into: &effects)
         }
-        tell(.serving(true, number: 1, time: host.now.wall), at: host.now)
+        tell(.toShard(.serving(true, number: 1, time: host.now.wall)), at: host.now)
         effects = []
         let request = RegionRequest(number: 1, deadline: .distantFuture, commands: [.get("k")])
         tell(.request(request), at: later)

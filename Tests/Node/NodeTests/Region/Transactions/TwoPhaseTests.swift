@@ -122,7 +122,7 @@ import Transactions
             var host = Self.host()
             let exchange = host.send(.post, "/v1/txn", Self.transfer, Self.json)
             for _ in 0..<turns { host.turn() }
-            host.handle(.gateway, .cancelled(exchange))
+            host.handle(.gateway(.cancelled(exchange)))
             host.settle()
             #expect(try Self.lockCount(host) == 0)
             #expect(host.core.units.shard.heldResource == nil)
@@ -136,7 +136,7 @@ import Transactions
             var host = Self.host()
             let exchange = host.send(.post, "/v1/txn", Self.transfer, Self.json)
             for _ in 0..<turns { host.turn() }
-            host.handle(.shard, .diskSpace(.seen(free: 0)))
+            host.handle(.shard(.diskSpace(.seen(free: 0))))
             host.settle()
             let status = host.responses[exchange]?.first?.status ?? 0
             statuses.insert(status)
