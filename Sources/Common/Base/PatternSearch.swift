@@ -7,20 +7,14 @@ package struct PatternSearch: Sendable {
     private let pattern: Bytes
     /// For each prefix of the pattern, the length of its longest proper prefix that is also a
     /// suffix.
-    private let borders: [Int32]
+    private var borders: [Int32]
 
     package init(_ pattern: Bytes) {
         self.pattern = pattern
-        var borders = [Int32](repeating: 0, count: pattern.count)
-        var length = 0
+        borders = Array(repeating: 0, count: pattern.count)
         for index in pattern.indices.dropFirst() {
-            while length > 0, pattern[index] != pattern[length] {
-                length = Int(borders[length - 1])
-            }
-            if pattern[index] == pattern[length] { length += 1 }
-            borders[index] = Int32(length)
+            borders[index] = Int32(extend(Int(borders[index - 1]), by: pattern[index]))
         }
-        self.borders = borders
     }
 
     package func isFound(in bytes: UnsafeRawBufferPointer) -> Bool {
@@ -30,14 +24,22 @@ package struct PatternSearch: Sendable {
     /// The end of the first occurrence that begins at `start` or later; nil if there is none.
     /// The pattern must not be empty.
     package func firstEnd(in bytes: UnsafeRawBufferPointer, from start: Int) -> Int? {
-        var length = 0
-        var index = start
+        var (matched, index) = (0, start)
         while index < bytes.count {
-            while length > 0, bytes[index] != pattern[length] { length = Int(borders[length - 1]) }
-            if bytes[index] == pattern[length] { length += 1 }
+            matched = extend(matched, by: bytes[index])
             index += 1
-            if length == pattern.count { return index }
+            if matched == pattern.count { return index }
         }
         return nil
+    }
+
+    @inline(__always)
+    private func extend(_ matched: Int, by byte: UInt8) -> Int {
+        var length = matched
+        while pattern[length] != byte {
+            guard length > 0 else { return 0 }
+            length = Int(borders[length - 1])
+        }
+        return length + 1
     }
 }

@@ -8,6 +8,7 @@ package enum TextScan {
     /// or, if `isASCIIOnly`, is part of a character beyond ASCII; the count if there is none.
     // Hot path: every key and value of every JSON answer. Eight bytes at a time, by the known carry
     // tricks: a subtraction borrows out of exactly the bytes that are smaller.
+    @inlinable
     package static func plainPrefix(
         _ bytes: UnsafeRawBufferPointer, isASCIIOnly: Bool = true
     ) -> Int {
