@@ -14,11 +14,11 @@ from harness.pages import blocks, check_console
 
 def steps():
     """The commands of the console blocks, each with the output that the README shows."""
-    pages = ("docs/getting-started.md", "docs/raw-keys.md", "README.md")
+    pages = ("docs/getting-started.md", "docs/keys.md", "README.md")
     text = "".join((ROOT / page).read_text(encoding="utf-8") for page in pages)
     for block in re.findall(r"^```console\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
         for step in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
-            command, _, output = step.partition("\n")
+            command, _, output = step.replace("\\\n", "").partition("\n")
             yield command, output.rstrip("\n")
 
 
