@@ -19,7 +19,7 @@ import time
 
 import bench
 import results
-from harness import ROOT, patience
+from harness import PROGRAM, ROOT, patience
 from results import ROUNDS, ROWS, SECONDS
 
 SUITES = ROOT / "Tests/EndToEnd"
@@ -77,7 +77,8 @@ def main(names):
     os.makedirs(results.FOLDER, exist_ok=True)
     for how in (signal.SIGINT, signal.SIGTERM):
         signal.signal(how, signal.default_int_handler)
-    method = (f"`make bench ROUNDS={ROUNDS} SECONDS={SECONDS}` on "
+    commit = subprocess.check_output([PROGRAM, "version"], text=True).split()[-1]
+    method = (f"`make bench ROUNDS={ROUNDS} SECONDS={SECONDS}` with the build of `{commit}` on "
               f"{datetime.date.today()}: {bench.machine()}; {bench.versions()}.")
     print(method, flush=True)
     (results.FOLDER / "method.json").write_text(json.dumps(method))
