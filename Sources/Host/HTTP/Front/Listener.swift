@@ -4,6 +4,10 @@ package import NIOCore
 internal import NIOPosix
 
 extension Front {
+    /// Number of connections that are accepted in one turn of the event loop, in about two
+    /// milliseconds. With NIO's four, a client behind a crowd would wait for 256 busy turns.
+    private static let acceptsPerTurn: UInt = 128
+
     /// Binds and listens. Each front belongs to a loop of `group`, and each loop has one front.
     package static func bind(
         host: String, port: Int, fronts: [Front], group: any EventLoopGroup
@@ -12,6 +16,7 @@ extension Front {
         return ServerBootstrap(group: group)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelOption(.backlog, value: 1024)
+            .serverChannelOption(.maxMessagesPerRead, value: acceptsPerTurn)
             .serverChannelInitializer { channel in
                 // Without free file descriptors, the listener waits and then continues.
                 channel.eventLoop.makeCompletedFuture {

@@ -107,7 +107,7 @@ extension Gateway {
             $0 == 0 || changes[$0].position.version != changes[$0 - 1].position.version
         }
         let byteCount = changes.reduce(0) { $0 + $1.byteCount }
-        guard byteCount <= watches.limits.encodedInlineBytes else {
+        guard turn.admits(changeBytes: byteCount, within: watches.limits) else {
             return encode(delivery, through: version, commitCount, at: now, into: &effects)
         }
         var parts: [(format: WatchFormat, bytes: Bytes)] = []

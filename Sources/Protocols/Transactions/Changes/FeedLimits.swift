@@ -81,8 +81,10 @@ package struct FeedLimits: Hashable, Sendable {
     /// Bytes without a whole commit from which on the rounds of a core take turns, and read pages
     /// of this size. For each page a leader searches all keys of the commit.
     package var largeBytes = Limits.bytesPerPage
-    /// Bytes of changes that an event loop encodes itself: a round and one more value.
+    /// Bytes of changes that an event loop encodes itself in one turn: a round and one more value.
     package var encodedInlineBytes = 12 << 20
+    /// Bytes of a delivery that do not count for that limit, because reading it again costs more.
+    package var smallDeliveryBytes: Int { encodedInlineBytes / 256 }
     /// Bytes of changes from which on a response of `GET /v1/changes` is complete.
     package var answerBytes = Limits.bytesPerPage
     /// Bytes of JSON above which such a response is a stream. A smaller one finds room on any core.

@@ -77,6 +77,23 @@ import Transactions
         #expect(host.released.contains(exchange) == isLeft && isIdle)
     }
 
+    @Test func aThreadEncodesTheChangesThatExceedATurn() throws {
+        var host = NodeHost()
+        host.heldTasks = []
+        let key = "abcdef"
+        let polls = (1...key.count).map { host.send(.get, "/v1/changes?prefix=\(key.prefix($0))") }
+        host.settle()
+        _ = host.run(.put, "/v1/kv/\(key)", String(repeating: "v", count: 3 << 20))
+        host.pass(.milliseconds(100))
+        let answered = polls.count { host.responses[$0] != nil }
+        #expect(answered == 3)
+        let task = try #require(host.heldTasks?.first)
+        host.handle(.gateway(.computed(task.run())))
+        host.pass(.milliseconds(100))
+        let sizes = polls.map { host.responses[$0]?.map { $0.body.count >> 20 } }
+        #expect(sizes == polls.map { _ in [3] })
+    }
+
     @Test func falseConditionsOnLargeValuesUseUpTheTurn() {
         var host = Self.host(valueBytes: 1 << 20, count: 8)
         let puts = (0..<8).map { #"{"op":"put","key":"\#($0)","value":"","if_version":"1"}"# }
