@@ -3,10 +3,11 @@
 import contextlib
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from harness import Client
+from harness import SMALL, Client, until
 
 RIGHTS = [{"space": "kv", "prefix": "", "read": True}]
 
@@ -42,3 +43,26 @@ def test_only_the_counts_of_a_limited_token_have_a_lower_priority(new_cluster):
             assert client.succeed("GET", "/v1/count?prefix=rows/")["count"] == len(rows)
         assert bool(lowered_threads(node)) == bool(limits)
     assert {time_slice(thread) for thread in lowered_threads(node)} <= {4_000_000, None}
+
+
+def test_a_core_reads_its_sockets_while_the_results_of_threads_keep_it_busy(new_cluster):
+    """Each count reads region after region, and one has its result while the next is queued."""
+    counts, regions, failpoint = 3, 40, "/v1/debug/failpoints/read.queue"
+    cluster = new_cluster(1, options=[*SMALL, "--enable-failpoints"])
+    for number in range(1, regions):
+        cluster.split(f"{number:02}", "raw")
+    node = cluster[0]
+    rows = [{"op": "put", "key": f"{n % regions:02}/{n}", "value": "1"} for n in range(1000)]
+    node.succeed("POST", "/v1/raw/batch", {"ops": rows})
+    node.succeed("PUT", failpoint, {"actions": "sleep(20)"})
+    with node.connect() as client, ThreadPoolExecutor(counts) as pool:
+        runs = [pool.submit(node.get, "/v1/raw/count?timeout_ms=60000") for _ in range(counts)]
+        seen = set()
+
+        def have_ended():
+            seen.add(client.succeed("GET", failpoint)["hits"])
+            return all(run.done() for run in runs)
+
+        until(have_ended, "the end of the counts", pause=0)
+    assert [run.result()["count"] for run in runs] == [len(rows)] * counts
+    assert len(seen) >= regions / 4

@@ -12,6 +12,9 @@ internal import Synchronization
 extension Core {
     /// Minimum delay of a deadline. It is short because requests wait for it.
     static let restMin: TimeAmount = .microseconds(20)
+    /// How long the events of other threads may keep a core from its sockets: far below the period
+    /// of heartbeats, and far above `restMin`.
+    static let inboxRunMax = Duration.milliseconds(10)
 
     struct Services: Sendable {
         var append: @Sendable ([StoreWorkers.LogItem]) -> Void

@@ -42,6 +42,8 @@ final class Core: Serving, @unchecked Sendable {
     private var queue: Deque<Event> = []
     private var isRunning = false
     private var turnIsOpen = false
+    /// Since when every turn has ended with new events in the inbox.
+    private var inboxBusySince: Instant?
     private var turnWall = Clocks.wall()
     private var expiryNotedAt = Instant.origin
     private var logged: [StoreWorkers.LogItem] = []
@@ -148,7 +150,21 @@ final class Core: Serving, @unchecked Sendable {
 
     /// Passes events to this core's units in order. Can be called from any thread.
     func post(_ events: [Event]) {
-        if inbox.add(events) { loop.execute { self.takeInbox() } }
+        if inbox.add(events) { loop.execute { self.takeInboxOrYield() } }
+    }
+
+    /// NIO reads its sockets only when no task is due. History without the pause: (1) a turn starts
+    /// reads, (2) their results arrive before it ends, (3) the next turn starts more, (4) no client
+    /// or store is heard until all that work is done.
+    private func takeInboxOrYield() {
+        let now = Clocks.monotonic()
+        let since = inboxBusySince.take() ?? now
+        guard now < since + Self.inboxRunMax else {
+            _ = loop.scheduleTask(in: Self.restMin) { self.takeInboxOrYield() }
+            return
+        }
+        inboxBusySince = since
+        takeInbox()
     }
 
     func takeInbox() {
@@ -293,8 +309,8 @@ final class Core: Serving, @unchecked Sendable {
     func answerPeers(_ whenDone: @escaping () -> Void) {
         loop.assertInEventLoop()
         whenPeersAreAnswered = whenDone
-        // Requests may still be in the inbox, which is read before the end of this turn.
-        openTurn()
+        // Requests may still be in the inbox. The end of this turn makes the first check.
+        takeInbox()
     }
 
     // MARK: Turns
@@ -336,6 +352,7 @@ final class Core: Serving, @unchecked Sendable {
             call()
         }
         front.flush()
+        if inboxBusySince != nil, inbox.isEmpty { inboxBusySince = nil }
         scheduleDeadline()
     }
 

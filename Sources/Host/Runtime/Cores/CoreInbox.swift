@@ -6,6 +6,8 @@ private import Synchronization
 struct CoreInbox: Sendable, ~Copyable {
     private let events = Mutex(Deque<Event>())
 
+    var isEmpty: Bool { events.withLock { $0.isEmpty } }
+
     /// Returns whether the event loop has to be woken. That takes tens of microseconds, so only the
     /// first event does it.
     func add(_ new: [Event]) -> Bool {
