@@ -3315,7 +3315,7 @@ components:
             title: Key not found
             status: 404
             code: key_not_found
-            detail: Nothing is stored under this key, or what was has expired.
+            detail: Nothing is stored under this key, or its value has expired.
             retry: 'no'
             request_id: 01JD9Q7M3W
     Patched:
@@ -5428,7 +5428,7 @@ components:
         title: Key not found
         status: 404
         code: key_not_found
-        detail: Nothing is stored under this key, or what was has expired.
+        detail: Nothing is stored under this key, or its value has expired.
         retry: 'no'
         request_id: 01JD9Q7M3W
     FieldError:

@@ -17,8 +17,10 @@ struct Martlet: AsyncParsableCommand {
         abstract: "A key-value service over HTTP and JSON.",
         discussion: """
               martlet serve
-              martlet put greeting hello && martlet get greeting
-              martlet kv put greeting hello        # with versions and transactions
+              martlet kv put greeting hello && martlet kv get greeting
+
+            Without `kv`, the commands use the raw keys of /v1/raw. These are separate from
+            the keys of /v1/kv, and have no versions or transactions.
 
             Commands ask the node at http://127.0.0.1:7171, unless --url or the variable
             MARTLET_URL names another.
@@ -43,8 +45,8 @@ struct Martlet: AsyncParsableCommand {
 
           martlet serve                    run a node here, data in ./martlet-data
           martlet playground               three nodes on this machine, to try it
-          martlet put KEY VALUE            store a value; get, delete, scan likewise
-          martlet kv put KEY VALUE         the same for keys with versions and transactions
+          martlet kv put KEY VALUE         store a value; kv get, kv delete, kv scan likewise
+          martlet put KEY VALUE            the same for raw keys, which have no versions
           martlet status | stores          the state of a node, the members of its cluster
           martlet doctor | config show     check this machine, show the settings
           martlet bench URL                measure throughput and latency

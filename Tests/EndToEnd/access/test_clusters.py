@@ -49,6 +49,15 @@ def test_open_watches_end_with_their_right(cluster, programs, change):
 
 
 @pytest.mark.long
+def test_advice_after_a_recovery_names_the_new_token(cluster, programs):
+    Admin(cluster[0])
+    cluster[2].kill()
+    programs.url = cluster[0].url
+    run = programs.run("martlet", "token", "recover", "--data-dir", cluster[0].data, "--file", "t")
+    assert "try: martlet stores --token-file t " in run.messages
+
+
+@pytest.mark.long
 def test_a_node_that_was_down_never_accepts_a_token_that_was_revoked_meanwhile(cluster, programs):
     admin = Admin(cluster[0])
     secret = shop_of(admin)

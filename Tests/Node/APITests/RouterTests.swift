@@ -111,7 +111,7 @@ import Transactions
             return
         }
         let problem = Problem(
-            .keyNotFound, "Nothing is stored under this key, or what was has expired.")
+            .keyNotFound, "Nothing is stored under this key, or its value has expired.")
         #expect(
             respond(to: raw, with: [.raw(.missing)], requestID: id)
                 == Response(problem, requestID: id))

@@ -263,7 +263,7 @@ package struct NodeClient {
     private var startAdvice: String {
         access("martlet-data/IDENTITY", F_OK) == 0
             ? "martlet serve   # or --url, if a node listens elsewhere"
-            : "martlet doctor   # says what martlet serve would serve here; or --url, if a node "
+            : "martlet doctor   # checks the data and the settings here; or --url, if a node "
                 + "listens elsewhere"
     }
 

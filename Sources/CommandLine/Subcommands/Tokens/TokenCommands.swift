@@ -164,7 +164,9 @@ struct RecoverTokenCommand: AsyncParsableCommand {
         }
         var body = JSONObject()
         body.add("role", "admin")
-        try await TokenSubmission(name, body, at: server).send(with: secret)
+        var submission = TokenSubmission(name, body, at: server)
+        submission.nextTokenFile = secret.file ?? "NEW"
+        try await submission.send(with: secret)
     }
 
     private func peerSecret() throws -> String {

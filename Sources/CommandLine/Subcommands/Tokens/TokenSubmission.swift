@@ -25,6 +25,8 @@ struct TokenSubmission {
 
     /// Fails if the name exists.
     var isCreation = false
+    /// The file that advice names, if that of this command is good for nothing else.
+    var nextTokenFile: String?
     private let name: String
     private var body: JSONObject
     private let server: NodeClient
@@ -70,14 +72,15 @@ struct TokenSubmission {
     }
 
     static func mentionPendingStores(
-        _ response: ClientResponse, at server: NodeClient
+        _ response: ClientResponse, at server: NodeClient, tokenFile: String? = nil
     ) throws(CommandFailure) {
         let answer = try AnswerObject(response.body, of: server.origin)
         guard case .list(let stores)? = answer["pending_stores"], !stores.isEmpty else { return }
         let fact =
             "\(counted(stores.count, "store has", "stores have")) not confirmed the change, and "
             + "may use the earlier tokens for up to 60 seconds"
-        let advice = server.command("stores", because: "shows which")
+        let option = tokenFile.map { " --token-file \(shellQuoted($0))" } ?? ""
+        let advice = server.command("stores" + option, because: "shows which")
         report(Diagnosis(.warning, "stores_pending", fact, advice: advice), format: .text)
     }
 
@@ -115,7 +118,7 @@ struct TokenSubmission {
             "token show", shellQuoted(name), because: "then token update or token rotate")
         try Self.mentionPendingStores(
             try server.success(response, changes: .tokens, advice: isTaken ? advice : nil),
-            at: server)
+            at: server, tokenFile: nextTokenFile)
     }
 
     private func isValid(_ secret: String) async -> Bool {

@@ -142,6 +142,8 @@ struct RecoveryText {
 
               martlet serve \(command.storeOptions)   # with its other flags as before
               martlet serve \(other) --join URL   # for each other node; URL is this one
+
+            If the cluster has tokens, joining also needs the --token-file of an admin.
             """
     }
 

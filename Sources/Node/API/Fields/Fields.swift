@@ -311,7 +311,10 @@ struct Fields {
         case .parameter(let text): return text.withUnsafeBytes { body($0) }
         case .member(let json):
             guard let text = json.text else {
-                throw mistake(.invalidArgument, name, "Must be a string.")
+                // The condition of a query has a column, and no value_json.
+                let takesJSON = name == .value && !names.contains(.column)
+                let advice = takesJSON ? " Send other JSON as value_json." : ""
+                throw mistake(.invalidArgument, name, "Must be a string." + advice)
             }
             return body(text)
         }

@@ -175,7 +175,7 @@ extension Problem {
     }
 
     static let valueMissing = Problem(
-        .keyNotFound, "Nothing is stored under this key, or what was has expired.")
+        .keyNotFound, "Nothing is stored under this key, or its value has expired.")
 
     /// Writes the problem object.
     func write(to json: inout JSONWriter, requestID: Bytes?) {

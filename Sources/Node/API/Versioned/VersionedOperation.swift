@@ -220,8 +220,8 @@ extension Fields {
         guard let found, count == 1 else {
             throw mistake(
                 .invalidArgument, .exists,
-                "Give one of exists, version, value, not_equal, less, at_most, greater and "
-                    + "at_least. Two conditions on one key are two elements of compare.")
+                "Give one of exists, version, value, not_equal, less, at_most, greater, at_least "
+                    + "and path. Two conditions on one key are two elements of compare.")
         }
         return .init(key, found)
     }

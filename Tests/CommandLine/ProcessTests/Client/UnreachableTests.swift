@@ -16,7 +16,7 @@ import Testing
         #expect(outcome.status == 69)
         #expect(
             outcome.messages == "error[unreachable]: connection refused 127.0.0.1:\(port)\n"
-                + "     try: martlet doctor   # says what martlet serve would serve here; "
+                + "     try: martlet doctor   # checks the data and the settings here; "
                 + "or --url, if a node listens elsewhere\n")
         #expect(outcome.output.isEmpty)
     }
