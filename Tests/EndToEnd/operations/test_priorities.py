@@ -46,23 +46,27 @@ def test_only_the_counts_of_a_limited_token_have_a_lower_priority(new_cluster):
 
 
 def test_a_core_reads_its_sockets_while_the_results_of_threads_keep_it_busy(new_cluster):
-    """Each count reads region after region, and one has its result while the next is queued."""
-    counts, regions, failpoint = 3, 40, "/v1/debug/failpoints/read.queue"
+    """A sum reads four regions at a time, and one has its result while the next is queued."""
+    regions, failpoint = 80, "/v1/debug/failpoints/read.queue"
     cluster = new_cluster(1, options=[*SMALL, "--enable-failpoints"])
     for number in range(1, regions):
-        cluster.split(f"{number:02}", "raw")
+        cluster.split(f"{number:02}", "kv")
     node = cluster[0]
-    rows = [{"op": "put", "key": f"{n % regions:02}/{n}", "value": "1"} for n in range(1000)]
-    node.succeed("POST", "/v1/raw/batch", {"ops": rows})
+    for number in range(regions):
+        rows = [{"op": "put", "key": f"{number:02}/{n}", "value": '{"n":1}'} for n in range(1000)]
+        node.succeed("POST", "/v1/txn", {"then": rows})
     node.succeed("PUT", failpoint, {"actions": "sleep(20)"})
-    with node.connect() as client, ThreadPoolExecutor(counts) as pool:
-        runs = [pool.submit(node.get, "/v1/raw/count?timeout_ms=60000") for _ in range(counts)]
+    query = {"columns": [{"name": "n", "type": "int64"}],
+             "aggregates": [{"op": "sum", "column": "n"}]}
+    with node.connect() as client, ThreadPoolExecutor(1) as pool:
+        run = pool.submit(node.succeed, "POST", "/v1/query?timeout_ms=60000", query)
         seen = set()
 
-        def have_ended():
+        def has_ended():
             seen.add(client.succeed("GET", failpoint)["hits"])
-            return all(run.done() for run in runs)
+            return run.done()
 
-        until(have_ended, "the end of the counts", pause=0)
-    assert [run.result()["count"] for run in runs] == [len(rows)] * counts
-    assert len(seen) >= regions / 4
+        until(has_ended, "the end of the query", pause=0)
+    assert run.result()["rows"] == [{"sum_n": 1000 * regions}]
+    # A core that does not yield answers only before the first read and after the last ones.
+    assert len(seen) >= 5
