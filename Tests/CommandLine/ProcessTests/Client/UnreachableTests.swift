@@ -32,7 +32,7 @@ import Testing
             JSONSerialization.jsonObject(with: outcome.output) as? [String: Any])
         #expect(object["code"] as? String == "unreachable")
         #expect((object["detail"] as? String)?.hasPrefix("connection refused 127.0.0.1:") == true)
-        #expect((object["try"] as? String)?.hasPrefix("martlet doctor   # says what") == true)
+        #expect((object["try"] as? String)?.hasPrefix("martlet doctor   # checks") == true)
     }
 
     // If one of many concurrent connection attempts fails, none is left behind.
