@@ -19,8 +19,9 @@ BLOCK = re.compile(r"(<!-- bench (\S+) -->\n).*?(<!-- end -->)", re.S)
 NO_FIGURES = "This run has no figures here."
 COLUMNS = ["Martlet", ETCD, WEBDIS, "MongoDB"]
 CHARTED = [
-    "one node: GET", "one node: PUT", "three nodes: PUT", f"three nodes: {TITLES['within']}",
-    f"{MANY}: {TITLES['across']}"]
+    "one node: GET", "one node: PUT",
+    *(f"three nodes: {TITLES[kind]}" for kind in ("put", "keyed put", "within")),
+    *(f"{MANY}: {TITLES[kind]}" for kind in ("across", "keyed across"))]
 BEYOND_CACHE = "one node, more data than cache"
 MIXES = {"A": "50 % updates", "B": "5 % updates", "C": "only reads", "E": "short scans"}
 HEADLINES = [
@@ -86,8 +87,9 @@ def summary_tables(rows):
 
 def write_chart(rows):
     groups = {
-        title: [(name, rate, name == "Martlet")
-                for name, rate in zip(COLUMNS, line, strict=True) if rate]
+        title.replace("`", ""): [
+            (name, rate, name == "Martlet")
+            for name, rate in zip(COLUMNS, line, strict=True) if rate]
         for title, line in rows.items() if title in CHARTED}
     picture = chart.draw("Requests per second over HTTP/1.1 with 64 connections", groups)
     Path(ROOT, "docs/reference/performance.svg").write_text(picture)
