@@ -4655,7 +4655,7 @@ components:
         store: { $ref: '#/components/schemas/StoreStatus' }
         checks: { type: array, items: { $ref: '#/components/schemas/HealthCheck' } }
       example:
-        version: 0.4.0
+        version: 0.5.0
         revision: 7b2e9151a0c3
         node_id: 9a43c9f57e6b4baf1d6113bf26114ea5-1
         store_id: '1'
@@ -5386,7 +5386,7 @@ components:
         examples: { type: object, additionalProperties: { type: string } }
       example:
         service: martlet
-        version: 0.4.0
+        version: 0.5.0
         api_version: 1.0.0
         links: { status: /v1/status }
         examples: { read: curl HOST/v1/kv/greeting }

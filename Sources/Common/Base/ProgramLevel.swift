@@ -23,9 +23,11 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let release5 = ProgramLevel(9)
     /// Version 0.4.0 added the shortcuts between zones, lock modes, inquiries, quotas and archives.
     package static let release6 = ProgramLevel(10)
+    /// Version 0.5.0.
+    package static let release7 = ProgramLevel(11)
 
     /// The level of this program. A release has one level, however much it adds.
-    package static let current = release6
+    package static let current = release7
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }
     package var description: String { String(number) }
