@@ -133,7 +133,7 @@ struct NodeParts {
             gateway: Gateway(
                 address: UnitAddress(core: index, unit: .gateway),
                 cores: services.coreCount, info: info, tokens: tokens,
-                openBudget: services.openBudget, generator: &generator),
+                openBudget: services.openBudget, sums: services.sums, generator: &generator),
             shard: Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,
                 replica: replicas.first, others: Array(replicas.dropFirst()),

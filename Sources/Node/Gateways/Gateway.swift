@@ -86,7 +86,7 @@ package struct Gateway {
         address: UnitAddress, cores: Int = 1, info: NodeInfo, tokens: TokenTable? = nil,
         turnWeightLimit: Int = Limits.batchWeightPerTurn,
         commitLimits: CommitLimits = CommitLimits(), feedLimits: FeedLimits = FeedLimits(),
-        openBudget: OpenBudget.Sharing? = nil,
+        openBudget: OpenBudget.Sharing? = nil, sums: NodeBudgets.Addition? = nil,
         mutations: Mutations = Mutations(), generator: inout SeededGenerator
     ) {
         self.address = address
@@ -98,7 +98,8 @@ package struct Gateway {
         rules = GatewayRules(mutations: mutations)
         names = RequestNames(generator: &generator)
         open = OpenTransactions(sharing: openBudget, generator: generator)
-        lockWaits = LockWaits(cores: cores)
+        let budgets = NodeBudgets(cores: cores, add: sums)
+        lockWaits = LockWaits(budgets)
         turn = TurnBudget(weightLimit: turnWeightLimit)
         routing = RoutingTable(store: info.store, core: address.core, cores: cores)
         self.commitLimits = commitLimits

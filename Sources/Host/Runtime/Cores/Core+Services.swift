@@ -1,4 +1,5 @@
 /// The functions of the node that a core uses, and the effects of placement, which need no more.
+internal import Base
 internal import Injection
 internal import Logging
 internal import NIOCore
@@ -43,6 +44,15 @@ extension Core {
         let openBudget: OpenBudget.Sharing = {
             let budget = Mutex(OpenBudget())
             return { change in budget.withLock { change(&$0) } }
+        }()
+        let sums: NodeBudgets.Addition = {
+            let sums = Mutex(NodeBudgets.Kind.allCases.map { _ in 0 })
+            return { kind, change in
+                sums.withLock {
+                    $0[kind.rawValue] += change
+                    return $0[kind.rawValue]
+                }
+            }
         }()
 
         func take(_ news: RequestNews, on loop: any EventLoop) {

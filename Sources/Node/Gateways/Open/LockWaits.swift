@@ -34,15 +34,17 @@ struct LockWaits: Sendable {
 
     static let noRoom = Refusal.overloaded(resource: .lockWaits)
 
-    private let bytesMax: Int
     private var entries: [Waiter: Entry] = [:]
-    private var bytesOfSmall = 0
-    private var bytesOfLarge = 0
+    private var small: CoreShare
+    private var large: CoreShare
     /// When all waits end, because the node stops.
     var deadline = Instant.distantFuture
     private(set) var isClosed = false
 
-    init(cores: Int) { bytesMax = Limits.lockWaitBytes / cores }
+    init(_ budgets: NodeBudgets) {
+        small = budgets.share(of: .smallLockWaitBytes, total: Limits.lockWaitBytes / 4)
+        large = budgets.share(of: .largeLockWaitBytes, total: Limits.lockWaitBytes / 4 * 3)
+    }
 
     // Hot path: every response.
     var isIdle: Bool { entries.isEmpty && !isClosed }
@@ -52,13 +54,11 @@ struct LockWaits: Sendable {
         guard !isClosed else { return false }
         guard entries[waiter] == nil else { return true }
         if byteCount <= Self.smallBytes {
-            guard bytesOfSmall + byteCount <= bytesMax / 4 else { return false }
-            bytesOfSmall += byteCount
+            guard small.hasRoom(for: byteCount) else { return false }
+            small.used += byteCount
         } else {
-            guard bytesOfLarge == 0 || bytesOfLarge + byteCount <= bytesMax / 4 * 3 else {
-                return false
-            }
-            bytesOfLarge += byteCount
+            guard large.used == 0 || large.hasRoom(for: byteCount) else { return false }
+            large.used += byteCount
         }
         entries[waiter] = Entry(byteCount: byteCount)
         return true
@@ -81,9 +81,9 @@ struct LockWaits: Sendable {
     mutating func leave(_ waiter: Waiter, with outcome: Outcome) -> Outcome {
         guard let entry = entries.removeValue(forKey: waiter) else { return outcome }
         if entry.byteCount <= Self.smallBytes {
-            bytesOfSmall -= entry.byteCount
+            small.used -= entry.byteCount
         } else {
-            bytesOfLarge -= entry.byteCount
+            large.used -= entry.byteCount
         }
         return entry.isHurried && outcome.report?.status == .lockTimeout
             ? .open(OpenReport(Self.noRoom)) : outcome
