@@ -17,7 +17,9 @@ from peers import ROOT
 
 BLOCK = re.compile(r"(<!-- bench (\S+) -->\n).*?(<!-- end -->)", re.S)
 NO_FIGURES = "This run has no figures here."
-COLUMNS = ["Martlet", ETCD, WEBDIS, "MongoDB"]
+# etcd is several times faster over gRPC, so each of its figures names the interface.
+GATEWAY, GRPC = f"{ETCD}, JSON gateway", f"{ETCD}, gRPC"
+COLUMNS = ["Martlet", GATEWAY, GRPC, WEBDIS, "MongoDB"]
 CHARTED = [
     "one node: GET", "one node: PUT",
     *(f"three nodes: {TITLES[kind]}" for kind in ("put", "keyed put", "within")),
@@ -25,7 +27,7 @@ CHARTED = [
 BEYOND_CACHE = "one node, more data than cache"
 MIXES = {"A": "50 % updates", "B": "5 % updates", "C": "only reads", "E": "short scans"}
 HEADLINES = [
-    *CHARTED,
+    *CHARTED, "one node: PUT over HTTP/2",
     *(f"{place}: {TITLES[kind]}" for place in ("three nodes", MANY) for kind in KEYED),
     f"three nodes: {TITLES['latency']}",
     f"{BEYOND_CACHE}: {MIXES['A']}", f"{BEYOND_CACHE}: {MIXES['C']}",
@@ -38,20 +40,25 @@ def comparisons(tables):
         table = tables.get(name, {"rows": []})
         return [(row[0], dict(zip(table["titles"], row, strict=True))) for row in table["rows"]]
 
+    def figures(own, peers):
+        return [own, *map(peers.get, COLUMNS[1:])]
+
     for title, row in rows("node"):
-        yield f"one node: {title}", [row[KV], row[ETCD], row[WEBDIS], None]
+        etcd = GRPC if title.endswith("over HTTP/2") else GATEWAY
+        yield f"one node: {title}", figures(row[KV], {etcd: row[ETCD], WEBDIS: row[WEBDIS]})
     for title, row in rows("latency"):
-        yield f"one node, raw keys: {title}", [row[RAW], row[ETCD], None, None]
+        yield f"one node, raw keys: {title}", figures(row[RAW], {GATEWAY: row[ETCD]})
     for title, row in rows("ycsb"):
         mix, _, figure = title.partition(": ")
         if form := {"operations/s": "{}", "p99, ms": "p99 with {}, ms"}.get(figure):
             _, own, mongodb, _ = row.values()
-            yield f"{BEYOND_CACHE}: {form.format(MIXES[mix])}", [own, None, None, mongodb]
+            yield f"{BEYOND_CACHE}: {form.format(MIXES[mix])}", figures(own, {"MongoDB": mongodb})
     for place, column in (("three nodes", ONE), (MANY, MANY)):
         for title, row in rows("across-rates") + rows("across-latency"):
-            yield f"{place}: {title}", [row[column], row[ETCD], None, None]
-    for title, row in rows("locks") + rows("watches") + rows("backup"):
-        yield title, [row["Martlet"], row[ETCD], None, None]
+            yield f"{place}: {title}", figures(row[column], {GATEWAY: row[ETCD]})
+    for name, etcd in (("locks", GATEWAY), ("watches", GRPC), ("backup", GRPC)):
+        for title, row in rows(name):
+            yield title, figures(row["Martlet"], {etcd: row[ETCD]})
 
 
 def is_duration(title):
