@@ -444,6 +444,21 @@ tests:
               runbook: "Look for a scan or export that runs for hours, for old locks (martlet txn list), for frequent leader changes, and for a slow disk."
       - {eval_time: 130m, alertname: MartletCleanupBehind, exp_alerts: []}
 
+  # An operator waits until a store may stop, and asks for profiles. After 20 minutes the same route
+  # finds no leader.
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_http_requests_total{job="martlet",instance="a",route="/v1/stores",code="503"}', values: "0+240x40"}
+      - {series: 'martlet_errors_total{job="martlet",instance="a",code="store_needed"}', values: "0+240x20 4800x19"}
+      - {series: 'martlet_http_requests_total{job="martlet",instance="a",route="/v1/debug/profile",code="501"}', values: "0+240x40"}
+      - {series: 'martlet_errors_total{job="martlet",instance="a",code="profiler_missing"}', values: "0+240x40"}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: MartletHighErrorRatio, exp_alerts: []}
+    promql_expr_test:
+      - expr: job:martlet_http_errors:ratio_rate5m
+        eval_time: 35m
+        exp_samples: [{labels: 'job:martlet_http_errors:ratio_rate5m{job="martlet"}', value: 0.5}]
+
   # A tenant is above its quota. After 20 minutes other requests fail too.
   - interval: 1m
     input_series:

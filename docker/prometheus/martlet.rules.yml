@@ -6,11 +6,12 @@ groups:
       - record: job:martlet_http_requests:rate5m
         expr: sum by (job) (rate(martlet_http_requests_total[5m]))
       # The 503 of a probe means that one node starts or stops, and no client has seen it.
-      # A tenant above its quota gets 507 from a healthy cluster.
+      # A tenant above its quota gets 507 from a healthy cluster. store_needed and
+      # profiler_missing answer the question of an operator, and no client has failed.
       - record: job:martlet_http_errors:ratio_rate5m
         expr: >-
           clamp_min(sum by (job) (rate(martlet_http_requests_total{code=~"5..",route!="/readyz"}[5m])
-          or -rate(martlet_errors_total{code="quota_exceeded"}[5m])), 0)
+          or -rate(martlet_errors_total{code=~"quota_exceeded|store_needed|profiler_missing"}[5m])), 0)
           / (sum by (job) (rate(martlet_http_requests_total{route!="/readyz"}[5m])) > 0)
 
   - name: martlet.alerts
