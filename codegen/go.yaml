@@ -11,6 +11,7 @@ typeMappings:
 languageSpecificPrimitives: [RawJSON]
 templateDir: codegen/go
 files:
+  call.mustache: { templateType: SupportingFiles, destinationFilename: call.go }
   raw_json.mustache: { templateType: SupportingFiles, destinationFilename: raw_json.go }
 additionalProperties:
   packageName: martlet

@@ -1,7 +1,8 @@
 # openapi-generator-cli generate -i openapi.yaml -g java -c codegen/java.yaml -o out
-# Values go through /v1/raw/entry with this client: its octet-stream bodies send the name of a file.
 generatorName: java
 library: native
+# The templates send and read every value unchanged.
+templateDir: codegen/java
 additionalProperties:
   invokerPackage: org.martlet.client
   apiPackage: org.martlet.client.api

@@ -1,7 +1,7 @@
 # openapi-generator-cli generate -i openapi.yaml -g python -c codegen/python.yaml -o out
 # A value is sent as bytes: the client takes a string for the name of a file.
 generatorName: python
-# The templates refuse unknown fields in requests, and keep the digits in the rows of a query.
+# The templates refuse unknown fields in requests, and keep the digits of numbers.
 templateDir: codegen/python
 additionalProperties:
   packageName: martlet_client

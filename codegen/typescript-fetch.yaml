@@ -1,6 +1,6 @@
 # openapi-generator-cli generate -i openapi.yaml -g typescript-fetch -c codegen/typescript-fetch.yaml -o out
 generatorName: typescript-fetch
-# The template refuses unknown fields in requests, and keeps the digits in the rows of a query.
+# The templates refuse unknown fields in requests, and keep the digits of numbers.
 templateDir: codegen/typescript-fetch
 # A long number in a row is a string, so a program has to convert a cell before it calculates.
 typeMappings:

@@ -1,24 +1,9 @@
 """Clients that are generated with the settings in codegen/ call a real node."""
 
-import importlib.resources
-import shutil
-
 import pytest
+from generated import generate, run_go, run_java, run_typescript
 from harness.tracked import tracked
-from tools import DESCRIPTION, HERE, installed, script, succeed, system
-
-FILES = "apis,models,supportingFiles,apiTests=false,modelTests=false,apiDocs=false,modelDocs=false"
-
-
-def generate(language, client, *options):
-    command = [installed("openapi-generator-cli"), "generate", "--input-spec", DESCRIPTION]
-    command += ["--config", f"codegen/{language}.yaml", "--output", client]
-    return succeed(*command, *(options or ["--global-property", FILES])).stdout
-
-
-@pytest.fixture
-def client(tmp_path):
-    return tmp_path / "client"
+from tools import HERE, script, succeed
 
 
 def test_every_language_of_the_settings_is_tested_here():
@@ -27,15 +12,15 @@ def test_every_language_of_the_settings_is_tested_here():
 
 
 @pytest.mark.tools
-def test_the_settings_for_swift_are_taken(client):
+def test_the_settings_for_swift_are_taken(tmp_path):
     """Debian has no Swift 6, so this client is only generated."""
-    said = generate("swift6", client, "--dry-run")
+    said = generate("swift6", tmp_path / "client", "--dry-run")
     assert "Generating with dryRun=true" in said and "ERROR" not in said
 
 
 @pytest.mark.tools
-def test_every_operation_with_hostile_keys(recorded, start, client):
-    generate("python", client)
+def test_every_operation_with_hostile_keys(recorded, start, generated):
+    client = generated("python")
     with recorded("--enable-failpoints", every_operation=True) as url:
 
         def last_line(name):
@@ -53,38 +38,22 @@ def test_every_operation_with_hostile_keys(recorded, start, client):
 
 
 @pytest.mark.tools
-def test_a_transfer_in_java(recorded, client, tmp_path):
-    """It is compiled against the generator's own archive, which contains the JSON library."""
-    generate("java", client)
-    archive = importlib.resources.files("openapi_generator_cli") / "openapi-generator.jar"
-    javac, java = (system(name, "default-jdk-headless") for name in ("javac", "java"))
-    classes, sources = tmp_path / "classes", f"{client}/src/main/java:{HERE}/java"
-    options = ["-nowarn", "-proc:none", "-implicit:class", "-d", classes, "-cp", archive]
-    succeed(javac, *options, "-sourcepath", sources, HERE / "java/Transfer.java")
+def test_a_transfer_in_java(recorded, generated):
     with recorded() as url:
-        done = succeed(java, "-cp", f"{classes}:{archive}", "Transfer", url)
-        assert done.stdout == "transferred\n"
+        assert run_java(generated("java"), "Transfer", url) == "transferred\n"
 
 
 @pytest.mark.tools
-def test_a_transfer_in_go(recorded, client, tmp_path):
-    generate("go", client)
-    # The client needs only the standard library, so nothing may be downloaded.
-    offline = {"HOME": tmp_path, "GOPROXY": "off", "GOTOOLCHAIN": "local"}
-    with recorded() as url:
-        command = [system("go", "golang-go"), "run", HERE / "go/transfer.go", url]
-        assert succeed(*command, cwd=client, **offline).stdout == "transferred\n"
+def test_a_transfer_in_go(recorded, generated, tmp_path):
     misspelt = tmp_path / "misspelt.go"
     misspelt.write_text((HERE / "go/transfer.go").read_text().replace("Compare:", "Compares:"))
-    with pytest.raises(AssertionError, match="unknown field '?Compares"):
-        succeed(command[0], "build", misspelt, cwd=client, **offline)
+    with recorded() as url:
+        assert run_go(generated("go"), HERE / "go/transfer.go", url) == "transferred\n"
+        with pytest.raises(AssertionError, match="unknown field '?Compares"):
+            run_go(generated("go"), misspelt, url)
 
 
 @pytest.mark.tools
-def test_a_transfer_in_typescript(recorded, client):
-    generate("typescript-fetch", client)
-    shutil.copy(HERE / "typescript/transfer.ts", client / "src")
-    succeed(system("tsc", "node-typescript"), cwd=client, PATH="/usr/bin:/bin")
+def test_a_transfer_in_typescript(recorded, generated):
     with recorded() as url:
-        done = succeed(system("node", "nodejs"), "dist/transfer.js", url, cwd=client)
-        assert done.stdout == "transferred\n"
+        assert run_typescript(generated("typescript-fetch"), "transfer", url) == "transferred\n"

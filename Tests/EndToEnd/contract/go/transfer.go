@@ -92,5 +92,7 @@ func main() {
 	var refusal *martlet.GenericOpenAPIError
 	same(errors.As(err, &refusal), true)
 	same(refusal.Model().(martlet.Problem).Code, "key_not_found")
+	_, err = client.KVAPI.HeadValue(ctx, "missing").Execute()
+	same(err.Error(), "404 Not Found")
 	fmt.Println("transferred")
 }

@@ -1,0 +1,66 @@
+// The steps of test_generated_values.py in TypeScript.
+import { Configuration, ExactNumber, FetchError, KVApi, TransactionsApi } from ".";
+
+declare const process: { argv: string[] };
+
+const configuration = new Configuration({ basePath: process.argv[2] });
+const kv = new KVApi(configuration);
+const transactions = new TransactionsApi(configuration);
+
+function same(actual: unknown, expected: unknown) {
+    if (actual !== expected) throw new Error(`${actual} is not ${expected}`);
+}
+
+function outcome(call: Promise<unknown>) {
+    return call.then(() => "done", (error) => {
+        if (error instanceof FetchError) return "unknown";
+        return /^The (empty list|bound)/.test(error.message) ? "refused" : error;
+    });
+}
+
+async function copyCell() {
+    const id = "9007199254740993";
+    await kv.putEntry({ kvWrite: { key: "cell", valueJson: { id: new ExactNumber(id) } } });
+    same((await kv.getEntry({ key: "cell" })).value, `{"id":${id}}`);
+    const columns = [{ name: "id", type: "int64" }];
+    same((await kv.runQuery({ tableQuery: { prefix: "cell", columns } })).rows[0].id, id);
+}
+
+async function loseBounds() {
+    const range = { start: "a", end: undefined };
+    same(await outcome(kv.deleteRange({ rawRangeDeletion: range })), "refused");
+    const ops = [{ op: "delete_range" as const, ...range }];
+    same(await outcome(kv.runBatch({ kvBatch: { ops } })), "refused");
+    same(await outcome(kv.deleteRange({ rawRangeDeletion: { start: "z" } })), "done");
+}
+
+async function main() {
+    const prefix = "in/document";
+    const { rows } = await kv.runQuery({ tableQuery: { prefix, select: ["_value"] } });
+    await kv.putEntry({ kvWrite: { key: "out/row", valueJson: { ...rows[0]._value as object } } });
+    const { valueJson, version: since } = await kv.getEntry({ key: prefix, encoding: "json" });
+    same((valueJson as any).price, 19.99);
+    same((valueJson as any).long[2].n + 0.1, 0);
+    await transactions.runTxn({ txn: { then: [{ op: "put", key: "out/entry", valueJson }] } });
+    for (const name of ["bytes", "empty"]) {
+        await kv.putValue({ key: `out/${name}`, body: await kv.getValue({ key: `in/${name}` }) });
+    }
+    await copyCell();
+    await loseBounds();
+
+    const { txnId } = await transactions.beginTxn();
+    await kv.patchValue({ key: "out/merged", body: { a: null }, txn: txnId });
+    await kv.deleteValue({ key: "out/deleted", txn: txnId });
+    await transactions.commitTxn({ txnId });
+
+    const { commits } = await kv.listChanges({ prefix: "in/e", orPrefix: [], orKey: [], since });
+    console.log("changes:", ...commits.map((commit) => commit.changes[0].key));
+    console.log("no prefix:", await outcome(kv.listChanges({ orPrefix: [], since })));
+    console.log("no alternative:", await outcome(kv.streamQuery({ prefix, whereAny: [] })));
+    console.log("first page:", (await kv.scanKeys({ prefix: "in/", cursor: "" })).entries.length);
+    const body = new Blob(["1"]);
+    console.log("lost put:", await outcome(kv.putValue({ key: "lost", body, ifNoneMatch: "*" })));
+    console.log("lost delete:", await outcome(kv.deleteValue({ key: "lost", ifMatch: "*" })));
+}
+
+main();
