@@ -8,10 +8,10 @@ import os
 import weakref
 from collections.abc import Awaitable, Callable, Iterable
 from datetime import timedelta
-from typing import ClassVar, Final, TypeVar
+from typing import ClassVar, Final, Literal, TypeVar
 
 from ._commands import Commands
-from ._credentials import Credentials
+from ._credentials import Credentials, warning_of_missing_secret
 from ._event_loop import EventLoop
 from ._facade import adapted, awaited, blocking, unchanged
 from ._lock import AsyncLock, Lock
@@ -37,6 +37,7 @@ class BaseClient:
     #: The clients from which this one is derived, directly or not.
     _origins: tuple[weakref.ref[BaseClient], ...] = ()
 
+    @warning_of_missing_secret
     def __init__(
         self,
         url: str | Iterable[str] | None = None,
@@ -44,7 +45,7 @@ class BaseClient:
         timeout: float | timedelta = 30,
         tls_ca: str | os.PathLike[str] | None = None,
         token: str | None = None,
-        token_file: str | os.PathLike[str] | None = None,
+        token_file: str | os.PathLike[str] | Literal[False] | None = None,
         authorization: str | None = None,
     ) -> None:
         if url is None:
@@ -136,7 +137,8 @@ class Client(BaseClient):
     `timeout` limits each request with all its attempts, in seconds.
     `tls_ca` is a PEM file of the authorities to trust; the default is `MARTLET_TLS_CA`, or else
     those of the system. `token` is the secret of a token, and `token_file` a file with it; the
-    default is the file in `MARTLET_TOKEN_FILE`. `authorization` is sent as the header of this name.
+    default is the file in `MARTLET_TOKEN_FILE`, unless `token_file` is `False`. `authorization` is
+    sent as the header of this name.
     """
 
     _new_runtime = Blocking

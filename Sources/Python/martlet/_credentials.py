@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import os
 import re
 import time
-from typing import Final
+import warnings
+from collections.abc import Callable
+from typing import Any, Final, Literal, TypeVar, cast
 
 #: The longest secret that a node accepts.
 SECRET_BYTES_MAX: Final = 256
 #: How long a client waits for a new secret in its file after the old one has become invalid.
 #: `martlet token rotate` writes the file once the stores have confirmed, which takes up to 5.
 ROTATION_SECONDS: Final = 6
+
+_Initializer = TypeVar("_Initializer", bound=Callable[..., None])
 
 
 class Credentials:
@@ -29,15 +34,18 @@ class Credentials:
 
     @staticmethod
     def of(
-        token: str | None, token_file: str | os.PathLike[str] | None, authorization: str | None
+        token: str | None,
+        token_file: str | os.PathLike[str] | Literal[False] | None,
+        authorization: str | None,
     ) -> Credentials:
-        if sum(given is not None for given in (token, token_file, authorization)) > 1:
+        path = None if token_file is False else token_file
+        if sum(given is not None for given in (token, path, authorization)) > 1:
             raise ValueError("Give only one of token, token_file and authorization.")
         if authorization is not None:
             return Credentials(authorization)
         if token is not None:
             return Credentials(_bearer(token, "token"))
-        path = os.environ.get("MARTLET_TOKEN_FILE") or None if token_file is None else token_file
+        path = os.environ.get("MARTLET_TOKEN_FILE") or None if token_file is None else path
         if path is None:
             return Credentials(None)
         if re.match("mlt_[0-9a-f]{16}", os.fspath(path)):
@@ -59,6 +67,27 @@ class Credentials:
         if self.path is not None and (header := _read(self.path)) != self.header:
             self.has_changed = True
             self.header = header
+
+
+def warning_of_missing_secret(initialize: _Initializer) -> _Initializer:
+    """Warns if a secret that is given as `None`, such as a visitor's, becomes that of the process.
+
+    `None` is also the default, so it cannot be refused, and only a wrapper sees that it was given.
+    """
+
+    @functools.wraps(initialize)
+    def checked(*arguments: Any, **options: Any) -> None:
+        names = options.keys() & {"token", "authorization"}
+        is_missing = names and all(options.get(name) is None for name in (*names, "token_file"))
+        if is_missing and os.environ.get("MARTLET_TOKEN_FILE"):
+            warnings.warn(
+                "The given secret is None, so this client has the rights of MARTLET_TOKEN_FILE. "
+                "Add token_file=False to send no token, or omit the argument to use that file.",
+                stacklevel=2,
+            )
+        initialize(*arguments, **options)
+
+    return cast(_Initializer, checked)
 
 
 def digest_of(header: str | None) -> str:

@@ -235,7 +235,7 @@ def _client(options: Mapping[str, str], own: tuple[str, ...]) -> Client:
         options.get("url"),
         timeout=float(options.get("timeout", JOB_TIMEOUT_SECONDS)),
         tls_ca=options.get("tls_ca"),
-        authorization=options.get("authorization_secret"),
+        **_authorized(options.get("authorization_secret")),
     )
 
 
@@ -243,8 +243,13 @@ def _shuffled(client: Client) -> Client:
     """Each task begins at another node, so that all nodes share the work of responding."""
     urls = client.url.split(",")
     jitter.shuffle(urls)
-    options: dict[str, Any] = {"tls_ca": client.tls_ca, "authorization": client.authorization}
-    return Client(urls, timeout=client.timeout, **options)
+    options = _authorized(client.authorization)
+    return Client(urls, timeout=client.timeout, tls_ca=client.tls_ca, **options)
+
+
+def _authorized(header: str | None) -> dict[str, Any]:
+    """A job without a secret of its own is meant to use `MARTLET_TOKEN_FILE`."""
+    return {} if header is None else {"authorization": header}
 
 
 def _names(text: str) -> list[str]:

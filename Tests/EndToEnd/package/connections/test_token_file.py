@@ -21,6 +21,22 @@ def secured(new_cluster, file):
     return cluster
 
 
+@pytest.mark.filterwarnings("error::UserWarning")
+@pytest.mark.parametrize("name", ["token", "authorization"])
+@pytest.mark.parametrize("kind", [martlet.Client, martlet.AsyncClient])
+def test_a_missing_secret_never_gets_that_of_the_process_silently(kind, name, file, monkeypatch):
+    monkeypatch.delenv("MARTLET_TOKEN_FILE", raising=False)
+    assert kind(**{name: None}).authorization is None
+    file.write_text("own")
+    monkeypatch.setenv("MARTLET_TOKEN_FILE", str(file))
+    assert kind().authorization == "Bearer own"
+    assert kind(**{name: None}, token_file=False).authorization is None
+    assert kind(**{name: "visitor"}, token_file=False).authorization.endswith("visitor")
+    with pytest.warns(UserWarning, match="token_file=False") as caught:
+        assert kind(**{name: None}).authorization == "Bearer own"
+    assert __file__ in [each.filename for each in caught]
+
+
 def test_requests_and_watches_continue_after_a_rotation(secured, file, monkeypatch):
     monkeypatch.chdir(file.parent)
     db = martlet.Client(secured[0].url, token_file=file.name, timeout=WAIT_SECONDS)
