@@ -117,7 +117,7 @@ export class Reads {
     // Without any bound, the node would take the range from the cursor.
     const bounds = { ...range.fields, start_base64: toBase64(range.start) };
     const page = await this.#send("/v1/scan",
-      { ...bounds, limit, reverse, keys_only: keysOnly, at: this.#at, cursor });
+      { ...bounds, limit, reverse, keys_only: keysOnly, at: this.#at, cursor: cursor || null });
     const entries = entriesIn(page, this.numbers);
     return { entries, cursor: page.next_cursor, version: page.version };
   }

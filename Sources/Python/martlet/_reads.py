@@ -172,7 +172,7 @@ class Reads:
         return int((await self.send(Request.get("/v1/count", query)))["count"])
 
     async def read_page(self, query: Json, limit: int, cursor: str | None) -> Page:
-        query = {**query, "limit": limit, **({} if cursor is None else {"cursor": cursor})}
+        query = {**query, "limit": limit, **({} if cursor in (None, "") else {"cursor": cursor})}
         page = await self.send(Request.get("/v1/scan", query))
         entries = [entry_of(entry) for entry in page["entries"]]
         return Page(entries, page.get("next_cursor"), int(page["version"]))

@@ -79,6 +79,7 @@ export async function pagesContinueAtTheirCursor(db) {
   const keys = ["o", "p/1", "p/2", "p/3", "q"];
   await db.txn({ then: keys.map((key) => ({ op: "put", key, value: {} })) });
   const { entries, cursor, version } = await db.page("p/", { limit: 2, cursor: null });
+  equal(await keysOf((await db.page("p/", { limit: 2, cursor: "" })).entries), ["p/1", "p/2"]);
   await db.delete("p/3");
   const last = await db.page("p/", { limit: 2, cursor });
   equal(await keysOf([...entries, ...last.entries]), ["p/1", "p/2", "p/3"]);
