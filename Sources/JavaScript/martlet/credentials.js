@@ -37,12 +37,15 @@ async function readBearer(file) {
  * Returns a function that returns the current header.
  * @param {Credentials} credentials @returns {() => Promise<string | undefined>}
  */
-export function authorizationOf({ token, tokenFile, authorization }) {
+export function authorizationOf(credentials) {
+  const { token, tokenFile, authorization } = credentials;
   const given = [token, tokenFile, authorization];
   need(given.filter(Boolean).length <= 1, "Give only one of token, tokenFile and authorization.");
   need(/^[ -~]*$/.test(authorization ?? ""), "authorization must be one line of ASCII.");
   need(!(tokenFile && isBrowser), "A browser cannot read tokenFile. Use token.");
-  const usesDefault = !isBrowser && given.every((each) => each === undefined);
+  // History: (1) a server passes on the token of each visitor; (2) one has none, so the option is
+  // undefined; (3) that visitor gets the rights of the server's own file.
+  const usesDefault = !isBrowser && Object.keys(credentials).length === 0;
   const file = usesDefault ? permittedVariable("MARTLET_TOKEN_FILE") : tokenFile;
   need(!/^mlt_[0-9a-f]{16}/.test(file ?? ""), "A secret is given in place of a file. Use token.");
   if (file) return () => readBearer(file);

@@ -14,6 +14,11 @@ export async function readEachSecret({ url, timeout, token, file }) {
   writeFileSync(file, `${token}\n`);
   const version = await db.put("a", 1);
   await fails("unauthenticated", () => new Client(url, { timeout, token: "revoked" }).version());
+  for (const name of ["token", "tokenFile", "authorization"]) {
+    for (const missing of [undefined, null, ""]) {
+      await fails("unauthenticated", () => new Client(url, { timeout, [name]: missing }).version());
+    }
+  }
   await fails("TypeError", () => new Client(url, { tokenFile: token }));
   delete process.env.MARTLET_TOKEN_FILE;
   return (await new Client(url, { timeout, tokenFile: file }).get("a")).version === version;
