@@ -18,7 +18,7 @@ RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
 
 .PHONY: test test-all ci stress setup-test setup-tools build-tests test-pure test-sweeps \
     test-exchanges test-stalls test-runner $(SERVICE_STAGES) $(TOOL_STAGES) test-page \
-    test-javascript test-instructions lint tidy fix openapi test-javascript-long
+    test-javascript test-instructions lint tidy fix openapi test-javascript-long test-many-cores
 
 test: build-tests ## the pure tests, and about two minutes with real nodes
 ifdef GATE
@@ -34,8 +34,8 @@ ci: ## the gate: the linters, `make test`, and a few further stages
 # Chromium comes later, because it aborts its requests whenever a test adds a network interface.
 test-all: lint build-tests ## all tests of the service, the clients, the page, Spark and SQL
 	@$(RUN_STAGES) test-pure '$(TOOL_STAGES) $(SERVICE_STAGES) test-runner' \
-	    'test-page test-javascript test-exchanges' test-stalls test-instructions test-sweeps \
-	    sim-fixed
+	    'test-page test-javascript test-exchanges' test-many-cores test-stalls \
+	    test-instructions test-sweeps sim-fixed
 
 # Without CASE and STAGES it takes the real processes of the gate.
 stress: $(if $(STAGES),setup-tools) build-tests ## repeat tests RUNS=20 times beside busy programs
@@ -140,7 +140,19 @@ ENCRYPTED := MARTLET_TEST_KEY_FILE='$(CURDIR)/.build/test.key'
 test-encrypted-kills: build-tests .build/test.key
 	$(ENCRYPTED) $(SWIFT_TESTS) --no-parallel $(SELECTED)
 
-# No request around a limit may cause an election. That needs a machine that does nothing else.
+# No limit may shrink on a machine with 64 cores.
+LIMIT_TESTS := endurance/test_limits.py transactions/test_limits.py \
+    transactions/test_json_values.py::test_the_limits_and_mistakes_of_value_json \
+    transactions/test_sorted_queries.py::test_the_rows_of_all_regions_share_one_limit_of_bytes \
+    transactions/test_waits.py::test_large_waiters_leave_memory_for_the_holder \
+    access/test_clusters.py::test_a_rate_limit_concerns_only_its_token \
+    operations/test_manual_pages.py::test_the_limits_are_those_of_the_node
+test-many-cores: setup-test $(BUILT_PROGRAM) ## the tests of limits on nodes with 63 event loops
+	MARTLET_TEST_CORES=63 .venv/bin/pytest --quiet -m 'not long' \
+	    $(addprefix $(SUITES)/,$(LIMIT_TESTS)) $(if $(CASE),-k '$(CASE)')
+
+# No request around a limit may cause an election, or keep an event loop from its sockets for 50 ms.
+# That needs a machine that does nothing else.
 test-stalls: setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,endurance,long) --ignore $(SUITES)/endurance/test_instructions.py
 

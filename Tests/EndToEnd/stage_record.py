@@ -7,11 +7,14 @@ import time
 
 import pytest
 from harness import SEED, Node
+from harness.busy import BUSY_SECONDS_MAX, BusyTime
 
 FOLDER = os.environ.get("MARTLET_TEST_RECORDS")
 ONLY = os.environ.get("MARTLET_ONLY_TEST")
 
 current = {}
+# The tests in which an event loop was busy for too long, with its seconds.
+busy_tests = {}
 
 
 def record(kind, **fields):
@@ -25,6 +28,16 @@ def record_nodes():
         record("node", name=str(node.folder), status=node.status, log=node.log_tail())
         if node.killed_at:
             record("killed", at=node.killed_at)
+
+
+def record_busy(seconds):
+    if current and seconds > busy_tests.get(current["test"], BUSY_SECONDS_MAX):
+        busy_tests[current["test"]] = seconds
+        record("busy", seconds=seconds)
+
+
+def pytest_configure():
+    BusyTime.listener = record_busy
 
 
 def pytest_collection_modifyitems(items):
@@ -60,8 +73,16 @@ def pytest_runtest_makereport(call):
 
 
 def pytest_runtest_logfinish():
+    # A node that several tests share counts for the one that has raised its gauge.
+    for node in Node.launched:
+        node.busy.glance()
     record("ended")
     current.clear()
+
+
+def pytest_terminal_summary(terminalreporter):
+    for test, seconds in sorted(busy_tests.items(), key=lambda each: -each[1]):
+        terminalreporter.line(f"busy loop: {seconds * 1000:.0f} ms in {test}")
 
 
 def pytest_keyboard_interrupt():

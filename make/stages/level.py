@@ -3,10 +3,29 @@
 import time
 
 from .records import Test
-from .stage import Runner, Stage, say
+from .stage import LOGS, Runner, Stage, say
 
 #: More unsteady tests than these are no accident.
 UNSTEADY_MAX = 5
+#: An event loop should poll within this CPU time, as in Tests/EndToEnd/harness/busy.py.
+BUSY_SECONDS_MAX = 0.05
+BUSY_TESTS_SHOWN = 5
+
+
+def report_busy_loops(stages: list[Stage]) -> None:
+    """Names the worst tests, and lists all in a file. A slow machine must not fail the run."""
+    tests = [(test, stage) for stage in stages for test in stage.records.tests.values()]
+    lines = [
+        f"== busy loop: {test.busy_seconds * 1000:.0f} ms in {test.name} of {stage.name}"
+        for test, stage in sorted(tests, key=lambda each: -each[0].busy_seconds)
+        if test.busy_seconds > BUSY_SECONDS_MAX
+    ]
+    path = LOGS / "busy-loops.txt"
+    path.write_text("".join(f"{line}\n" for line in lines), "utf-8")
+    if lines:
+        say("", *lines[:BUSY_TESTS_SHOWN])
+    if len(lines) > BUSY_TESTS_SHOWN:
+        say(f"== {path} has all {len(lines)} tests above {BUSY_SECONDS_MAX * 1000:.0f} ms")
 
 
 class Level:
@@ -18,14 +37,17 @@ class Level:
 
     def run(self, groups: list[list[str]]) -> bool:
         began = time.monotonic()
+        stages: list[Stage] = []
         for group in groups:
             for stage in self.runner.run_side_by_side(group):
+                stages.append(stage)
                 if not stage.has_passed and not self.passes_alone(stage):
                     self.failed.append(stage)
         for test in self.unsteady:
             say("", "== An unsteady test has failed like this, and passed alone", *test.report())
         for stage in self.failed:
             say("", *stage.report())
+        report_busy_loops(stages)
         minutes, names = (time.monotonic() - began) / 60, [stage.name for stage in self.failed]
         total = f"== {sum(map(len, groups))} stages in {minutes:.1f} minutes, {len(names)} failed"
         say("", " ".join([total, *names]), *(f"== unsteady: {test.name}" for test in self.unsteady))

@@ -55,6 +55,8 @@ class Test:
     first_kill: float = float("inf")
     #: When it has last found a wrong value, as opposed to waiting in vain.
     last_mismatch: float = 0
+    #: The longest CPU time of an event loop of its nodes between two polls.
+    busy_seconds: float = 0
 
     @property
     def finality(self) -> str | None:
@@ -124,6 +126,8 @@ class Records:
             self.progress += 1
         elif kind == "killed":
             test.first_kill = min(test.first_kill, record["at"])
+        elif kind == "busy":
+            test.busy_seconds = max(test.busy_seconds, record["seconds"])
         elif kind == "node":
             test.nodes.append(Node(record["name"], record.get("status"), record["log"]))
         elif kind == "failed":

@@ -16,6 +16,7 @@ from random import Random
 
 import limit_cases
 from harness import WAIT_SECONDS, Cluster, Failure, patience, require, until
+from harness.busy import require_short_turns
 
 # Several election timeouts: the other stores would long have given this one up.
 LIVEZ_SECONDS = patience(5)
@@ -145,6 +146,16 @@ def watch_liveness(node, stop, seconds):
 def run_cases(trial, cases, watchers):
     elections = Elections(trial.nodes)
     transfer = {"then": [limit_cases.put(limit_cases.draft(number)) for number in (0, 1)]}
+    # The cases that have raised the longest turn of a node.
+    turns = {}
+
+    def measure_turns(cause):
+        before = {node: node.busy.longest for node in trial.nodes}
+        raised = [node for node in trial.nodes if node.busy.measure() > before[node]]
+        turns[cause] = max((node.busy.longest for node in raised), default=0)
+
+    if trial.is_strict:
+        measure_turns("the preparation")
     for case in cases:
         began = time.monotonic()
         print(f"  {case.__name__}", end="", flush=True)
@@ -160,13 +171,16 @@ def run_cases(trial, cases, watchers):
                 watcher.result()
         if trial.is_strict:
             elections.require_none()
+            measure_turns(case.__name__)
     until(lambda: not trial.expect(None, "GET", "/v1/locks").json()["locks"], "the last lock")
     if trial.is_strict:
         elections.require_none()
+        measure_turns("the release of the last locks")
+        require_short_turns(turns)
 
 
 def run(seed, names, is_strict=True):
-    """Unless it is strict, a run allows elections and waits for their end."""
+    """Unless it is strict, a run allows long turns and elections, and waits for their end."""
     cases = [case for case in limit_cases.CASES if not names or case.__name__ in names]
     Random(seed).shuffle(cases)
     options = ["--cores", str(1 + seed % 2), "--cache-size", "256MiB"]

@@ -46,6 +46,8 @@ pytestmark = [
 class CountedNode(Node):
     """A node under callgrind."""
 
+    is_slowed = True
+
     def command(self):
         return [
             "valgrind", "--quiet", "--tool=callgrind", "--fair-sched=yes", "--instr-atstart=no",

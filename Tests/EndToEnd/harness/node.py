@@ -10,6 +10,7 @@ import subprocess
 import time
 from pathlib import Path
 
+from .busy import BusyTime
 from .client import Client
 from .ports import free_port
 from .settings import PROGRAM, WAIT_SECONDS, Failure, clean_environment, require, require_program
@@ -17,6 +18,8 @@ from .waiting import until
 
 # The options of a node that shares its machine with many others. Later options override them.
 SMALL = ("--cores", "1", "--cache-size", "64MiB")
+# It overrides the options of every node; `make test-many-cores` sets it.
+CORES = os.environ.get("MARTLET_TEST_CORES")
 # Enough of a log for the report of a crash.
 TAIL_BYTES = 16 << 10
 
@@ -26,6 +29,8 @@ class Node:
 
     # The nodes that the report of a failed test shows.
     launched = []
+    # Whether a tool slows the program, so that its CPU times mean nothing.
+    is_slowed = False
 
     def __init__(self, folder, *options, program=PROGRAM, port=None):
         self.folder = Path(folder)
@@ -50,6 +55,7 @@ class Node:
         self.id = None
         # Whether the clients of a cluster send requests to it.
         self.is_serving = False
+        self.busy = BusyTime(self)
 
     def __repr__(self):
         return self.name
@@ -69,7 +75,8 @@ class Node:
 
     def command(self):
         address = f"127.0.0.1:{self.port}"
-        return [self.program, "serve", "--data-dir", self.data, "--listen", address, *self.options]
+        options = [*self.options, *(["--cores", CORES] if CORES else [])]
+        return [self.program, "serve", "--data-dir", self.data, "--listen", address, *options]
 
     def launch(self):
         """Starts the process, and does not wait for it."""
@@ -99,6 +106,9 @@ class Node:
 
     def stop(self, how=signal.SIGTERM):
         self.is_serving = False
+        # A kill has to hit the moment that its test has chosen.
+        if how != signal.SIGKILL:
+            self.busy.glance()
         if self.process:
             process, self.process = self.process, None
             # A test that expects a crash has waited for it.
@@ -122,6 +132,7 @@ class Node:
         try:
             # The end of a node explains more than the broken connection that follows from it.
             self.require_running()
+            self.busy.glance()
         finally:
             self.last_words = self.log_tail()
             self.stop(signal.SIGKILL)

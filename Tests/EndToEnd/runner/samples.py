@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from harness import WAIT_SECONDS, require, verdict
+from harness import WAIT_SECONDS, busy, require, verdict
 
 
 @pytest.fixture
@@ -62,6 +62,12 @@ def test_loss(start, is_first):
 def test_checker(is_first):
     with verdict():
         assert not is_first
+
+
+def test_turn(start):
+    """No node has a long turn on request, so a gauge that is always 1 stands in for it."""
+    busy.GAUGE = "martlet_build_info.*"
+    start()
 
 
 def test_exit(is_first):

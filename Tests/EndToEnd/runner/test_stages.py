@@ -75,6 +75,12 @@ def test_some_failures_get_no_second_attempt(run, attempts, name, reasons):
     assert len(attempts(name)) == 1
 
 
+def test_a_busy_loop_is_reported_and_fails_nothing(run):
+    lines = run("passes+turn", status=0).splitlines()
+    expected = "== busy loop: 1000 ms in runner/samples.py::test_turn of passes+turn"
+    assert [line for line in lines if "busy loop" in line] == [expected]
+
+
 def test_a_pure_test_gets_no_second_attempt(run, attempts):
     run("--pure", "stumbles", "stumbles", status=1)
     assert len(attempts("stumbles")) == 1

@@ -26,6 +26,7 @@ import pytest
 import workloads
 from admin import right
 from harness import WAIT_SECONDS, Cluster, Programs, require
+from harness.busy import require_short_turns
 from harness.network import Network
 from loads import Ballast
 from servers import Server, private_folder
@@ -208,6 +209,7 @@ class Soak:
             cluster.command("stores", "--safe-to-stop", victim.id, "--wait")
             # Otherwise all leaders would soon be on the node that is never killed.
             cluster.spread_leaders()
+            victim.busy.measure()
             if self.kills % 3 == 0:
                 cluster.transfer_leader("1", victim.id)
             victim.kill()
@@ -243,6 +245,7 @@ def test_all_parts_together(tmp_path: Path) -> None:
         moments = {"busy": lasting_keys(db, soak.busy_version), "last": lasting_keys(db)}
         soak.check(cluster, sql)
         soak.archive.await_present()
+        turns = {f"the load on {node}": node.busy.measure() for node in cluster}
     with contextlib.closing(programs):
         programs.run("martlet", "archive", "verify", *soak.archive.place)
     for name, at in ("busy", ["--at", soak.busy_version]), ("last", []):
@@ -259,6 +262,7 @@ def test_all_parts_together(tmp_path: Path) -> None:
                 check_tables(sql, pgbench.history(sql))
             else:
                 soak.check(cluster, sql)
+            turns[f"the {name} restore"] = max(node.busy.measure() for node in cluster)
         print(f"The {name} moment is restored, with {len(moments[name])} keys.")
     # Faults disturb the rates and times, and pgbench's history makes the data grow.
     report.require_flat(MINUTES, [endurance.MEMORY])
@@ -268,3 +272,4 @@ def test_all_parts_together(tmp_path: Path) -> None:
         require(not flatness.has_grown(memory, endurance.MEMORY.share), "the memory creeps up")
     oldest = max(report.series[endurance.HISTORY])
     require(oldest < HISTORY_SECONDS + HOLD_SECONDS, f"the cleanup has kept {oldest:.0f} s")
+    require_short_turns(turns)
