@@ -7,6 +7,7 @@ import KnownBugs
 import Messages
 import Raw
 import Replication
+import Shards
 import Storage
 import Testing
 
