@@ -19,6 +19,7 @@ package enum StartError: Error, Hashable, Sendable {
     case dataInUse(path: String, ProcessName?, command: String)
     case dataBelongsToOther(path: String, reason: String, command: String)
     case dataNewerFormat(path: String, found: Int, supported: Int)
+    case dataNewerFeature(path: String, name: String)
     /// A version of the program that was never released wrote the data.
     case dataOlderFormat(path: String, found: Int, supported: Int, command: String)
     case dataCorrupt(path: String, reason: String, advice: String)
@@ -58,7 +59,7 @@ package enum StartError: Error, Hashable, Sendable {
         case .portForbidden: "port_forbidden"
         case .dataInUse: "data_in_use"
         case .dataBelongsToOther: "data_belongs_to_other_node"
-        case .dataNewerFormat: "data_newer_format"
+        case .dataNewerFormat, .dataNewerFeature: "data_newer_format"
         case .dataOlderFormat: "data_older_format"
         case .dataCorrupt: "data_corrupt"
         case .dataRecovering: "data_recovering"
@@ -79,8 +80,8 @@ package enum StartError: Error, Hashable, Sendable {
         switch self {
         case .settings(let error): error.exitStatus
         case .tracesInvalid: .configuration
-        case .openWithoutTLS, .tooFewDescriptors, .dataNewerFormat, .dataOlderFormat,
-            .dataRecovering, .encryption:
+        case .openWithoutTLS, .tooFewDescriptors, .dataNewerFormat, .dataNewerFeature,
+            .dataOlderFormat, .dataRecovering, .encryption:
             .configuration
         case .certificateUnreadable, .portForbidden, .dataUnwritable: .notAllowed
         case .joinFailed(_, _, _, isDenied: true): .notAllowed
@@ -113,6 +114,8 @@ package enum StartError: Error, Hashable, Sendable {
         case .dataBelongsToOther(let path, let reason, _): "\(path) \(reason)"
         case .dataNewerFormat(let path, let found, let supported):
             "\(path) has format \(found); this binary knows formats up to \(supported)"
+        case .dataNewerFeature(let path, let name):
+            "\(path) has the feature \"\(name)\", which this binary does not know"
         case .dataOlderFormat(let path, let found, let supported, _):
             "\(path) has format \(found), from before the first release; "
                 + "this binary reads format \(supported) and later"
@@ -159,7 +162,7 @@ package enum StartError: Error, Hashable, Sendable {
             "kill -TERM \(holder.pid)   # then repeat the command; for another node: "
                 + command
         case .dataInUse(_, nil, let command): command
-        case .dataNewerFormat:
+        case .dataNewerFormat, .dataNewerFeature:
             "martlet version   # a newer program wrote the data; install that version"
         case .dataRecovering(let path, let options):
             "martlet recover --data-dir \(shellQuoted(path))\(options)   # prints the next step"

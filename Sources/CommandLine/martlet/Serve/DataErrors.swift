@@ -91,6 +91,7 @@ extension StartChecks {
         case .newerFormat(let path, let found, let supported):
             return .dataNewerFormat(
                 path: path, found: Int(clamping: found), supported: Int(clamping: supported))
+        case .newerFeature(let path, let name): return .dataNewerFeature(path: path, name: name)
         case .olderFormat(let path, let found, let supported):
             return .dataOlderFormat(
                 path: path, found: Int(clamping: found), supported: Int(clamping: supported),

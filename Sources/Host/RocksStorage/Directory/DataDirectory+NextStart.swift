@@ -36,7 +36,8 @@ extension StorageError {
         case .unwritable(let path, let reason), .full(let path, let reason),
             .failed(let path, let reason):
             self = .unreadable("\(path): \(reason)")
-        case .inUse, .newerFormat, .olderFormat, .belongsToOther, .notDirectory, .recovering:
+        case .inUse, .newerFormat, .newerFeature, .olderFormat, .belongsToOther, .notDirectory,
+            .recovering:
             self = .corrupt("its file \(DataDirectory.identityName) was deleted or replaced")
         }
     }

@@ -183,7 +183,8 @@ package final class DataDirectory: Sendable {
                 throw .olderFormat(path: path, found: found, supported: StoreIdentity.firstFormat)
             case .newerFormat(let found):
                 throw .newerFormat(
-                    path: path, found: found, supported: StoreIdentity.featuresFormat)
+                    path: path, found: found, supported: StoreIdentity.extensibleFormat)
+            case .newerFeature(let name): throw .newerFeature(path: path, name: name)
             case .corrupt(let detail):
                 throw .corrupt(path: path + "/" + name, detail: detail)
             }

@@ -19,6 +19,8 @@ package enum DataDirectoryError: Error, Hashable, Sendable {
     case inUse(path: String, holder: Holder?)
     /// `data_newer_format`: a later release wrote it.
     case newerFormat(path: String, found: UInt64, supported: UInt64)
+    /// `data_newer_format` too: a later release has added a feature to a known format.
+    case newerFeature(path: String, name: String)
     /// `data_older_format`: a version before the first release wrote it.
     case olderFormat(path: String, found: UInt64, supported: UInt64)
     /// `data_corrupt`
@@ -42,7 +44,7 @@ package enum DataDirectoryError: Error, Hashable, Sendable {
     package var code: String {
         switch self {
         case .inUse: "data_in_use"
-        case .newerFormat: "data_newer_format"
+        case .newerFormat, .newerFeature: "data_newer_format"
         case .olderFormat: "data_older_format"
         case .corrupt: "data_corrupt"
         case .belongsToOther: "data_belongs_to_other"

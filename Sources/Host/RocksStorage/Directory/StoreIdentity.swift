@@ -17,9 +17,12 @@ package struct StoreIdentity: Hashable, Sendable {
     /// The format of a directory that may have tokens. It is independent of the regions, so one of
     /// the earlier formats follows it in the line `regions:`.
     package static let servicesFormat: UInt64 = 5
-    /// The format of a directory with further features, and the newest one. The line `features:`
-    /// follows `regions:`.
+    /// The format of a directory with further features. The line `features:` follows `regions:`.
+    /// No feature can be added to it, because version 0.4.0 takes an unknown one for damage.
     package static let featuresFormat: UInt64 = 6
+    /// The newest format. It has the same lines, but an unknown feature means a newer program, so
+    /// further features need no further format.
+    package static let extensibleFormat: UInt64 = 7
 
     /// Contents that earlier programs would misread. The raw values are stored, and frozen.
     package enum Feature: String, Hashable, Sendable {
@@ -29,6 +32,14 @@ package struct StoreIdentity: Hashable, Sendable {
         case encrypted
         /// A conversion has begun, so only some files are encrypted.
         case encrypting, decrypting
+
+        /// The earliest format that can state it. A new feature has `extensibleFormat`.
+        var format: UInt64 {
+            switch self {
+            case .tokens: servicesFormat
+            case .outcomes, .encrypted, .encrypting, .decrypting: featuresFormat
+            }
+        }
     }
 
     /// The format of the regions in the directory.
@@ -93,10 +104,10 @@ package struct StoreIdentity: Hashable, Sendable {
 
     /// The earliest format that has the features, so that as many releases as possible open it.
     private var formatLines: String {
-        if features.isEmpty { return "format: \(format)" }
-        if features == [.tokens] { return "format: \(Self.servicesFormat)\nregions: \(format)" }
+        guard let stated = features.map(\.format).max() else { return "format: \(format)" }
+        if stated == Self.servicesFormat { return "format: \(stated)\nregions: \(format)" }
         let names = features.map(\.rawValue).sorted().joined(separator: " ")
-        return "format: \(Self.featuresFormat)\nregions: \(format)\nfeatures: \(names)"
+        return "format: \(stated)\nregions: \(format)\nfeatures: \(names)"
     }
 
     package var encoded: Bytes {
@@ -115,6 +126,7 @@ package struct StoreIdentity: Hashable, Sendable {
 
     package enum Fault: Error, Hashable, Sendable {
         case newerFormat(UInt64)
+        case newerFeature(String)
         case olderFormat(UInt64)
         /// A description of the error and its position.
         case corrupt(String)
@@ -137,12 +149,13 @@ package struct StoreIdentity: Hashable, Sendable {
         }
         var fields = Fields(lines: lines.dropFirst().dropLast())
         let stated = try fields.number("format")
-        guard stated <= Self.featuresFormat else { throw .newerFormat(stated) }
+        guard stated <= Self.extensibleFormat else { throw .newerFormat(stated) }
         format = stated < Self.servicesFormat ? stated : try fields.number("regions")
         if stated == Self.servicesFormat { features = [.tokens] }
-        if stated == Self.featuresFormat {
+        if stated >= Self.featuresFormat {
             for name in try fields.text("features").split(separator: " ") {
                 guard let feature = Feature(rawValue: String(name)) else {
+                    if stated == Self.extensibleFormat { throw .newerFeature(String(name)) }
                     throw .corrupt("\"\(name)\" is not a feature of its format")
                 }
                 features.insert(feature)

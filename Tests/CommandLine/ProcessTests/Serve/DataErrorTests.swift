@@ -165,14 +165,21 @@ import Testing
     /// Neither the format of a later release nor an unreleased one is converted.
     @Test(arguments: [
         (
-            9,
+            "9",
             """
-            error[data_newer_format]: data has format 9; this binary knows formats up to 6
+            error[data_newer_format]: data has format 9; this binary knows formats up to 7
                  try: martlet version   # a newer program wrote the data; install that version
             """
         ),
         (
-            1,
+            "7\nregions: 2\nfeatures: later",
+            """
+            error[data_newer_format]: data has the feature "later", which this binary does not know
+                 try: martlet version   # a newer program wrote the data; install that version
+            """
+        ),
+        (
+            "1",
             """
             error[data_older_format]: data has format 1, from before the first release; \
             this binary reads format 2 and later
@@ -180,7 +187,7 @@ import Testing
             """
         ),
     ])
-    func otherFormat(format: Int, message: String) throws {
+    func otherFormat(format: String, message: String) throws {
         try withFolder { folder in
             let data = folder.appending(path: "data")
             try FileManager.default.createDirectory(at: data, withIntermediateDirectories: true)

@@ -202,9 +202,27 @@ import Testing
         let body =
             String(decoding: identity.encoded, as: UTF8.self)
             .split(separator: "\n").dropLast().joined(separator: "\n")
-            .replacingOccurrences(of: "format: 2", with: "format: 7") + "\nnew: thing\n"
+            .replacingOccurrences(of: "format: 2", with: "format: 8") + "\nnew: thing\n"
         try write(body + "checksum: \(checksum(body))\n", "IDENTITY")
-        #expect(refusal() == .newerFormat(path: path, found: 7, supported: 6))
+        #expect(refusal() == .newerFormat(path: path, found: 8, supported: 7))
+    }
+
+    @Test func anUnknownFeatureMeansANewerProgramFromFormat7On() throws {
+        let lines = String(decoding: try take().identity.encoded, as: UTF8.self)
+            .split(separator: "\n").dropLast().joined(separator: "\n")
+        func state(_ format: Int, _ features: String) throws {
+            let stated = "format: \(format)\nregions: 2\nfeatures: \(features)"
+            let body = lines.replacingOccurrences(of: "format: 2", with: stated) + "\n"
+            try write(body + "checksum: \(checksum(body))\n", "IDENTITY")
+        }
+        try state(6, "outcomes later")
+        #expect(refusal()?.code == "data_corrupt")
+        try state(7, "outcomes later\nits: field")
+        #expect(refusal() == .newerFeature(path: path, name: "later"))
+        // Without a later feature, the store returns to the format that 0.4.0 opens.
+        try state(7, "outcomes")
+        let rewritten = String(decoding: try take().identity.encoded, as: UTF8.self)
+        #expect(rewritten.contains("\nformat: 6\nregions: 2\nfeatures: outcomes\n"))
     }
 
     /// An unreleased format is not converted.
