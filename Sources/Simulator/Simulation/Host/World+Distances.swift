@@ -7,7 +7,7 @@
 ///     trips                awaits all answers, and shows how many of the longest round trip that
 ///                          has taken; after `trips begin` it counts from there
 ///
-/// `set async-outcomes 0`, `set previous 3` for a node of the last release, and `set tenure 500`,
+/// `set async-outcomes 0`, `set previous 3` for a node of version 0.3.0, and `set tenure 500`,
 /// without which leaders move only away from slow links, precede `cluster`.
 internal import Base
 internal import Node
@@ -16,10 +16,12 @@ internal import Raft
 internal import Replication
 
 extension World {
-    /// No cluster with an earlier program can have raised its format.
+    /// No cluster with a program before 0.4.0 can have raised its format.
     private var asyncOutcomes: DistanceShape.AsyncOutcomes {
         let drawn = shape.distances.asyncOutcomes
-        return drawn == .on && shape.splits.outdatedNode != nil ? .founded : drawn
+        let hasEarlier =
+            shape.splits.outdatedNode != nil && shape.distances.outdatedLevel < .release6
+        return drawn == .on && hasEarlier ? .founded : drawn
     }
 
     func addZones(to settings: inout ShardSettings, of node: SimNode) {

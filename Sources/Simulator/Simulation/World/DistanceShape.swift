@@ -34,8 +34,8 @@ struct DistanceShape: Sendable {
 
 extension Shape {
     /// Gives the links round trips from 2 to 100 ms, and adds the faults that they make dangerous.
-    /// - Parameter mayMix: whether the clients send only what the last two releases have.
-    mutating func drawDistances(mayMix: Bool, from generator: inout SeededGenerator) {
+    /// - Parameter earlier: the earlier releases that have all that the clients send.
+    mutating func drawDistances(earlier: [ProgramLevel], from generator: inout SeededGenerator) {
         let longest = generator.pick(generator.chance(1, in: 2) ? 2_000...20_000 : 2_000...100_000)
         let zoneCount = placement?.zones ?? generator.pick(0...3)
         if zoneCount > 1 {
@@ -63,9 +63,9 @@ extension Shape {
         where !faults.contains(where: { $0.fault == fault }) && generator.chance(2, in: 3) {
             faults.append((fault, UInt64(generator.pick(500...3_000))))
         }
-        if mayMix, nodes > 1, generator.chance(1, in: 3) {
+        if nodes > 1, generator.chance(1, in: 3) {
             splits.outdatedNode = nodes - 1
-            distances.outdatedLevel = longest.isMultiple(of: 2) ? .release4 : .release5
+            distances.outdatedLevel = earlier[longest % earlier.count]
         }
     }
 }

@@ -124,7 +124,10 @@ package struct WorldOptions: Sendable {
                 [.off, .founded, .on, .on, .on, .on][ofServices.pick(0...5)]
         }
         if isDistant {
-            drawn.drawDistances(mayMix: openClients == 0 && !usesJSON, from: &ofServices)
+            let isBasic = openClients == 0 && !usesJSON
+            drawn.drawDistances(
+                earlier: isBasic ? [.release4, .release5, .release6] : [.release6],
+                from: &ofServices)
         }
         return (drawn, ofStops, ofSplits)
     }

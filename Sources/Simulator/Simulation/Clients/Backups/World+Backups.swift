@@ -28,11 +28,11 @@ extension World {
         let isDisturbed = options.script == nil && events.now < healsAt
         if options.script == nil {
             backups.clients[client].node = backups.generator.pick(0...nodes.count - 1)
-            // Nothing is restored while a store has an older program.
-            for node in nodes where !isDisturbed && node.level < .current { upgrade(node) }
+            // An archive waits until all stores have a program that serves it.
+            for node in nodes where !isDisturbed && node.level < .release6 { upgrade(node) }
         }
         let node = nodes[backups.clients[client].node]
-        guard node.isListening, node.level == .current else {
+        guard node.isListening, node.level >= .release6 else {
             return events.schedule(.backupActs(client), after: 5_000_000)
         }
         if backups.clients[client].job == nil, options.script == nil {

@@ -33,7 +33,7 @@ extension World {
         }
         let node = nodes[watchers.clients[client].node]
         // An older program has no watches.
-        guard node.isListening, node.level == .current else {
+        guard node.isListening, node.level >= .release6 else {
             return events.schedule(.watcherActs(client), after: 5_000_000)
         }
         let isDisturbed = options.script == nil && events.now < healsAt
@@ -167,7 +167,7 @@ extension World {
     /// world from its rest, which is a violation.
     func watchersCatchUp() {
         // No watch begins while a store has an older program.
-        for node in nodes where node.level < .current { upgrade(node) }
+        for node in nodes where node.level < .release6 { upgrade(node) }
         if bank.isIdle, versioned.isIdle, backups.isIdle, locks.count == 0 {
             for (client, state) in watchers.clients.enumerated() where backlog(of: state) == nil {
                 close(watcher: client)
