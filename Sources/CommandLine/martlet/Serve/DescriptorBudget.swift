@@ -11,27 +11,40 @@ struct DescriptorBudget {
     let before: Int
     /// The soft limit now, raised as far as the hard one allows.
     let limit: Int
+    let loops: Int
 
-    /// Standard streams, listeners, event loops, logs and locks.
-    static let reserved = 64
-    static let connectionsMin = 16
-    /// The lowest limit with which a node starts.
-    static let least = reserved + RocksOptions.storeOpenFiles(under: 0) + connectionsMin
+    /// Standard streams, listeners, logs, locks, and the first `loopsReserved` event loops.
+    private static let reserved = 64
+    private static let loopsReserved = 2
+    /// The epoll instance, eventfd and timerfd of an event loop, and both ends of its core's pipe.
+    private static let perLoop = 5
+    private static let connectionsMin = 16
+
+    private var ofFurtherLoops: Int { max(0, loops - Self.loopsReserved) * Self.perLoop }
+
+    /// The lowest limit with which a node starts. Further loops count twice, because the tables
+    /// take half of each increase.
+    var least: Int {
+        Self.reserved + 2 * ofFurtherLoops + RocksOptions.storeOpenFiles(under: 0)
+            + Self.connectionsMin
+    }
 
     /// The descriptors for table files: half of the limit for the data, and a few for the log.
     var tables: Int { RocksOptions.storeOpenFiles(under: limit) }
 
     var connections: Int {
         min(
-            max(limit - tables - DescriptorBudget.reserved, DescriptorBudget.connectionsMin),
+            max(limit - tables - Self.reserved - ofFurtherLoops, Self.connectionsMin),
             Limits.connections)
     }
 
     /// Raises the soft limit to the hard limit.
-    static func raised() -> DescriptorBudget {
+    /// - Parameter cores: the setting; nil for the default of this machine.
+    static func raised(cores: Int?) -> DescriptorBudget {
+        let loops = cores ?? MachineResources.measured().eventLoops
         var limit = rlimit()
         guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else {
-            return DescriptorBudget(before: 1024, limit: 1024)
+            return DescriptorBudget(before: 1024, limit: 1024, loops: loops)
         }
         let before = limit.rlim_cur
         if before < limit.rlim_max {
@@ -40,7 +53,8 @@ struct DescriptorBudget {
                 limit.rlim_cur = before
             }
         }
-        return DescriptorBudget(before: Int(clamping: before), limit: Int(clamping: limit.rlim_cur))
+        return DescriptorBudget(
+            before: Int(clamping: before), limit: Int(clamping: limit.rlim_cur), loops: loops)
     }
 
     var fact: String {
@@ -55,5 +69,6 @@ struct DescriptorBudget {
         guard connections < Limits.connections else { return nil }
         return "LimitNOFILE=65536 in the unit, or docker run --ulimit nofile=65536   "
             + "# the hard limit; in a shell only root can: ulimit -n 65536"
+            + (ofFurtherLoops > 0 ? "; fewer --cores need fewer files" : "")
     }
 }

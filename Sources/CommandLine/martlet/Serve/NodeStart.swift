@@ -200,7 +200,7 @@ struct NodeStart {
             cores: settings.cores ?? MachineResources.measured().eventLoops,
             tls: settings.tls, takesClearFromAnywhere: settings.insecure,
             cacheBytes: settings.cacheBytes, regionBytes: settings.regionBytes,
-            connections: DescriptorBudget.raised().connections,
+            connections: DescriptorBudget.raised(cores: settings.cores).connections,
             allowedHosts: settings.allowedHosts, allowedOrigins: settings.allowedOrigins,
             build: BuildInfo(
                 version: Build.version, revision: Build.revision, swift: Build.swift),

@@ -212,7 +212,7 @@ import Testing
                 "ulimit -n 300 && exec \"$0\" serve --listen 127.0.0.1:0 --log-format text",
                 Program.binary.path)
             program.executable = URL(filePath: "/bin/sh")
-            let node = try program.in(folder).start()
+            let node = try program.with("MARTLET_CORES", "2").in(folder).start()
             defer { node.kill() }
             #expect(node.line(with: "event=ready") != nil, "\(node.messages)")
             #expect(
@@ -228,17 +228,18 @@ import Testing
     }
 
     /// Fewer than its databases need would end it in the middle of a flush.
-    @Test func tooFewFileDescriptorsRefuseTheStart() throws {
+    @Test(arguments: [(2, 176), (63, 786)])
+    func tooFewFileDescriptorsRefuseTheStart(cores: Int, least: Int) throws {
         try withFolder { folder in
-            for (limit, starts) in [(175, false), (176, true)] {
+            for (limit, starts) in [(least - 1, false), (least, true)] {
                 var program = Program(
                     "-c",
                     "ulimit -n \(limit) && exec \"$0\" doctor --listen 127.0.0.1:0 --json",
                     Program.binary.path)
                 program.executable = URL(filePath: "/bin/sh")
-                let outcome = try program.in(folder).run()
+                let outcome = try program.with("MARTLET_CORES", "\(cores)").in(folder).run()
                 #expect(outcome.status == (starts ? 0 : 1), "\(outcome.text)")
-                let refusal = "the limit of open files is \(limit), a node needs 176"
+                let refusal = "the limit of open files is \(limit), a node needs \(least)"
                 #expect(outcome.text.contains(refusal) == !starts, "\(outcome.text)")
             }
         }
