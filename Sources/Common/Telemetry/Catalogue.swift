@@ -8,7 +8,7 @@ extension Metric {
         process + http + access + costs + quotas + operations + open + watches + raft + placement
         + peers
         + storage
-        + engine + eventsAndTraces
+        + engine + eventsAndTraces + threads
 
     // MARK: Build and process
 

@@ -4,6 +4,7 @@ internal import Base
 internal import NIOPosix
 internal import Replication
 internal import RocksStorage
+private import Telemetry
 
 struct NodeThreads: Sendable {
     /// Long scans and cold reads.
@@ -14,31 +15,27 @@ struct NodeThreads: Sendable {
     /// Reads log entries for slow followers. It has one thread, because appends keep their order.
     /// History: with two threads (1) the later append arrived first and was refused, (2) all
     /// appends after it were sent again.
-    let catchUp = NIOThreadPool(numberOfThreads: 1)
-    let log = NIOThreadPool(numberOfThreads: 1)
-    let data = NIOThreadPool(numberOfThreads: 1)
+    let catchUp = startPool(.catchUp)
+    let log = startPool(.log)
+    let data = startPool(.data)
     /// Installs snapshots, destroys replicas and erases their keys, while other regions write.
-    let regions = NIOThreadPool(numberOfThreads: 1)
+    let regions = startPool(.regions)
     /// Flushes and compactions that a long log or a full disk requires.
-    let upkeep = NIOThreadPool(numberOfThreads: 1)
+    let upkeep = startPool(.upkeep)
     /// Compactions that return the space of deleted and expired values.
-    let garbage = NIOThreadPool(numberOfThreads: 1)
+    let garbage = startPool(.garbage)
     let snapshots: SnapshotThreads
     /// Measures key ranges for operators.
-    let sizes = NIOThreadPool(numberOfThreads: 1)
+    let sizes = startPool(.sizes)
     /// Examines the files that the next start needs.
-    let files = NIOThreadPool(numberOfThreads: 1)
+    let files = startPool(.files)
     /// Parses large transactions. It has one thread, because parsing needs two copies of a body.
-    let parser = NIOThreadPool(numberOfThreads: 1)
+    let parser = startPool(.parser)
 
     init(cores: Int) {
         snapshots = SnapshotThreads(cores: cores)
-        readers = NIOThreadPool(numberOfThreads: ReaderPool.threadCount(cores: cores))
-        queries = NIOThreadPool(numberOfThreads: readers.numberOfThreads / 2)
-        for pool in [readers, catchUp, log, data, regions, upkeep, garbage, parser] {
-            pool.start()
-        }
-        for pool in [sizes, files, queries] { pool.start() }
+        readers = startPool(.readers, threads: ReaderPool.threadCount(cores: cores))
+        queries = startPool(.queries, threads: readers.numberOfThreads / 2)
         for pool in [log, data] {
             pool.submit { _ in EngineStatistics.countNothingOnThisThread() }
         }
@@ -54,6 +51,13 @@ struct NodeThreads: Sendable {
     }
 }
 
+private func startPool(_ name: ThreadPoolName, threads: Int = 1) -> NIOThreadPool {
+    let pool = NIOThreadPool(numberOfThreads: threads)
+    // `start` makes the same call, with one prefix for all pools.
+    pool._start(threadNamePrefix: name.prefix)
+    return pool
+}
+
 /// Read outgoing and write incoming snapshots. Each region has one, so its work keeps its order.
 struct SnapshotThreads: Sendable {
     /// Together they compress faster than the default rate of moves delivers.
@@ -62,8 +66,7 @@ struct SnapshotThreads: Sendable {
     let all: [NIOThreadPool]
 
     init(cores: Int) {
-        all = (0..<min(cores, Self.countMax)).map { _ in NIOThreadPool(numberOfThreads: 1) }
-        for thread in all { thread.start() }
+        all = (0..<min(cores, Self.countMax)).map { _ in startPool(.snapshots) }
     }
 
     subscript(group: GroupID) -> NIOThreadPool { all[Int(group.number % UInt64(all.count))] }

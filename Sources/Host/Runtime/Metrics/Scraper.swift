@@ -70,12 +70,14 @@ struct Scraper: Sendable {
         core.loop.execute {
             var scrape = soFar
             scrape.merge(core.measure())
+            ThreadStatistics.measureLoop(ofCore: index, into: &scrape)
             collect(from: index + 1, scrape, answer: answer)
         }
     }
 
     private func measureHost(into scrape: inout Scrape) {
         ProcessStatistics.measure(into: &scrape)
+        ThreadStatistics.measurePools(into: &scrape)
         diagnosis.measure(into: &scrape)
         scrape.add(.logLinesDropped, logLinesDropped())
         scrape.add(.failpointsSet, UInt64(failpoints.setCount))
