@@ -38,6 +38,8 @@ package struct NodeClient {
 
     /// Limits the time to connect, so that a command does not appear to hang.
     private static let connectTimeoutMax = Duration.seconds(1)
+    /// How long the response to a request that the node has given up may take to arrive.
+    private static let refusalWait = Duration.seconds(2)
 
     /// - Parameters:
     ///   - url: one address, or several with commas between them.
@@ -108,6 +110,25 @@ package struct NodeClient {
     ) async throws(CommandFailure) -> ClientResponse {
         let request = ClientRequest(
             method, target, headers: headers, body: body, timeout: timeout)
+        return try await exchange(request, changes: changes)
+    }
+
+    /// Lets the node end the request at the timeout. It can tell that nothing was written, whereas
+    /// a client that leaves never learns the outcome.
+    package func exchangeUntilNodeGivesUp(
+        _ request: ClientRequest, changes: Change
+    ) async throws(CommandFailure) -> ClientResponse {
+        let milliseconds = max(1, min(timeout, Limits.requestTimeoutMax).wholeMilliseconds)
+        var request = request
+        request.headers.append(
+            ClientHeader(HeaderName.requestTimeout.rawValue, "\(Double(milliseconds) / 1000)"))
+        request.timeout = timeout + Self.refusalWait
+        return try await exchange(request, changes: changes)
+    }
+
+    private func exchange(
+        _ request: ClientRequest, changes: Change
+    ) async throws(CommandFailure) -> ClientResponse {
         guard space == .versioned, changes == .key else {
             return try await send(request, changes: changes)
         }

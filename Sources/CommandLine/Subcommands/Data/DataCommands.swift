@@ -240,8 +240,9 @@ struct DeleteCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
                   \(delete) --prefix tmp/ --dry-run   # counts them first
                   \(delete) --prefix tmp/ --yes
 
-                More than 100,000 keys are deleted in several requests. If the command is
-                interrupted, some of the keys are left.
+                More than 100,000 keys, or more than the node deletes within --timeout, are
+                deleted in several requests. If the command is interrupted, some of the keys
+                are left.
                 """)
     }
 
@@ -296,10 +297,17 @@ struct DeleteCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         var request = JSONObject()
         request.add("prefix_base64", String(decoding: Base64.encode(bytes), as: UTF8.self))
         if dryRun { request.add("dry_run", true) }
-        let response = try await server.deleteRange(request, changes: dryRun ? .nothing : .key)
+        var response = try await server.deleteRange(request, changes: dryRun ? .nothing : .key)
+        // Like every versioned write, it gets a second timeout. Parts would not be atomic, and
+        // the first attempt has filled the caches.
+        if Space.space == .versioned, !dryRun,
+            ServerProblem(response).code == ProblemCode.deadlineExceeded.rawValue
+        {
+            response = try await server.deleteRange(request, changes: .key)
+        }
         var deletion = PartedDeletion(KeyRange(prefix: Key(bytes)), at: server)
         let body =
-            if !dryRun, ServerProblem(response).code == ProblemCode.requestTooLarge.rawValue {
+            if !dryRun, PartedDeletion.helps(after: response) {
                 try await deletion.run()
             } else {
                 try server.success(response, changes: .key, json: json).body

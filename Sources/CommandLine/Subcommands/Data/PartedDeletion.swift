@@ -1,6 +1,8 @@
-/// Deletes a range that is too large for one request, in parts. Each part is atomic.
+/// Deletes a range that is too large or too slow for one request, in parts. Each part is atomic.
 ///
-/// A part ends where a page of a scan ends. Keys that other clients write meanwhile may remain.
+/// A part has at most the keys of one page of a scan. Keys that other clients write meanwhile may
+/// remain. A request with an unknown outcome is never divided: it could take effect after the
+/// command has ended, and the count and the version for an undo would be wrong.
 internal import API
 internal import Base
 internal import CommandSupport
@@ -9,9 +11,13 @@ internal import Settings
 internal import Terminal
 
 struct PartedDeletion {
+    /// By this factor the parts shrink after a timeout, so that the fifth one ends the command.
+    private static let divisor = 10
+
     private let server: NodeClient
     private var rest: KeyRange
     private var count = 0
+    private var keysPerPart = Limits.entriesPerPage
     /// The scan is read to its end, which releases its version for the cleanup.
     private var cursor: String?
     /// The version of the last part, if the node has returned one.
@@ -26,17 +32,31 @@ struct PartedDeletion {
         rest = range
     }
 
+    static func helps(after response: ClientResponse) -> Bool {
+        ServerProblem(response).code == ProblemCode.requestTooLarge.rawValue || isTooSlow(response)
+    }
+
+    /// A wait for a lock or for a token's limit ends with the same code, but parts would wait too.
+    private static func isTooSlow(_ response: ClientResponse) -> Bool {
+        let problem = ServerProblem(response)
+        return problem.code == ProblemCode.deadlineExceeded.rawValue
+            && problem.detail?.hasPrefix("The request timeout passed before") == true
+    }
+
     /// Returns a body in the format of a single `delete-range` response.
     mutating func run() async throws(CommandFailure) -> Bytes {
         var progress = ProgressLine()
         defer { progress.clear() }
         do throws(CommandFailure) {
-            while let end = try await partEnd() {
-                progress.show("\(counted(count)) removed")
-                try await delete(KeyRange(start: rest.start, end: end))
-                rest.start = end
-            }
-            try await delete(rest)
+            repeat {
+                var keys = try await nextPage()[...]
+                // The last page may be empty, and its part still has to reach the end.
+                if keys.isEmpty, cursor != nil { continue }
+                repeat {
+                    progress.show("\(counted(count)) removed")
+                    try await deletePart(from: &keys)
+                } while !keys.isEmpty
+            } while cursor != nil
         } catch {
             var failure = error
             let fact = error.diagnosis?.fact ?? ""
@@ -60,8 +80,7 @@ struct PartedDeletion {
         return Bytes((answer.text + "\n").utf8)
     }
 
-    /// Returns nil if the remaining keys fit into one part.
-    private mutating func partEnd() async throws(CommandFailure) -> Key? {
+    private mutating func nextPage() async throws(CommandFailure) -> [Key] {
         let page =
             if let cursor {
                 try await server.page(from: cursor, limit: Limits.entriesPerPage)
@@ -69,18 +88,38 @@ struct PartedDeletion {
                 try await server.page(of: rest, "keys_only=true&limit=\(Limits.entriesPerPage)")
             }
         cursor = page.text("next_cursor")
-        guard cursor != nil else { return nil }
-        return page.objects("entries").last?.bytes("key").map { Key($0) }
+        return page.objects("entries").compactMap { $0.bytes("key") }.map { Key($0) }
     }
 
-    private mutating func delete(_ part: KeyRange) async throws(CommandFailure) {
+    /// Deletes the first of these keys and drops them, or makes the parts smaller.
+    private mutating func deletePart(from keys: inout ArraySlice<Key>) async throws(CommandFailure)
+    {
+        let later = keys.dropFirst(keysPerPart)
+        // The last key of a page goes with the first part of the next page.
+        let end = later.first ?? (cursor == nil ? rest.end : keys.last)
+        if end != rest.start {
+            let answer = try await delete(KeyRange(start: rest.start, end: end))
+            let tried = keys.count - later.count
+            if Self.isTooSlow(answer), tried > 1 {
+                keysPerPart = max(1, tried / Self.divisor)
+                return
+            }
+            try note(answer)
+        }
+        (keys, rest.start) = (later, end ?? rest.start)
+    }
+
+    private func delete(_ part: KeyRange) async throws(CommandFailure) -> ClientResponse {
         var request = JSONObject()
         func bound(_ name: String, _ key: Key) {
             request.add(name, String(decoding: Base64.encode(key.bytes), as: UTF8.self))
         }
         bound("start_base64", part.start)
         if let end = part.end { bound("end_base64", end) }
-        let answer = try await server.deleteRange(request, changes: .key)
+        return try await server.deleteRange(request, changes: .key)
+    }
+
+    private mutating func note(_ answer: ClientResponse) throws(CommandFailure) {
         guard ServerProblem(answer).code != ProblemCode.requestTooLarge.rawValue else {
             hasTooManyExpired = true
             return
@@ -110,9 +149,10 @@ extension NodeClient {
     func deleteRange(
         _ request: JSONObject, changes: Change
     ) async throws(CommandFailure) -> ClientResponse {
-        try await exchange(
+        let request = ClientRequest(
             "POST", target("delete-range"),
             headers: [ClientHeader("content-type", "application/json")],
-            body: Bytes(request.text.utf8), changes: changes)
+            body: Bytes(request.text.utf8), timeout: timeout)
+        return try await exchangeUntilNodeGivesUp(request, changes: changes)
     }
 }
