@@ -52,6 +52,8 @@ final class LiveNode {
 
     func send(_ signal: Int32) { program.send(signal) }
 
+    func recordBusyTime() { program.recordBusyTime() }
+
     /// Kills the process without a shutdown.
     func kill() {
         if let signal = program.wait(.zero)?.signal, signal != SIGKILL {
@@ -99,6 +101,7 @@ func withNode(_ body: (LiveNode) throws -> Void) throws {
         let node = try LiveNode(data: folder.path + "/data")
         defer { node.kill() }
         try body(node)
+        node.recordBusyTime()
     }
 }
 

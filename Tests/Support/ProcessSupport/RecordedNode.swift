@@ -19,7 +19,7 @@ package struct RecordedNode {
             let serve = ["serve", "--data-dir", "data", "--listen", "127.0.0.1:0", "--cores", "2"]
             let node = try Program(arguments: serve + ["--log-level", "info"] + arguments)
                 .in(folder).start()
-            defer { node.kill() }
+            defer { node.close() }
             let base = try node.readyURL()
             let port = try #require(base.split(separator: ":").last.map(String.init))
             let record = folder.appending(path: "exchanges.ndjson")

@@ -33,6 +33,10 @@ enum StageRecord {
         if status == nil || status == -SIGKILL { write(["kind": "killed"]) }
     }
 
+    static var isKept: Bool { file.withLock { $0 != nil } }
+
+    static func noteBusy(seconds: Double) { write(["kind": "busy", "seconds": seconds]) }
+
     private static func write(_ record: [String: Any]) {
         var fields = record
         fields["test"] = Test.current.map { "\($0.id)" }

@@ -72,7 +72,7 @@ final class ThreeNodes {
         }
     }
 
-    deinit { for program in programs.values { program.kill() } }
+    deinit { for program in programs.values { program.close() } }
 
     func url(_ node: Int) -> String {
         "\(authority == nil ? "http" : "https")://\(place(node))"

@@ -12,7 +12,7 @@ func withNode(
         let program = Program(
             arguments: ["serve", "--data-dir", "data", "--listen", "127.0.0.1:0"] + arguments)
         let node = try program.in(folder).start()
-        defer { node.kill() }
+        defer { node.close() }
         try body(node, node.readyURL(), folder)
     }
 }
