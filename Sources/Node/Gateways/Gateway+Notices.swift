@@ -1,5 +1,6 @@
 /// Passes what other units of the node tell a gateway to the part that it concerns.
 internal import Base
+internal import DequeModule
 internal import Messages
 internal import TokenRules
 
@@ -27,6 +28,15 @@ extension Gateway {
         case .tokenAnswer(let ticket, let answer):
             finishChange(ticket, answer, at: now, into: &effects)
         case .tokensUsed(let share): meter.take(share, fromCore: core, at: now.instant)
+        case .gateway(let message): receive(message, fromCore: core, at: now, into: &effects)
+        case .moreWork:
+            watchWork.isContinuing = false
+            watchWork.isWanted = true
         }
+    }
+
+    func tell(_ core: Int, _ notice: GatewayNotice, into effects: inout Effects) {
+        let gateway = UnitAddress(core: core, unit: .gateway)
+        effects.append(.send(Envelope(from: address, to: gateway, body: .toGateway(notice))))
     }
 }

@@ -72,7 +72,9 @@ package struct Gateway {
     var streams = ResponseStreams()
     var scans: [ExchangeID: any PagedStream] = [:]
     var watches: Watches
+    var watchWork = WatchWork()
     var feed: ChangeFeed
+    var feedOutbox: FeedOutbox
 
     var health = NodeHealth()
     var time = ToldTime()
@@ -105,8 +107,11 @@ package struct Gateway {
         self.commitLimits = commitLimits
         deliveries = Deliveries(address: address, mutations: mutations)
         oracleCalls = OracleCalls(mutations: mutations)
-        watches = Watches(limits: feedLimits, cores: cores)
-        feed = ChangeFeed(limits: rules.withRoomForCommits(feedLimits), mutations: mutations)
+        watches = Watches(limits: feedLimits, budgets: budgets)
+        feed = ChangeFeed(
+            limits: rules.withRoomForCommits(feedLimits),
+            isShared: address.core == Self.feedCore(of: cores), mutations: mutations)
+        feedOutbox = FeedOutbox(limits: feedLimits, core: address.core, cores: cores)
         health.note(.tokensConfirmed(tokens == nil))
         ledger.sampler = info.sampler
     }
@@ -116,7 +121,7 @@ package struct Gateway {
     package mutating func step(
         _ event: consuming GatewayEvent, at now: Now, into effects: inout Effects
     ) {
-        defer { deliveries.sendRuns(into: &effects) }
+        defer { endStep(at: now, into: &effects) }
         noteTime(now)
         switch consume event {
         case .request(let exchange, let request):
@@ -141,7 +146,7 @@ package struct Gateway {
             requestDueTimestamps(at: now, into: &effects)
             sendDeferred(at: now, into: &effects)
             answerDeferred(at: now, into: &effects)
-            if !watches.isEmpty { continueDueWatches(at: now, into: &effects) }
+            if isWatching { continueDueWatches(at: now, into: &effects) }
             feedDeferredStreams(at: now, into: &effects)
         case .turnEnded: turn.endTurn()
         case .peerLost(let store): lost(store, at: now, into: &effects)
@@ -161,7 +166,7 @@ package struct Gateway {
         case .outOfService(let reason): health.note(.outOfService(reason))
         case .stopping:
             health.note(.stopping)
-            stopWatches(at: now, into: &effects)
+            stopWatches()
             stopOpen(at: now, into: &effects)
             stopJobs(at: now, into: &effects)
             stopStreams(at: now, into: &effects)
@@ -172,7 +177,7 @@ package struct Gateway {
         _ message: consuming Envelope.ForGateway, from sender: UnitAddress, at now: Now,
         into effects: inout Effects
     ) {
-        defer { deliveries.sendRuns(into: &effects) }
+        defer { endStep(at: now, into: &effects) }
         noteTime(now)
         switch consume message {
         case .reply(let reply): receive(reply, from: sender.store, at: now, into: &effects)
@@ -185,6 +190,12 @@ package struct Gateway {
             cancel(call: RequestName(sender, number), at: now, into: &effects)
         case .notice(let notice): receive(notice, fromCore: sender.core, at: now, into: &effects)
         }
+    }
+
+    @inline(__always)
+    private mutating func endStep(at now: Now, into effects: inout Effects) {
+        if watchWork.isWanted { serveWatches(at: now, into: &effects) }
+        deliveries.sendRuns(into: &effects)
     }
 
     private mutating func continueDueCoordinators(at now: Now, into effects: inout Effects) {

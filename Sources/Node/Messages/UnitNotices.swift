@@ -40,6 +40,9 @@ package enum GatewayNotice: Sendable {
     indirect case tokenAnswer(ScrapeToken, TokenAnswer)
     /// From another gateway.
     indirect case tokensUsed(TokenMeter.Share)
+    case gateway(any MessageOfGateways)
+    /// From the gateway itself, whose last step has left work for its watches.
+    case moreWork
 }
 
 package enum ShardNotice: Sendable {
@@ -85,4 +88,10 @@ package struct RegionNotice: Hashable, Sendable {
 package protocol MessageOfShards: AnyObject, Sendable {
     /// For traces.
     var subject: (kind: StaticString, region: GroupID?) { get }
+}
+
+/// A message whose content only gateways know.
+package protocol MessageOfGateways: AnyObject, Sendable {
+    /// For traces.
+    var subject: (kind: StaticString, count: Int) { get }
 }

@@ -34,6 +34,8 @@ package struct FeedRound: Sendable {
     private var byteCount = 0
     /// Whether it has read `largeBytes`, and the last pages have completed no commit.
     package private(set) var isInLargeCommit = false
+    /// Whether `takeCommits` has left whole commits for the next call, which needs no page.
+    package private(set) var hasMoreCommits = false
 
     /// - Parameter ranges: ascending and disjoint.
     package init(
@@ -130,13 +132,21 @@ package struct FeedRound: Sendable {
     package mutating func takeCommits() -> (changes: [Change], through: Timestamp)? {
         guard due.isEmpty, asked.isEmpty else { return nil }
         let lowest = resting.lazy.map(\.from.version).min()
-        let through = lowest?.predecessor ?? news.version
-        let count = found.count { $0.position.version <= through }
-        if count > 0 { found.sort { $0.position < $1.position } }
+        var through = lowest?.predecessor ?? news.version
+        let whole = found.count { $0.position.version <= through }
+        if whole > 0, !hasMoreCommits { found.sort { $0.position < $1.position } }
+        var count = whole
+        if whole > limits.changesPerStep {
+            let last = found[limits.changesPerStep - 1].position.version
+            count = found.partitionPoint { $0.position.version <= last }
+            if count < whole { through = last }
+        }
+        hasMoreCommits = count < whole
         isInLargeCommit = count == 0 && byteCount >= limits.largeBytes
         let changes = Array(found[..<count])
         found.removeFirst(count)
         byteCount -= changes.reduce(0) { $0 + $1.byteCount }
+        guard !hasMoreCommits else { return (changes, through) }
         due = resting.filter { $0.from.version == lowest }
         resting.removeAll { $0.from.version == lowest }
         for place in due.indices { due[place].needsProgress = true }

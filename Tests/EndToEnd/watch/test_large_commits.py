@@ -14,7 +14,7 @@ VALUE = "\x01" * 1_000_000
 ROUTES = ["changes", "backup/changes"]
 
 
-@pytest.fixture(params=[7, 14], ids=["encoded by the loop", "encoded by a thread"])
+@pytest.fixture(params=[7, 14], ids=["within a round", "larger than a round"])
 def large(request, tmp_path):
     """A node with one large commit. Its `targets` ask for that commit."""
     with Node(tmp_path / "node", "--cores", "8", "--cache-size", "64MiB") as node:

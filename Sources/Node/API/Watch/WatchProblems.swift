@@ -7,7 +7,7 @@ extension Problem {
     package static func tooManyWatches(limit: Int) -> Problem {
         Problem(
             .overloaded,
-            "This core of the node has its share of the node's \(limit) watches. Repeat the "
+            "This node has reached its limit of \(limit) watches. Repeat the "
                 + "request later, ask another node, or watch one common prefix instead of many.",
             limit: limit)
     }

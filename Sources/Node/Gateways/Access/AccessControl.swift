@@ -36,6 +36,10 @@ package struct AccessControl: Sendable {
     private var lasting: [Lasting] = []
     /// The count at which `lasting` is cleared of those.
     private var lastingLimit = AccessControl.lastingLimitMin
+    /// The streams that the check in progress has not visited; nil between two checks.
+    private var unchecked: ArraySlice<Lasting>?
+    /// The revision that the gateway confirms at the end of that check.
+    private var unconfirmed: UInt64?
     /// When the copy becomes too old; in the far future once that has been handled.
     package private(set) var nextDeadline = Instant.distantFuture
     private let rules: AccessRules
@@ -202,13 +206,27 @@ package struct AccessControl: Sendable {
         lastingLimit = max(Self.lastingLimitMin, 2 * lasting.count)
     }
 
-    /// The streams that have to end, each with the reason.
-    package func forbiddenStreams(at now: Now) -> [(ExchangeContext, Problem)] {
-        guard rules.rechecksStreams else { return [] }
-        return lasting.compactMap { stream in
-            objection(to: stream.context, staleness: nil, at: now) { stream.demands.forEach($0) }
-                .map { (stream.context, $0) }
+    var isChecking: Bool { unchecked != nil }
+
+    /// Begins to check all streams again, which may take many steps.
+    package mutating func beginCheck(confirming revision: UInt64?) {
+        unchecked = rules.rechecksStreams ? lasting[...] : []
+        unconfirmed = revision ?? unconfirmed
+    }
+
+    /// The next stream, and the reason if it has to end; nil after the last one.
+    package mutating func checkNext(at now: Now) -> (ExchangeID, Problem?)? {
+        guard let stream = unchecked?.popFirst() else { return nil }
+        let problem = objection(to: stream.context, staleness: nil, at: now) {
+            stream.demands.forEach($0)
         }
+        return (stream.context.exchange, problem)
+    }
+
+    /// Returns the revision to confirm.
+    mutating func endCheck() -> UInt64? {
+        unchecked = nil
+        return unconfirmed.take()
     }
 }
 

@@ -131,10 +131,9 @@ extension Gateway {
         effects.append(.access(.screen(copy)))
         meter.tidy(isOpen: isOpen, at: now.instant)
         guard access.adopt(copy) else { return }
-        endForbidden(at: now, into: &effects)
+        endForbidden(confirming: copy.table.revision, at: now, into: &effects)
         throttle.follow(copy.table, at: now.instant)
         endOpenOfChangedTokens(at: now, into: &effects)
-        tellAccess(.tokensAdopted(revision: copy.table.revision), into: &effects)
     }
 
     mutating func reachAccessDeadline(at now: Now, into effects: inout Effects) {
@@ -143,9 +142,7 @@ extension Gateway {
             let share = meter.share(isOpen: isOpen, at: now.instant)
         else { return }
         for core in 0..<cores where core != address.core {
-            let other = UnitAddress(core: core, unit: .gateway)
-            effects.append(
-                .send(Envelope(from: address, to: other, body: .toGateway(.tokensUsed(share)))))
+            tell(core, .tokensUsed(share), into: &effects)
         }
     }
 
@@ -156,11 +153,12 @@ extension Gateway {
 
     /// Ends the streams and the waiting requests that the copy does not allow. A request ends as at
     /// its deadline, because a write may be in the log already.
-    private mutating func endForbidden(at now: Now, into effects: inout Effects) {
+    private mutating func endForbidden(
+        confirming revision: UInt64? = nil, at now: Now, into effects: inout Effects
+    ) {
         access.forgetStreams(unless: isOpen)
-        for (context, problem) in access.forbiddenStreams(at: now) {
-            end(stream: context.exchange, with: problem, at: now, into: &effects)
-        }
+        access.beginCheck(confirming: revision)
+        watchWork.isWanted = true
         for handle in requests.handles {
             guard let exchange = requests[handle], exchange.parent == nil, !exchange.isExpired,
                 exchange.patience == .client, streams[exchange.context.exchange] == nil,
@@ -168,6 +166,24 @@ extension Gateway {
             else { continue }
             giveUp(handle, at: now, into: &effects)
         }
+    }
+
+    /// Checks as many streams as a step visits. Only the last step confirms the revision, so no
+    /// stream of a revoked token is open when the revocation is answered.
+    /// - Returns: the number of visits.
+    mutating func checkStreams(at now: Now, into effects: inout Effects) -> Int {
+        var visits = 0
+        while visits < watches.limits.visitsPerStep {
+            guard let (exchange, problem) = access.checkNext(at: now) else {
+                if let revision = access.endCheck() {
+                    tellAccess(.tokensAdopted(revision: revision), into: &effects)
+                }
+                break
+            }
+            visits += watches.visits(toEnd: exchange)
+            if let problem { end(stream: exchange, with: problem, at: now, into: &effects) }
+        }
+        return visits
     }
 
     mutating func end(

@@ -72,8 +72,10 @@ extension Gateway {
     /// load of the token shows nothing, and its limit never applies.
     private func bill(ofPageFor group: ChangeFeed.GroupNumber) -> Bill {
         let members = feed.watchesCatchingUp(in: group)
-        guard let first = members.first, let own = watches[first]?.context.bill,
-            members.allSatisfy({ watches[$0]?.context.bill.payer == own.payer })
+        guard let first = members.first, let own = watches[first.exchange]?.context.bill,
+            members.allSatisfy({
+                !$0.isHandedOver && watches[$0.exchange]?.context.bill.payer == own.payer
+            })
         else { return Bill() }
         return own
     }

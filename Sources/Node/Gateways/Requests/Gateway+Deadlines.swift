@@ -17,15 +17,19 @@ extension Gateway {
     }
 
     private var workDeadline: Instant? {
-        if requests.isEmpty, streams.isEmpty, watches.isEmpty {
+        if requests.isEmpty, streams.isEmpty, !isWatching {
             return isCoordinating || spare.deadline < .distantFuture ? coordinatorsDeadline : nil
         }
         let waiting = min(turn.nextDeadline, streams.nextDeadline)
-        let watching = min(watches.nextDeadline, feed.nextDeadline)
+        let watching = min(watches.nextDeadline, min(feed.nextDeadline, feedOutbox.nextDeadline))
         let next = min(min(requests.nextDeadline, coordinatorsDeadline), min(waiting, watching))
         // Streams that wait for their clients have no deadline.
         return requests.isEmpty && next == .distantFuture ? nil : next
     }
+
+    /// The shared feed may have only the watches of other cores.
+    @inline(__always)
+    var isWatching: Bool { !watches.isEmpty || feed.groupCount > 0 }
 
     /// Coordinators and their steps may outlive all requests.
     private var isCoordinating: Bool {
@@ -34,7 +38,7 @@ extension Gateway {
 
     /// Whether every request has its answer.
     package var isIdle: Bool {
-        requests.isEmpty && streams.isEmpty && watches.isEmpty && backups.isEmpty
+        requests.isEmpty && streams.isEmpty && !isWatching && backups.isEmpty
             && !isCoordinating && ledger.entries.isEmpty
     }
 

@@ -12,7 +12,7 @@ extension Gateway {
     mutating func receive(_ result: GatewayTask.Result, at now: Now, into effects: inout Effects) {
         switch result.content as? TaskResult {
         case .planned(let commit): begin(commit, at: now, into: &effects)
-        case .encoded(let events): deliver(events, at: now, into: &effects)
+        case .encoded(let events): receive(events)
         case .responded(let encoded): send(encoded, at: now, into: &effects)
         case nil: invariant(false, "a gateway gets the results of its own tasks")
         }

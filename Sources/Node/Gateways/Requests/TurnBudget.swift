@@ -9,12 +9,10 @@
 /// - Responses cost their bytes. Above `Limits.answerBytesPerTurn`, a large response waits. These
 ///   responses keep their order, and hold at most `Limits.unansweredBytes`.
 /// - A response that is too large for any turn waits for a thread, in a queue of its own.
-/// - Changes for watches cost their bytes. Above their limit, they wait in `Watches` for a thread.
 ///
 /// While work is queued, `nextDeadline` has passed, so that the host begins another turn at once.
 package import Base
 internal import DequeModule
-package import Transactions
 
 package struct TurnBudget: Sendable {
     /// Bytes of keys and values above which a thread encodes a response. A single value has less.
@@ -34,8 +32,6 @@ package struct TurnBudget: Sendable {
     /// The bytes of the responses that a thread has to encode.
     private var encodingBytes = 0
 
-    private var changeBytes = 0
-
     /// When work was deferred last; the next turn is due from then on.
     private var deferredAt = Instant.origin
 
@@ -49,7 +45,6 @@ package struct TurnBudget: Sendable {
     package mutating func endTurn() {
         weight = 0
         answerBytes = 0
-        changeBytes = 0
     }
 
     // MARK: Runs
@@ -110,14 +105,4 @@ package struct TurnBudget: Sendable {
     }
 
     package mutating func endEncoding(byteCount: Int) { encodingBytes -= byteCount }
-
-    // MARK: Changes
-
-    /// Whether the event loop encodes a delivery itself, which then counts for this turn.
-    package mutating func admits(changeBytes count: Int, within limits: FeedLimits) -> Bool {
-        guard count > limits.smallDeliveryBytes else { return true }
-        guard changeBytes + count <= limits.encodedInlineBytes else { return false }
-        changeBytes += count
-        return true
-    }
 }

@@ -4,6 +4,7 @@ internal import API
 internal import Base
 internal import DequeModule
 internal import Messages
+internal import Transactions
 
 extension Gateway {
     /// The stream can continue, because its connection has room or its page has arrived.
@@ -21,7 +22,8 @@ extension Gateway {
     }
 
     mutating func feedStreams(at now: Now, into effects: inout Effects) {
-        while turn.canSendLargeAnswer, let exchange = streams.nextReady() {
+        for _ in 0..<watches.limits.visitsPerStep {
+            guard turn.canSendLargeAnswer, let exchange = streams.nextReady() else { return }
             feedStream(exchange, at: now, into: &effects)
         }
     }
@@ -85,8 +87,10 @@ extension Gateway {
         }
     }
 
-    /// Ends all streams, because a stopping node would wait for them without a limit.
+    /// Ends the streams other than watches, because a stopping node would wait for them forever.
     mutating func stopStreams(at now: Now, into effects: inout Effects) {
-        for exchange in streams.exchanges { stopScan(exchange, at: now, into: &effects) }
+        for exchange in streams.exchanges where watches[exchange] == nil {
+            stopScan(exchange, at: now, into: &effects)
+        }
     }
 }

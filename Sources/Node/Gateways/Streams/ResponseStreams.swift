@@ -44,7 +44,7 @@ package struct ResponseStreams: Sendable {
 
     /// The open streams, oldest first.
     package var exchanges: [ExchangeID] {
-        streams.sorted { $0.value.number < $1.value.number }.map(\.key)
+        streams.map { ($0.value.number, $0.key) }.sorted { $0.0 < $1.0 }.map(\.1)
     }
 
     /// nil if the stream is not open.
@@ -77,7 +77,7 @@ package struct ResponseStreams: Sendable {
     /// Forgets a stream. The caller ends its response.
     package mutating func close(_ exchange: ExchangeID) -> Summary? {
         guard let stream = streams.removeValue(forKey: exchange) else { return nil }
-        if stream.isQueued { ready.removeAll { $0 == exchange } }
+        if stream.isQueued { ready.removeFirst(of: exchange) }
         return stream.summary
     }
 
@@ -111,4 +111,11 @@ package struct ResponseStreams: Sendable {
 
     /// Has passed while streams wait, so that the host begins another turn at once.
     package var nextDeadline: Instant { ready.isEmpty ? .distantFuture : readySince }
+}
+
+extension Deque<ExchangeID> {
+    /// It takes constant time if many exchanges end in the order in which they wait.
+    mutating func removeFirst(of exchange: ExchangeID) {
+        if let place = firstIndex(of: exchange) { remove(at: place) }
+    }
 }

@@ -1,6 +1,5 @@
 /// The rounds of a `ChangeFeed`: the poll of a group, its pages, and what follows a refusal or a
 /// slow region.
-internal import API
 internal import Base
 package import Commands
 internal import Coordination
@@ -81,19 +80,7 @@ extension ChangeFeed {
     private mutating func beginRound(
         of number: GroupNumber, with news: FeedNews, in turn: inout Turn
     ) {
-        for watch in arrivals(of: number) {
-            let version = version(of: watch) ?? news.version
-            if let next = news.pauses.end(ofForeign: version, safePoint: news.safePoint) {
-                fail([watch], .foreign(next: next), in: &turn)
-            } else if version > news.version {
-                fail([watch], .unissued(last: news.version), in: &turn)
-            } else {
-                if groups[number]?.poll?.isForArchive == true {
-                    turn.outputs.append(.archiving(watch, news))
-                }
-                turn.outputs.append(.accepted(watch, at: version))
-            }
-        }
+        checkArrivals(of: number, by: news, in: &turn)
         guard let detail = groups[number]?.members.detail else { return }
         groups[number]?.members.advance(to: min(news.quietThrough, news.version))
         let pieces = groups[number]?.members.pieces(of: news.ranges, by: turn.map) ?? []
@@ -106,14 +93,39 @@ extension ChangeFeed {
         continueRound(of: number, in: &turn)
     }
 
+    /// A watch that was handed over has passed this check on its own core.
+    private mutating func checkArrivals(
+        of number: GroupNumber, by news: FeedNews, in turn: inout Turn
+    ) {
+        let isForArchive = groups[number]?.poll?.isForArchive == true
+        var refused: [Follower] = []
+        for watch in arrivals(of: number) where !watch.isHandedOver {
+            let version = version(of: watch) ?? news.version
+            if let next = news.pauses.end(ofForeign: version, safePoint: news.safePoint) {
+                report(.failed(.foreign(next: next)), to: watch, in: &turn)
+                refused.append(watch)
+            } else if version > news.version {
+                report(.failed(.unissued(last: news.version)), to: watch, in: &turn)
+                refused.append(watch)
+            } else {
+                if isForArchive { report(.archiving(news), to: watch, in: &turn) }
+                turn.reports.append(.status(watch, .accepted, at: version))
+            }
+        }
+        if !refused.isEmpty { leave(refused, in: &turn) }
+    }
+
     private mutating func continueRound(of number: GroupNumber, in turn: inout Turn) {
         guard let since = groups[number]?.since, groups[number]?.members.count != 0 else { return }
         if let (changes, through) = groups[number]?.round?.takeCommits() {
             for delivery in groups[number]?.members.deliveries(of: changes) ?? [] {
-                turn.outputs.append(.deliver(delivery, through: through, announcedAt: since))
+                turn.reports.append(.delivery(delivery, through: through, announcedAt: since))
             }
             groups[number]?.members.advance(to: through)
             if groups[number]?.round?.isDone == true { return endRound(of: number, in: &turn) }
+            if groups[number]?.round?.hasMoreCommits == true {
+                return nextDeadline = min(nextDeadline, turn.now)
+            }
             if groups[number]?.round?.isOversize == true {
                 if halve(number, in: &turn) { return }
                 let version = through.successor
@@ -146,10 +158,17 @@ extension ChangeFeed {
     }
 
     private mutating func endRound(of number: GroupNumber, in turn: inout Turn) {
-        turn.outputs += arrivals(of: number).map(Output.caughtUp)
+        for watch in arrivals(of: number) where !watch.isHandedOver {
+            report(.caughtUp, to: watch, in: &turn)
+        }
         groups[number]?.arrivals = []
         // After a long round the group is far behind, and would hold the others back.
         let isCurrent = turn.now <= (groups[number]?.since ?? .origin) + limits.pollWait
+        // An archive needs the news of its own polls.
+        if isCurrent, !isShared, groups[number]?.members.detail.isForArchive == false {
+            dismiss(groups[number]?.members.watches() ?? [], as: .current, in: &turn)
+            return dissolveIfEmpty(number, in: &turn)
+        }
         let merged = isCurrent ? mergeWithWaiting(number, in: &turn) : nil
         beginPoll(of: merged ?? number, waits: isCurrent && merged == nil, in: &turn)
     }
@@ -193,7 +212,7 @@ extension ChangeFeed {
     // MARK: Slow regions
 
     /// A large group waits longer, so that moving its members takes a small part of the time.
-    private func lateness(of number: GroupNumber) -> Duration {
+    func lateness(of number: GroupNumber) -> Duration {
         limits.lateness + limits.lateness * (groups[number]?.members.count ?? 0) / 1000
     }
 
@@ -203,10 +222,16 @@ extension ChangeFeed {
         nextDeadline = min(nextDeadline, checkAt)
     }
 
-    /// Lets each group go on without the watches of its slow regions.
-    package mutating func separateSlowRegions(in turn: inout Turn) {
+    /// Continues one round that has more commits than a step takes, and lets each group go on
+    /// without the watches of its slow regions.
+    package mutating func continueDueRounds(in turn: inout Turn) {
         guard nextDeadline <= turn.now else { return }
-        nextDeadline = .distantFuture
+        let unfinished = running.filter { groups[$0]?.round?.hasMoreCommits == true }
+        nextDeadline = unfinished.count > 1 ? turn.now : .distantFuture
+        if let number = unfinished.first {
+            continueRound(of: number, in: &turn)
+            dissolveIfEmpty(number, in: &turn)
+        }
         passLargeTurn(in: &turn)
         for number in running {
             guard let checkAt = groups[number]?.checkAt else { continue }

@@ -1,4 +1,4 @@
-/// Keeps the watches of a gateway up to date, in as few rounds as possible.
+/// Keeps watches up to date, in as few rounds as possible.
 ///
 ///     follow ─▶ queued ─▶ polling region 1 ─▶ reading regions (`FeedRound`) ─▶ polling ─▶ …
 ///
@@ -8,7 +8,9 @@
 /// watches would keep the old ones from ever getting a reply.
 ///
 /// The watches of a slow region leave their group, so that they delay no others.
-package import API
+///
+/// Each core has a feed, but only the shared one keeps a group that is current. The others hand its
+/// watches over.
 package import Base
 package import Commands
 internal import Coordination
@@ -34,15 +36,6 @@ package struct ChangeFeed: Sendable {
         case send(FeedStep, GroupNumber)
         /// The outcomes of the group's steps so far are no longer needed.
         case withdraw(GroupNumber)
-        /// A round of an archive begins with these news, before any of its deliveries.
-        case archiving(ExchangeID, FeedNews)
-        /// Region 1 has accepted the version from which the watch follows.
-        case accepted(ExchangeID, at: Timestamp)
-        /// The watch has all commits from before it began to follow.
-        case caughtUp(ExchangeID)
-        case deliver(WatchGroup.Delivery, through: Timestamp, announcedAt: Instant)
-        /// The watch has left the feed at this version.
-        case failed(ExchangeID, Failure, at: Timestamp?)
     }
 
     /// What the steps of the feed need of their gateway, and what they leave for it.
@@ -51,6 +44,7 @@ package struct ChangeFeed: Sendable {
         let pageBytes: Int
         let now: Instant
         package internal(set) var outputs: [Output] = []
+        package internal(set) var reports: [FeedReport] = []
 
         package init(map: RegionMap, pageBytes: Int, at now: Instant) {
             self.map = map
@@ -62,7 +56,7 @@ package struct ChangeFeed: Sendable {
     struct Group: Sendable {
         var members: WatchGroup
         /// The members that have not completed a round in it. Some may have left.
-        var arrivals: [ExchangeID] = []
+        var arrivals: [Follower] = []
         /// The poll in flight.
         var poll: FeedPoll?
         var round: FeedRound?
@@ -81,9 +75,10 @@ package struct ChangeFeed: Sendable {
     }
 
     let limits: FeedLimits
+    let isShared: Bool
     private let mutations: Mutations
     var groups: [GroupNumber: Group] = [:]
-    private var places: [ExchangeID: (group: GroupNumber, ranges: [KeyRange])] = [:]
+    private var places: [Follower: (group: GroupNumber, ranges: [KeyRange])] = [:]
     /// The groups that poll or read, oldest first.
     private(set) var running: [GroupNumber] = []
     private var queue: Deque<GroupNumber> = []
@@ -95,7 +90,10 @@ package struct ChangeFeed: Sendable {
     /// No round has to be examined before this time.
     package internal(set) var nextDeadline = Instant.distantFuture
 
-    package init(limits: FeedLimits = FeedLimits(), mutations: Mutations = Mutations()) {
+    package init(
+        limits: FeedLimits = FeedLimits(), isShared: Bool = true, mutations: Mutations = Mutations()
+    ) {
+        self.isShared = isShared
         self.limits = limits
         self.mutations = mutations
     }
@@ -103,62 +101,109 @@ package struct ChangeFeed: Sendable {
     package var groupCount: Int { groups.count }
 
     /// The version up to which the watch has all commits; nil if it does not follow, or has none.
-    package func version(of watch: ExchangeID) -> Timestamp? {
+    package func version(of watch: Follower) -> Timestamp? {
         places[watch].flatMap { groups[$0.group]?.members.version(of: watch) }
     }
 
     // MARK: Watches
 
-    /// - Parameter version: nil to begin now.
+    /// Watches of about the same version that come together share their rounds.
     package mutating func follow(
-        _ watch: ExchangeID, of ranges: [KeyRange], after version: Timestamp?, detail: ChangeDetail,
-        in turn: inout Turn
+        _ joining: [(member: Follower.Member, detail: ChangeDetail)], in turn: inout Turn
     ) {
+        var byGroup: [GroupNumber: [Follower.Member]] = [:]
+        for (member, detail) in joining {
+            let waiting = member.watch.isHandedOver ? waitingGroup(with: detail) : nil
+            byGroup[waiting ?? admit(member, with: detail), default: []].append(member)
+        }
+        for (number, members) in byGroup.sorted(by: { $0.key < $1.key }) {
+            add(members, to: number)
+            guard let poll = groups[number]?.poll, !members.allSatisfy(poll.covers) else {
+                continue
+            }
+            turn.outputs.append(.withdraw(number))
+            beginPoll(of: number, waits: false, in: &turn)
+        }
+        startQueued(in: &turn)
+    }
+
+    /// - Returns: the queued group in which the watch begins.
+    private mutating func admit(_ member: Follower.Member, with detail: ChangeDetail) -> GroupNumber
+    {
         let admission = Admission(
-            detail: detail, second: version.map { $0.wall.milliseconds / 1000 })
-        let number = admissions[admission] ?? enqueueGroup(at: version, detail: detail)
+            detail: detail, second: member.version.map { $0.wall.milliseconds / 1000 })
+        let number = admissions[admission] ?? enqueueGroup(at: member.version, detail: detail)
         admissions[admission] = number
         admissionOfGroup[number] = admission
-        groups[number]?.members.add(watch, of: ranges, at: version)
-        groups[number]?.arrivals.append(watch)
-        places[watch] = (number, ranges)
+        groups[number]?.arrivals.append(member.watch)
+        return number
+    }
+
+    /// Ignores the watches that the feed has already let go.
+    package mutating func leave(_ watches: [Follower], in turn: inout Turn) {
+        let byGroup = Dictionary(grouping: watches) { places[$0]?.group }
+        for number in byGroup.keys.compactMap(\.self).sorted() {
+            remove(byGroup[number] ?? [], from: number)
+            dissolveIfEmpty(number, in: &turn)
+        }
         startQueued(in: &turn)
     }
 
-    package mutating func leave(_ watch: ExchangeID, in turn: inout Turn) {
-        guard let number = places[watch]?.group else { return }
-        remove(watch)
-        dissolveIfEmpty(number, in: &turn)
-        startQueued(in: &turn)
+    private mutating func add(_ members: [Follower.Member], to number: GroupNumber) {
+        groups[number]?.members.add(members)
+        for member in members { places[member.watch] = (number, member.ranges) }
     }
 
-    private mutating func remove(_ watch: ExchangeID) {
-        guard let place = places.removeValue(forKey: watch) else { return }
-        groups[place.group]?.members.remove(watch, of: place.ranges)
+    @discardableResult
+    private mutating func remove(_ watches: [Follower], from number: GroupNumber)
+        -> [Follower.Member]
+    {
+        guard let versions = groups[number].map({ watches.map($0.members.version) }) else {
+            return []
+        }
+        let members = zip(watches, versions).compactMap { watch, version in
+            places.removeValue(forKey: watch).map {
+                Follower.Member(watch, of: $0.ranges, after: version)
+            }
+        }
+        groups[number]?.members.remove(members)
+        return members
     }
 
-    mutating func fail(_ watches: [ExchangeID], _ failure: Failure, in turn: inout Turn) {
-        for watch in watches {
-            turn.outputs.append(.failed(watch, failure, at: version(of: watch)))
-            remove(watch)
+    /// Reports nothing to a watch that has left.
+    func report(_ status: FeedReport.Status, to watch: Follower, in turn: inout Turn) {
+        guard places[watch] != nil else { return }
+        turn.reports.append(.status(watch, status, at: version(of: watch)))
+    }
+
+    /// Lets members of one group go, with their last report.
+    mutating func dismiss(_ watches: [Follower], as status: FeedReport.Status, in turn: inout Turn)
+    {
+        guard let number = watches.first.flatMap({ places[$0]?.group }) else { return }
+        for member in remove(watches, from: number) {
+            turn.reports.append(.status(member.watch, status, at: member.version))
         }
     }
 
+    mutating func fail(_ watches: [Follower], _ failure: Failure, in turn: inout Turn) {
+        dismiss(watches, as: .failed(failure), in: &turn)
+    }
+
     /// The arrivals of a group that are still its members.
-    func arrivals(of number: GroupNumber) -> [ExchangeID] {
+    func arrivals(of number: GroupNumber) -> [Follower] {
         groups[number]?.arrivals.filter { places[$0]?.group == number } ?? []
     }
 
     /// The members of a group if none of them has completed a round; otherwise empty.
-    func watchesCatchingUp(in number: GroupNumber) -> [ExchangeID] {
+    func watchesCatchingUp(in number: GroupNumber) -> [Follower] {
         let new = arrivals(of: number)
         return new.count >= groups[number]?.members.count ?? 0 ? new : []
     }
 
     /// The members of a group, divided into those that watch the same keys.
-    func audiences(of number: GroupNumber) -> [[ExchangeID]] {
+    func audiences(of number: GroupNumber) -> [[Follower]] {
         var indices: [[KeyRange]: Int] = [:]
-        var audiences: [[ExchangeID]] = []
+        var audiences: [[Follower]] = []
         for watch in groups[number]?.members.watches() ?? [] {
             guard let ranges = places[watch]?.ranges else { continue }
             let index = indices[ranges] ?? audiences.count
@@ -222,36 +267,35 @@ package struct ChangeFeed: Sendable {
     }
 
     /// Moves members of one group into a new one, which begins with a poll.
-    mutating func separate(_ watches: [ExchangeID], from number: GroupNumber) {
+    mutating func separate(_ watches: [Follower], from number: GroupNumber) {
         guard let first = watches.first, let detail = groups[number]?.members.detail else { return }
         let new = enqueueGroup(at: version(of: first), detail: detail)
-        move(watches, to: new)
+        add(remove(watches, from: number), to: new)
         groups[new]?.arrivals = watches
     }
 
     /// Merges a group that has caught up with the one that waits for news, if there is one.
     /// - Returns: the merged group, which has no step in flight.
     mutating func mergeWithWaiting(_ number: GroupNumber, in turn: inout Turn) -> GroupNumber? {
-        let detail = groups[number]?.members.detail
-        let waiting = running.first {
-            groups[$0]?.poll?.waits == true && groups[$0]?.members.detail == detail
-        }
-        guard let waiting else { return nil }
+        guard let waiting = waitingGroup(with: groups[number]?.members.detail) else { return nil }
         let isLarger = groups[number]?.members.count ?? 0 > groups[waiting]?.members.count ?? 0
         let (kept, merged) = isLarger ? (number, waiting) : (waiting, number)
-        move(groups[merged]?.members.watches() ?? [], to: kept)
+        add(remove(groups[merged]?.members.watches() ?? [], from: merged), to: kept)
         dissolveIfEmpty(merged, in: &turn)
         if kept == waiting { turn.outputs.append(.withdraw(kept)) }
         return kept
     }
 
-    private mutating func move(_ watches: [ExchangeID], to number: GroupNumber) {
-        for watch in watches {
-            guard let ranges = places[watch]?.ranges else { continue }
-            let version = version(of: watch)
-            remove(watch)
-            groups[number]?.members.add(watch, of: ranges, at: version)
-            places[watch] = (number, ranges)
-        }
+    private func waitingGroup(with detail: ChangeDetail?) -> GroupNumber? {
+        running.first { groups[$0]?.poll?.waits == true && groups[$0]?.members.detail == detail }
+    }
+}
+
+extension FeedPoll {
+    /// Whether the reply names every write that the watch lacks. History without this check: (1) a
+    /// watch is handed over at 10, (2) the poll in flight asks from 12, (3) the watch misses 11.
+    fileprivate func covers(_ member: Follower.Member) -> Bool {
+        guard let after, let version = member.version else { return false }
+        return after <= version && member.ranges.allSatisfy { range.hull(with: $0) == range }
     }
 }

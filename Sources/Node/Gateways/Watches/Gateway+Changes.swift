@@ -20,12 +20,12 @@ extension Gateway {
             [], through: version, byteLimit: 0, requestID: watch.context.requestID)
         if let body, body.count > watches.limits.wholeAnswerBytes, watch.context.method == .get {
             watches.beginResponse(body, to: exchange)
-            stepFeed(at: now, into: &effects) { $0.leave(exchange, in: &$1) }
+            leaveFeed(exchange, at: now)
             response.body = []
             streams.open(watch.context)
             return beginStream(exchange, with: response, at: now.instant, into: &effects)
         }
-        _ = removeWatch(exchange, at: now, into: &effects)
+        _ = removeWatch(exchange)
         if let body { response.body = body }
         turn.spend(answerBytes: response.body.count)
         let since = watch.request.since == nil ? watch.version?.rawValue : nil
@@ -37,10 +37,9 @@ extension Gateway {
         to exchange: ExchangeID, at now: Now, into effects: inout Effects
     ) {
         guard let part = watches.takeNextOfResponse(to: exchange) else {
-            _ = removeWatch(exchange, at: now, into: &effects)
+            _ = removeWatch(exchange)
             return endStream(exchange, with: .end, into: &effects)
         }
         queue(part, for: exchange, at: now)
-        feedStreams(at: now, into: &effects)
     }
 }

@@ -1,22 +1,78 @@
-/// Connects the `ChangeFeed` with the delivery of its steps, and with the watches that get its
-/// commits.
+/// Connects the `ChangeFeed` of this core with the delivery of its steps, and the watches of this
+/// core with the feeds.
+///
+///     watch ─▶ feed of its core ─▶ is current ─▶ shared feed ─▶ pauses, or is dropped ─┐
+///                     ▲────────────────────────────────────────────────────────────────┘
+///
+/// A watch reads the past on its own core, where its token pays for that. All current watches of
+/// the node follow one feed, so a commit is read once. Each core encodes and sends for its clients.
 internal import API
 internal import Base
 internal import Commands
 internal import DequeModule
 internal import Messages
-internal import Telemetry
 internal import Transactions
 
 extension Gateway {
-    mutating func joinFeed(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+    /// The core with the shared feed. It is the last one, because core 0 has the most other work.
+    static func feedCore(of cores: Int) -> Int { cores - 1 }
+
+    // MARK: The watches
+
+    mutating func joinFeed(_ exchange: ExchangeID, shared: Bool = false) {
         guard let request = watches[exchange]?.request else { return }
-        let version = watches[exchange]?.version
+        var follower = watchWork.makeFollower(exchange, core: address.core)
+        follower.isHandedOver = shared
         watches[exchange]?.stage = .following
-        stepFeed(at: now, into: &effects) {
-            $0.follow(
-                exchange, of: request.ranges, after: version, detail: request.format.detail, in: &$1
-            )
+        watches[exchange]?.follower = follower
+        let member = Follower.Member(
+            follower, of: request.ranges, after: watches[exchange]?.version)
+        watchWork.order(shared: shared) { $0.joining.append((member, request.format.detail)) }
+    }
+
+    mutating func leaveFeed(_ exchange: ExchangeID, at now: Now) {
+        guard let follower = watches.takeFollower(of: exchange, at: now.instant) else { return }
+        watchWork.order(shared: follower.isHandedOver) { $0.leaving.append(follower) }
+    }
+
+    /// Passes the orders of the watches to their feeds, and sends the steps that need not wait.
+    mutating func flushFeeds(at now: Now, into effects: inout Effects) {
+        if let orders = watchWork.takeOrders(shared: true) {
+            tell(Self.feedCore(of: cores), .gateway(FeedMessage(.orders(orders))), into: &effects)
+        }
+        if let orders = watchWork.takeOrders(shared: false) {
+            execute(orders, of: address.core, at: now, into: &effects)
+        }
+        while let (step, group) = feedOutbox.nextStep(at: now.instant) {
+            let timeout =
+                step.extent == nil
+                ? watches.limits.pollWait + Limits.leaderWait : Limits.requestTimeoutDefault
+            send(.feed(step), for: .feed(group), until: now.instant + timeout, into: &effects)
+        }
+    }
+
+    mutating func receive(
+        _ message: any MessageOfGateways, fromCore core: Int, at now: Now,
+        into effects: inout Effects
+    ) {
+        watchWork.isWanted = true
+        switch (message as? FeedMessage)?.content {
+        case .orders(let orders): execute(orders, of: core, at: now, into: &effects)
+        case .reports(let reports): watchWork.queue.append(.reports(reports, isShared: true))
+        case nil: invariant(false, "a gateway knows the messages of gateways")
+        }
+    }
+
+    // MARK: The feed
+
+    private mutating func execute(
+        _ orders: FeedOrders, of core: Int, at now: Now, into effects: inout Effects
+    ) {
+        feedOutbox.noteTaken(orders.takenBytes, by: core)
+        stepFeed(at: now, into: &effects) { feed, turn in
+            feed.follow(orders.joining, in: &turn)
+            for watch in orders.asking { feed.report(.reached, to: watch, in: &turn) }
+            feed.leave(orders.leaving, in: &turn)
         }
     }
 
@@ -26,194 +82,35 @@ extension Gateway {
         into effects: inout Effects
     ) {
         stepFeed(at: now, into: &effects) { $0.receive(outcome, of: step, for: group, in: &$1) }
-        continueWaitingWatches(at: now, into: &effects)
-        feedStreams(at: now, into: &effects)
     }
 
-    /// Steps come first: a watch that ends on its delivery withdraws those of its group.
     mutating func stepFeed(
         at now: Now, into effects: inout Effects,
         _ body: (inout ChangeFeed, inout ChangeFeed.Turn) -> Void
     ) {
+        watchWork.isWanted = true
         var turn = ChangeFeed.Turn(
             map: routing.regions, pageBytes: watches.pageBytes, at: now.instant)
         body(&feed, &turn)
         for output in turn.outputs {
             switch output {
             case .send(let step, let group):
-                let timeout =
-                    step.extent == nil
-                    ? watches.limits.pollWait + Limits.leaderWait : Limits.requestTimeoutDefault
-                send(.feed(step), for: .feed(group), until: now.instant + timeout, into: &effects)
-            case .withdraw(let group): deliveries.withdrawAll(of: .feed(group), into: &effects)
-            case .archiving, .accepted, .caughtUp, .deliver, .failed: break
+                // A longer wait would make its region seem slow.
+                feedOutbox.add(step, of: group, until: now.instant + feed.lateness(of: group) / 2)
+            case .withdraw(let group):
+                feedOutbox.withdrawSteps(of: group)
+                deliveries.withdrawAll(of: .feed(group), into: &effects)
             }
         }
-        for output in turn.outputs { pass(output, at: now, into: &effects) }
-    }
-
-    private mutating func pass(
-        _ output: ChangeFeed.Output, at now: Now, into effects: inout Effects
-    ) {
-        switch output {
-        case .send, .withdraw: break
-        case .archiving(let exchange, let news):
-            checkArchive(exchange, with: news, at: now, into: &effects)
-        case .accepted(let exchange, let version):
-            beginWatch(exchange, at: version, at: now, into: &effects)
-        case .caughtUp(let exchange):
-            // One that has left the feed in this step still waits for its large commit.
-            guard let watch = watches[exchange], watch.stage == .following,
-                let wait = watch.request.format.wait
-            else {
-                return
-            }
-            watches[exchange]?.hasCaughtUp = true
-            let end = watch.context.startedAt + wait
-            guard end <= now.instant, let version = feed.version(of: exchange) else {
-                return watches.setDue(exchange, at: end)
-            }
-            answerWatch(exchange, with: nil, through: version, at: now, into: &effects)
-        case .deliver(let delivery, let version, let announcedAt):
-            counters.watchDelay.observe(from: announcedAt, to: now.instant)
-            deliver(delivery, through: version, at: now, into: &effects)
-        case .failed(let exchange, let failure, let version):
-            // One that has left the feed in this step may lack commits before this version. It
-            // meets the failure again after them.
-            guard let request = watches[exchange]?.request, watches[exchange]?.stage == .following
-            else { return }
-            if let version { watches[exchange]?.version = version }
-            let problem: Problem =
-                switch failure {
-                case _ where request.format.detail.isForArchive: self.problem(ofArchive: failure)
-                case .refused(let refusal): Problem(ofWatch: refusal)
-                case .unissued(let last): request.unissuedVersion(last: last)
-                case .foreign(let next): .watchOfAnotherHistory(next: next)
-                case .commitTooLarge(let version):
-                    .commitTooLarge(
-                        at: version, limit: watches.limits.commitBytes(with: request.format.detail))
-                }
-            endWatch(exchange, with: problem, at: now, into: &effects)
-        }
-    }
-
-    /// The events are encoded once for each format, and all their clients share those bytes.
-    private mutating func deliver(
-        _ delivery: WatchGroup.Delivery, through version: Timestamp, at now: Now,
-        into effects: inout Effects
-    ) {
-        let changes = delivery.changes
-        let commitCount = changes.indices.count {
-            $0 == 0 || changes[$0].position.version != changes[$0 - 1].position.version
-        }
-        let byteCount = changes.reduce(0) { $0 + $1.byteCount }
-        guard turn.admits(changeBytes: byteCount, within: watches.limits) else {
-            return encode(delivery, through: version, commitCount, at: now, into: &effects)
-        }
-        var parts: [(format: WatchFormat, bytes: Bytes)] = []
-        for exchange in delivery.watches {
-            guard watches[exchange]?.stage == .following,
-                let format = watches[exchange]?.request.format.withoutWait
-            else { continue }
-            let isStream = format.wait == nil
-            var part = parts.first { $0.format == format }?.bytes ?? []
-            if part.isEmpty {
-                let isLarge =
-                    isStream
-                    ? byteCount >= Limits.sharedAnswerBytes
-                    : watches.limits.mayStreamAnswer(ofChangeBytes: byteCount)
-                guard !isLarge || watches.hasRoom(for: exchange) else {
-                    let reached = changes[0].position.version.predecessor
-                    pause(exchange, through: reached, at: now, into: &effects)
-                    continue
-                }
-                let limit = watches.limits.answerBytes
-                part = format.bytes(of: changes, through: version, answerLimit: limit)
-                parts.append((format, part))
-            }
-            guard isStream else {
-                answerWatch(exchange, with: part, through: version, at: now, into: &effects)
-                continue
-            }
-            counters.watchCommits += UInt64(commitCount)
-            if queue(part, for: exchange, at: now) {
-                pause(exchange, through: version, at: now, into: &effects)
+        guard !turn.reports.isEmpty else { return }
+        let (byCore, dropped) = feedOutbox.divide(turn.reports)
+        for (core, reports) in byCore.enumerated() where !reports.list.isEmpty {
+            if core == address.core {
+                watchWork.queue.append(.reports(reports, isShared: false))
+            } else {
+                tell(core, .gateway(FeedMessage(.reports(reports))), into: &effects)
             }
         }
-    }
-
-    /// A core encodes one format at a time. The other watches read these commits again.
-    private mutating func encode(
-        _ delivery: WatchGroup.Delivery, through version: Timestamp, _ commitCount: Int,
-        at now: Now,
-        into effects: inout Effects
-    ) {
-        let reached = delivery.changes[0].position.version.predecessor
-        var events = LargeEvents(version: version, commitCount: commitCount)
-        var chosen: WatchFormat?
-        for exchange in delivery.watches where watches[exchange]?.stage == .following {
-            let format = watches[exchange]?.request.format.withoutWait
-            if chosen == nil, !watches.isEncoding, watches.hasRoom(for: exchange) {
-                chosen = format
-            }
-            guard format == chosen else {
-                pause(exchange, through: reached, at: now, into: &effects)
-                continue
-            }
-            events.watches.append(exchange)
-            watches[exchange]?.stage = .encoding
-            watches[exchange]?.version = reached
-            stepFeed(at: now, into: &effects) { $0.leave(exchange, in: &$1) }
-        }
-        guard let format = chosen else { return }
-        watches.isEncoding = true
-        let (changes, limit) = (delivery.changes, watches.limits.answerBytes)
-        let task = GatewayTask { [events] in
-            var events = events
-            events.bytes = format.bytes(of: changes, through: version, answerLimit: limit)
-            return TaskResult.encoded(events)
-        }
-        effects.append(.compute(task))
-    }
-
-    mutating func deliver(_ events: LargeEvents, at now: Now, into effects: inout Effects) {
-        watches.isEncoding = false
-        for exchange in events.watches where watches[exchange]?.stage == .encoding {
-            guard watches[exchange]?.request.format.wait == nil else {
-                answerWatch(
-                    exchange, with: events.bytes, through: events.version, at: now, into: &effects)
-                continue
-            }
-            counters.watchCommits += UInt64(events.commitCount)
-            queue(events.bytes, for: exchange, at: now)
-            watches.pause(exchange, at: events.version)
-        }
-        continueWaitingWatches(at: now, into: &effects)
-        feedStreams(at: now, into: &effects)
-    }
-
-    private mutating func pause(
-        _ exchange: ExchangeID, through version: Timestamp, at now: Now, into effects: inout Effects
-    ) {
-        watches.pause(exchange, at: version)
-        stepFeed(at: now, into: &effects) { $0.leave(exchange, in: &$1) }
-    }
-}
-
-/// Commits that another thread encodes, and the watches that wait for them.
-struct LargeEvents: Sendable {
-    let version: Timestamp
-    let commitCount: Int
-    var watches: [ExchangeID] = []
-    var bytes = Bytes()
-}
-
-extension WatchFormat {
-    fileprivate func bytes(of changes: [Change], through version: Timestamp, answerLimit: Int)
-        -> Bytes
-    {
-        wait == nil
-            ? commits(changes)
-            : answer(changes, through: version, byteLimit: answerLimit, requestID: []).body
+        if !dropped.isEmpty { stepFeed(at: now, into: &effects) { $0.leave(dropped, in: &$1) } }
     }
 }

@@ -1,5 +1,5 @@
 /// Opens and ends watches, and connects them (`Watches`) with their streams, the pages of their
-/// snapshots, and the time. Gateway+Feed brings them their commits.
+/// snapshots, and the time. Gateway+Fanout brings them their commits.
 internal import API
 internal import Base
 internal import Commands
@@ -25,6 +25,8 @@ extension Gateway {
         watches.setDue(context.exchange, at: now.instant + timeout + (request.format.wait ?? .zero))
         if request.format.wait == nil { streams.open(context) }
         continueWatch(context.exchange, at: now, into: &effects)
+        // `Units.serve` begins a request outside of a step.
+        serveWatches(at: now, into: &effects)
     }
 
     /// Lets a watch without unsent events read on.
@@ -35,18 +37,17 @@ extension Gateway {
         case .snapshot?:
             watches.queueForPage(exchange)
             readSnapshots(at: now, into: &effects)
-        case .paused?: joinFeed(exchange, at: now, into: &effects)
+        case .paused?: joinFeed(exchange)
         case .responding?: continueResponse(to: exchange, at: now, into: &effects)
         case .queuedForPage?, .readingPage?, .following?, .encoding?, .starved?, nil: break
         }
     }
 
-    /// Continues the watches that have waited for memory, or for their turn. It is not called
-    /// during a delivery, whose later commits would overtake those that a watch has skipped.
+    /// Continues the watches that have waited for memory, or for their turn.
     mutating func continueWaitingWatches(at now: Now, into effects: inout Effects) {
         readSnapshots(at: now, into: &effects)
         guard !health.isStopping else { return }
-        for exchange in watches.takeStarved() { joinFeed(exchange, at: now, into: &effects) }
+        for exchange in watches.takeStarved() { joinFeed(exchange) }
     }
 
     // MARK: The stream
@@ -89,7 +90,7 @@ extension Gateway {
         } else {
             continueWatch(exchange, at: now, into: &effects)
         }
-        continueWaitingWatches(at: now, into: &effects)
+        watchWork.isWanted = true
     }
 
     /// It is the turn of this stream.
@@ -141,20 +142,41 @@ extension Gateway {
     // MARK: Time
 
     mutating func continueDueWatches(at now: Now, into effects: inout Effects) {
-        stepFeed(at: now, into: &effects) { $0.separateSlowRegions(in: &$1) }
-        continueWaitingWatches(at: now, into: &effects)
-        for exchange in watches.takeDue(at: now.instant) {
-            guard let watch = watches[exchange] else { continue }
-            let version =
-                watch.stage == .starved || watch.stage == .encoding
-                ? watch.version : feed.version(of: exchange)
-            if watch.request.format.wait != nil, watch.hasCaughtUp, let version {
-                answerWatch(exchange, with: nil, through: version, at: now, into: &effects)
-            } else if streams[exchange]?.begunAt == nil {
-                endWatch(exchange, with: .watchTimeout, at: now, into: &effects)
-            } else if watch.isWritable, !watch.hasParts, let version {
-                queue(watch.request.format.progress(at: version), for: exchange, at: now)
-            }
+        stepFeed(at: now, into: &effects) { $0.continueDueRounds(in: &$1) }
+        for exchange in watches.takeDue(at: now.instant, mayPostpone: !health.isStopping) {
+            continueDueWatch(exchange, at: now, into: &effects)
+        }
+    }
+
+    /// Only its feed knows how far a quiet watch has come, and the reply follows the commits up to
+    /// there. So no version that a client gets is ahead of its events.
+    mutating func continueDueWatch(_ exchange: ExchangeID, at now: Now, into effects: inout Effects)
+    {
+        guard let watch = watches[exchange] else { return }
+        if !watch.hasCaughtUp, streams[exchange]?.begunAt == nil {
+            let problem: Problem = health.isStopping ? .watchOfStoppingNode : .watchTimeout
+            endWatch(exchange, with: problem, at: now, into: &effects)
+        } else if watch.stage == .following, let follower = watch.follower {
+            guard !watch.isAsking else { return }
+            watches[exchange]?.isAsking = true
+            watchWork.order(shared: follower.isHandedOver) { $0.asking.append(follower) }
+        } else if watch.stage == .starved || watch.stage == .encoding || health.isStopping {
+            sendVersion(to: exchange, at: now, into: &effects)
+        }
+    }
+
+    /// Gives a due watch a progress event, a response without commits, or its last event.
+    mutating func sendVersion(to exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+        guard !health.isStopping else {
+            // Events of this step would make the client seem slow, and its stream break off.
+            feedWatch(exchange, at: now, into: &effects)
+            return endWatch(exchange, with: .watchOfStoppingNode, at: now, into: &effects)
+        }
+        guard let watch = watches[exchange], let version = watch.version else { return }
+        if watch.request.format.wait != nil {
+            answerWatch(exchange, with: nil, through: version, at: now, into: &effects)
+        } else if watch.isWritable, !watch.hasParts {
+            queue(watch.request.format.progress(at: version), for: exchange, at: now)
         }
     }
 
@@ -165,7 +187,7 @@ extension Gateway {
     mutating func endWatch(
         _ exchange: ExchangeID, with problem: Problem, at now: Now, into effects: inout Effects
     ) {
-        guard let watch = removeWatch(exchange, at: now, into: &effects) else { return }
+        guard let watch = removeWatch(exchange) else { return }
         if streams[exchange]?.begunAt == nil {
             _ = streams.close(exchange)
             let refusal = watch.request.refusal(problem, requestID: watch.context.requestID)
@@ -188,8 +210,7 @@ extension Gateway {
 
     /// The client has left. The caller cancels the stream, and a page in progress.
     mutating func cancelWatch(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
-        defer { continueWaitingWatches(at: now, into: &effects) }
-        guard let watch = removeWatch(exchange, at: now, into: &effects),
+        guard let watch = removeWatch(exchange),
             streams[exchange]?.begunAt == nil, requests.place(of: exchange) == nil
         else { return }
         _ = streams.close(exchange)
@@ -197,20 +218,18 @@ extension Gateway {
         release(watch.context, into: &effects)
     }
 
-    mutating func stopWatches(at now: Now, into effects: inout Effects) {
-        for exchange in watches.exchanges {
-            endWatch(exchange, with: .watchOfStoppingNode, at: now, into: &effects)
-        }
+    mutating func stopWatches() {
+        watchWork.queue.append(.stop(watches.exchanges[...]))
+        watchWork.isWanted = true
     }
 
-    /// - Returns: the watch, with the version that it has reached.
-    mutating func removeWatch(
-        _ exchange: ExchangeID, at now: Now, into effects: inout Effects
-    ) -> Watch? {
-        guard var watch = watches.remove(exchange) else { return nil }
-        watch.version = feed.version(of: exchange) ?? watch.version
-        stepFeed(at: now, into: &effects) { $0.leave(exchange, in: &$1) }
-        readSnapshots(at: now, into: &effects)
+    mutating func removeWatch(_ exchange: ExchangeID) -> Watch? {
+        guard let watch = watches.remove(exchange) else { return nil }
+        if let follower = watch.follower {
+            watchWork.order(shared: follower.isHandedOver) { $0.leaving.append(follower) }
+        }
+        // Other watches may have waited for its memory.
+        watchWork.isWanted = true
         return watch
     }
 }

@@ -31,24 +31,45 @@ package struct RangeTree: Sendable {
 
     // MARK: Changes
 
-    /// - Parameter range: is not empty, and not in the set.
-    package mutating func insert(_ range: KeyRange) {
-        let (lower, upper) = Self.split(root, around: range)
-        root = Self.join(Self.join(lower, Fork(range, priorities.next(), nil, nil)), upper)
+    /// Many ranges together cost far less than one after the other, because no node is copied for
+    /// each of them.
+    /// - Parameter ranges: distinct, not empty, and not in the set.
+    package mutating func insert(_ ranges: [KeyRange]) {
+        let ranks = ranges.map { _ in priorities.next() }
+        root = Self.union(root, Self.tree(of: ranges.sorted(by: precedes), ranks[...]))
     }
 
-    package mutating func remove(_ range: KeyRange) {
-        let (lower, upper) = Self.split(root, around: range)
-        root = Self.join(lower, upper)
+    package mutating func remove(_ ranges: [KeyRange]) {
+        root = Self.subtract(ranges.sorted(by: precedes)[...], from: root)
+    }
+
+    /// The tree of those sorted ranges that have the indices of the priorities.
+    private static func tree(of ranges: [KeyRange], _ ranks: ArraySlice<UInt64>) -> Fork? {
+        guard let top = ranks.indices.max(by: { ranks[$0] < ranks[$1] }) else { return nil }
+        let (lower, upper) = (ranks[..<top], ranks[(top + 1)...])
+        return Fork(ranges[top], ranks[top], tree(of: ranges, lower), tree(of: ranges, upper))
+    }
+
+    private static func union(_ a: Fork?, _ b: Fork?) -> Fork? {
+        guard let a, let b else { return a ?? b }
+        guard a.priority >= b.priority else { return union(b, a) }
+        let (lower, upper) = split(b, around: a.range)
+        return a.with(union(a.left, lower), union(a.right, upper))
+    }
+
+    private static func subtract(_ ranges: ArraySlice<KeyRange>, from node: Fork?) -> Fork? {
+        guard let node, !ranges.isEmpty else { return node }
+        let place = ranges.endOfPrefix { precedes($0, node.range) }
+        let isRemoved = ranges[place...].first == node.range
+        let left = subtract(ranges[..<place], from: node.left)
+        let right = subtract(ranges[(isRemoved ? place + 1 : place)...], from: node.right)
+        return isRemoved ? join(left, right) : node.with(left, right)
     }
 
     /// The ranges before this one and behind it.
     private static func split(_ node: Fork?, around range: KeyRange) -> (Fork?, Fork?) {
         guard let node else { return (nil, nil) }
-        guard node.range != range else { return (node.left, node.right) }
-        let isBefore =
-            node.range.start == range.start
-            ? later(node.range.end, range.end) == range.end : node.range.start < range.start
+        let isBefore = precedes(node.range, range)
         let (lower, upper) = split(isBefore ? node.right : node.left, around: range)
         return isBefore
             ? (node.with(node.left, lower), upper) : (lower, node.with(upper, node.right))
@@ -72,9 +93,22 @@ package struct RangeTree: Sendable {
         return found
     }
 
-    // Hot path: every change.
-    package func forEach(containing key: Key, _ body: (KeyRange) -> Void) {
-        Self.visit(root, reaching: key, while: { $0 <= key }, body)
+    /// Visits the ranges that contain any of the ascending keys, with the indices of those keys.
+    // Hot path: every round.
+    package func forEach(containing keys: [Key], _ body: (KeyRange, Range<Int>) -> Void) {
+        Self.visit(root, containing: keys[...], body)
+    }
+
+    private static func visit(
+        _ node: Fork?, containing keys: ArraySlice<Key>, _ body: (KeyRange, Range<Int>) -> Void
+    ) {
+        guard let node, let first = keys.first, isBefore(first, node.reach) else { return }
+        let keys = keys[..<keys.endOfPrefix { isBefore($0, node.reach) }]
+        visit(node.left, containing: keys, body)
+        let start = keys.endOfPrefix { $0 < node.range.start }
+        let end = keys[start...].endOfPrefix { isBefore($0, node.range.end) }
+        if start < end { body(node.range, start..<end) }
+        visit(node.right, containing: keys[start...], body)
     }
 
     /// Visits the ranges that end behind the key, as long as their starts meet the condition.
@@ -119,3 +153,20 @@ package struct RangeTree: Sendable {
 private func later(_ a: Key?, _ b: Key?) -> Key? { a.flatMap { a in b.map { max(a, $0) } } }
 
 private func isBefore(_ key: Key, _ end: Key?) -> Bool { end.map { key < $0 } ?? true }
+
+/// The order of the tree.
+private func precedes(_ a: KeyRange, _ b: KeyRange) -> Bool {
+    a.start == b.start ? a.end.map { isBefore($0, b.end) } ?? false : a.start < b.start
+}
+
+extension ArraySlice {
+    /// The index behind the first elements that meet the condition, if no later one does.
+    fileprivate func endOfPrefix(where holds: (Element) -> Bool) -> Int {
+        var (low, high) = (startIndex, endIndex)
+        while low < high {
+            let middle = (low + high) / 2
+            if holds(self[middle]) { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+}

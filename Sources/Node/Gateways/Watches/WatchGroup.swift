@@ -4,7 +4,6 @@
 /// the number of watches. A member that has joined with another version keeps that until the rounds
 /// have passed both. History that this prevents: (1) a watch at 50 joins a round from 40, (2) it
 /// gets 45 again.
-package import API
 package import Base
 package import KnownBugs
 package import Replication
@@ -12,22 +11,24 @@ package import Transactions
 
 package struct WatchGroup: Sendable {
     /// The same changes for several watches.
-    package struct Delivery: Hashable, Sendable {
-        package var watches: [ExchangeID]
-        /// Whole commits within the ranges of these watches, in order.
-        package var changes: [Change]
+    package struct Delivery: Sendable {
+        package var watches: [Follower]
+        package var selection: ChangeSelection
     }
+
+    /// The number of watches among which a search is faster than a hash.
+    private static let searchedMax = 16
 
     package let detail: ChangeDetail
     private let rules: GatewayRules
     private var tree = RangeTree()
     /// The members with each range, oldest first.
-    private var audiences: [KeyRange: [ExchangeID]] = [:]
+    private var audiences: [KeyRange: [Follower]] = [:]
     /// nil until the first news, for watches that begin now.
     private var version: Timestamp?
-    private var ownVersions: [ExchangeID: Timestamp] = [:]
+    private var ownVersions: [Follower: Timestamp] = [:]
     /// The members with more than one range.
-    private var scattered: Set<ExchangeID> = []
+    private var scattered: Set<Follower> = []
     package private(set) var count = 0
 
     package init(at version: Timestamp?, detail: ChangeDetail, mutations: Mutations = Mutations()) {
@@ -38,46 +39,60 @@ package struct WatchGroup: Sendable {
 
     // MARK: Members
 
-    /// - Parameter ranges: disjoint.
-    package mutating func add(_ watch: ExchangeID, of ranges: [KeyRange], at reached: Timestamp?) {
-        for range in ranges {
-            if audiences[range] == nil { tree.insert(range) }
-            audiences[range, default: []].append(watch)
+    mutating func add(_ members: [Follower.Member]) {
+        var new: [KeyRange] = []
+        for member in members {
+            for range in member.ranges {
+                let known = audiences.count
+                audiences[range, default: []].append(member.watch)
+                if audiences.count > known { new.append(range) }
+            }
+            if member.ranges.count > 1 { scattered.insert(member.watch) }
+            if member.version != version { ownVersions[member.watch] = member.version }
         }
-        if ranges.count > 1 { scattered.insert(watch) }
-        if reached != version { ownVersions[watch] = reached }
-        count += 1
+        tree.insert(new)
+        count += members.count
     }
 
-    package mutating func remove(_ watch: ExchangeID, of ranges: [KeyRange]) {
-        for range in ranges {
-            guard let place = audiences[range]?.firstIndex(of: watch) else { return }
-            audiences[range]?.remove(at: place)
-            if audiences[range]?.isEmpty == true {
-                audiences[range] = nil
-                tree.remove(range)
+    /// Visits each audience once, however many of its watches leave.
+    mutating func remove(_ members: [Follower.Member]) {
+        count -= members.count
+        guard count > 0 else {
+            return (tree, audiences, ownVersions, scattered) = (RangeTree(), [:], [:], [])
+        }
+        let leaving = members.map(\.watch)
+        let hashed = leaving.count > Self.searchedMax ? Set(leaving) : nil
+        var (emptied, visited) = ([KeyRange](), Set<KeyRange>())
+        for range in members.lazy.flatMap(\.ranges) where !visited.contains(range) {
+            guard var rest = audiences.removeValue(forKey: range) else { continue }
+            rest.removeAll { hashed?.contains($0) ?? leaving.contains($0) }
+            if rest.isEmpty {
+                emptied.append(range)
+            } else {
+                audiences[range] = rest
+                visited.insert(range)
             }
         }
-        scattered.remove(watch)
-        ownVersions[watch] = nil
-        count -= 1
+        tree.remove(emptied)
+        scattered.subtract(leaving)
+        for watch in leaving { ownVersions[watch] = nil }
     }
 
     /// Whether all members watch the same keys.
     var isUniform: Bool { audiences.values.allSatisfy { $0.count == count } }
 
-    private func watches(of range: KeyRange) -> [ExchangeID] { audiences[range] ?? [] }
+    private func watches(of range: KeyRange) -> [Follower] { audiences[range] ?? [] }
 
     /// The members with a key in any of these ranges, each once.
-    package func watches(overlapping ranges: [KeyRange] = [.all]) -> [ExchangeID] {
-        var (seen, listed) = (Set<KeyRange>(), Set<ExchangeID>())
+    package func watches(overlapping ranges: [KeyRange] = [.all]) -> [Follower] {
+        var (seen, listed) = (Set<KeyRange>(), Set<Follower>())
         return ranges.flatMap(tree.ranges).filter { seen.insert($0).inserted }.flatMap(watches(of:))
             .filter { !scattered.contains($0) || listed.insert($0).inserted }
     }
 
     // MARK: Versions
 
-    package func version(of watch: ExchangeID) -> Timestamp? { ownVersions[watch] ?? version }
+    package func version(of watch: Follower) -> Timestamp? { ownVersions[watch] ?? version }
 
     /// What the next round asks of region 1; nil without members.
     package func poll(waits: Bool) -> FeedPoll? {
@@ -130,24 +145,22 @@ package struct WatchGroup: Sendable {
 
     /// Divides the changes among the members that lack them. `advance` follows.
     package func deliveries(of changes: [Change]) -> [Delivery] {
-        var places: [KeyRange: Int] = [:]
-        var found: [(range: KeyRange, changes: [Change])] = []
+        guard !changes.isEmpty else { return [] }
         if audiences.count == 1, let range = tree.hull() {
-            found = [(range, changes.filter { range.contains($0.position.key) })]
-        } else {
-            for change in changes {
-                tree.forEach(containing: change.position.key) { range in
-                    let place = places[range] ?? found.count
-                    if place == found.count {
-                        places[range] = place
-                        found.append((range, []))
-                    }
-                    found[place].changes.append(change)
-                }
-            }
+            let isWatched = { (change: Change) in range.contains(change.position.key) }
+            let own = changes.allSatisfy(isWatched) ? changes : changes.filter(isWatched)
+            guard !own.isEmpty else { return [] }
+            return byVersion(Delivery(watches: watches(of: range), selection: ChangeSelection(own)))
         }
-        let byRange = found.map { Delivery(watches: watches(of: $0.range), changes: $0.changes) }
-        return joined(byRange).flatMap { deliveries(of: $0.changes, to: $0.watches) }
+        let keys = changes.map(\.position.key)
+        let byKey = keys.indices.sorted { keys[$0] < keys[$1] }
+        var selection = ChangeSelection(changes, byKey: byKey)
+        var byRange: [Delivery] = []
+        tree.forEach(containing: byKey.map { keys[$0] }) { range, span in
+            selection.spans = [span]
+            byRange.append(Delivery(watches: watches(of: range), selection: selection))
+        }
+        return joined(byRange).flatMap(byVersion)
     }
 
     /// Gives a member that is in several deliveries a single one, so that its commits are whole and
@@ -155,7 +168,7 @@ package struct WatchGroup: Sendable {
     /// watch.
     private func joined(_ parts: [Delivery]) -> [Delivery] {
         guard parts.count > 1, !scattered.isEmpty else { return parts }
-        var partsOfWatch: [ExchangeID: [Int]] = [:]
+        var partsOfWatch: [Follower: [Int]] = [:]
         for (index, part) in parts.enumerated() {
             for watch in part.watches { partsOfWatch[watch, default: []].append(index) }
         }
@@ -166,25 +179,26 @@ package struct WatchGroup: Sendable {
             let place = places[own] ?? joined.count
             if place == joined.count {
                 places[own] = place
-                let changes = own.flatMap { parts[$0].changes }.sorted { $0.position < $1.position }
-                joined.append(Delivery(watches: [], changes: changes))
+                var selection = parts[0].selection
+                selection.spans = own.flatMap { parts[$0].selection.spans }
+                joined.append(Delivery(watches: [], selection: selection))
             }
             joined[place].watches.append(watch)
         }
         return joined
     }
 
-    private func deliveries(of changes: [Change], to watches: [ExchangeID]) -> [Delivery] {
-        guard let first = changes.first?.position.version else { return [] }
-        guard !ownVersions.isEmpty || version ?? .zero >= first, rules.watchesSkipOwnVersions else {
-            return [Delivery(watches: watches, changes: changes)]
-        }
-        let byVersion = Dictionary(grouping: watches) {
-            max(version(of: $0) ?? .zero, first.predecessor)
-        }
-        return byVersion.sorted { $0.key < $1.key }.compactMap { reached, watches in
-            let rest = changes.drop { $0.position.version <= reached }
-            return rest.isEmpty ? nil : Delivery(watches: watches, changes: Array(rest))
+    /// Gives the watches that already have some of the commits deliveries without those.
+    private func byVersion(_ delivery: Delivery) -> [Delivery] {
+        let after = delivery.selection.after
+        func reached(by watch: Follower) -> Timestamp { max(version(of: watch) ?? .zero, after) }
+        guard !ownVersions.isEmpty || version ?? .zero > after, rules.watchesSkipOwnVersions,
+            delivery.watches.contains(where: { reached(by: $0) > after })
+        else { return [delivery] }
+        return Dictionary(grouping: delivery.watches, by: reached).sorted { $0.key < $1.key }.map {
+            var selection = delivery.selection
+            selection.after = $0.key
+            return Delivery(watches: $0.value, selection: selection)
         }
     }
 }

@@ -16,7 +16,7 @@ package struct Watch: Sendable {
         case snapshot(KeyRange)
         case queuedForPage(KeyRange)
         case readingPage
-        /// The `ChangeFeed` has the watch and its version.
+        /// A `ChangeFeed` has the watch, and may know a later version of it.
         case following
         /// Another thread encodes its next events.
         case encoding
@@ -32,18 +32,24 @@ package struct Watch: Sendable {
     /// The time for the beginning, and for each page of the snapshot.
     package let timeout: Duration
     package var stage: Stage
-    /// The version of the snapshot, or that at which the watch has begun or paused.
+    /// The version of the snapshot, or one up to which all commits of the watch are queued.
     package var version: Timestamp?
     /// Whether the first progress event is queued, so that the client may resume.
     package var isResumable = false
     /// Whether a request for changes has all commits from before its arrival.
     package var hasCaughtUp = false
     package fileprivate(set) var isWritable = false
+    /// nil unless it follows a feed.
+    var follower: Follower?
+    /// Whether it is due, and has asked its feed for its version.
+    var isAsking = false
 
     /// Ascends in the order of opening.
     fileprivate var number = 0
     /// The index of the range whose initial entries are being read.
     fileprivate var snapshotRange = 0
+    /// Its place among the timers.
+    fileprivate var slot = 0
     fileprivate var dueAt = Instant.distantFuture
     fileprivate var parts: Deque<Bytes> = []
     fileprivate var queuedBytes = 0
@@ -69,38 +75,45 @@ package struct Watch: Sendable {
 package struct Watches: Sendable {
     /// By how much pages and queues shrink while the clients of the core hold too much.
     private static let shrinkage = 64
+    /// The number of unsent parts that take as long to pass on as a watch takes to end.
+    private static let partsPerVisit = 16
 
     package let limits: FeedLimits
-    private let capacity: Int
     private var watches: [ExchangeID: Watch] = [:]
     private var openedCount = 0
-    private var rangeCount = 0
+    private var ranges: CoreShare
     /// The bytes that wait for all clients. A large part that several share counts once.
-    private var held = HeldResponses(limit: 0)
-    private let heldLimit: Int
+    private var held = HeldResponses(limit: 0) { didSet { memory.used = held.bytes } }
+    private var memory: CoreShare
     /// The watches that have paused for a lack of memory, and not for their client.
     private var starved: Deque<ExchangeID> = []
     private var pageQueue: Deque<ExchangeID> = []
     private var pagesInFlight = 0
-    /// Whether `LargeEvents` are being encoded, whose bytes are not counted yet.
-    var isEncoding = false
+    /// The bytes of the changes of all `LargeEvents`, whose events are not counted yet.
+    private var encodingBytes = 0
+    /// A timer may be earlier than its watch is due, so that an event does not have to move it.
+    private var timers = DeadlineHeap()
+    private var slots: [ExchangeID] = []
+    private var freeSlots: [Int] = []
     /// No watch is due before this time.
     package private(set) var nextDeadline = Instant.distantFuture
 
-    /// - Parameter cores: those of the node, which share its limit.
-    package init(limits: FeedLimits = FeedLimits(), cores: Int = 1) {
+    package init(limits: FeedLimits = FeedLimits(), budgets: NodeBudgets = NodeBudgets()) {
         self.limits = limits
-        capacity = (limits.watches + cores - 1) / cores
+        let even = (limits.watches + budgets.cores - 1) / budgets.cores
+        ranges = budgets.share(of: .watches, total: limits.watches, least: even)
         let least = min(limits.heldBytes, Limits.heldBytesPerCoreMin / 2)
-        heldLimit = max(least, limits.heldBytes / cores)
+        memory = budgets.share(of: .watchBytes, total: limits.heldBytes, least: least)
     }
 
     package var count: Int { watches.count }
     package var isEmpty: Bool { watches.isEmpty }
-    package var isFull: Bool { rangeCount >= capacity }
+    package var isFull: Bool { !ranges.hasRoom(for: 1) }
 
     /// The open watches, oldest first.
-    package var exchanges: [ExchangeID] { Self.inOrder(watches) }
+    package var exchanges: [ExchangeID] {
+        watches.map { ($0.value.number, $0.key) }.sorted { $0.0 < $1.0 }.map(\.1)
+    }
 
     package subscript(_ exchange: ExchangeID) -> Watch? {
         _read { yield watches[exchange] }
@@ -109,24 +122,54 @@ package struct Watches: Sendable {
 
     package mutating func open(_ watch: Watch) {
         openedCount += 1
-        rangeCount += watch.request.ranges.count
+        ranges.used += watch.request.ranges.count
         watches[watch.context.exchange] = watch
         watches[watch.context.exchange]?.number = openedCount
+        let slot = freeSlots.popLast() ?? slots.count
+        if slot == slots.count {
+            slots.append(watch.context.exchange)
+            timers.addSlot()
+        }
+        slots[slot] = watch.context.exchange
+        watches[watch.context.exchange]?.slot = slot
     }
 
     package mutating func remove(_ exchange: ExchangeID) -> Watch? {
         guard let watch = watches.removeValue(forKey: exchange) else { return nil }
-        rangeCount -= watch.request.ranges.count
+        ranges.used -= watch.request.ranges.count
         for part in watch.parts + [watch.sent, watch.response] { held.release(part) }
-        if watch.stage == .starved { starved.removeAll { $0 == exchange } }
+        if watch.stage == .starved { starved.removeFirst(of: exchange) }
         if watch.stage == .readingPage { pagesInFlight -= 1 }
-        if case .queuedForPage = watch.stage { pageQueue.removeAll { $0 == exchange } }
+        if case .queuedForPage = watch.stage { pageQueue.removeFirst(of: exchange) }
+        timers.set(.distantFuture, of: watch.slot)
+        freeSlots.append(watch.slot)
         if watches.isEmpty { nextDeadline = .distantFuture }
         return watch
     }
 
-    private static func inOrder(_ watches: [ExchangeID: Watch]) -> [ExchangeID] {
-        watches.map { ($0.value.number, $0.key) }.sorted { $0.0 < $1.0 }.map(\.1)
+    /// What a visit counts in a `StepBudget` if it may end the watch, or move it to another feed.
+    func visits(toEnd exchange: ExchangeID) -> Int {
+        watches[exchange].map { $0.request.ranges.count + $0.parts.count / Self.partsPerVisit } ?? 1
+    }
+
+    // MARK: Feeds
+
+    /// Returns nil if the watch is no longer this follower.
+    func state(of follower: Follower) -> (format: WatchFormat, isEncoding: Bool)? {
+        guard let watch = watches[follower.exchange], watch.follower == follower else { return nil }
+        return (watch.request.format, watch.stage == .encoding)
+    }
+
+    mutating func advance(_ exchange: ExchangeID, to version: Timestamp) {
+        guard let place = watches.index(forKey: exchange) else { return }
+        watches.values[place].version = max(watches.values[place].version ?? version, version)
+    }
+
+    /// A watch that has asked for its version ignores the reply from now on, so it is due again.
+    mutating func takeFollower(of exchange: ExchangeID, at now: Instant) -> Follower? {
+        if watches[exchange]?.isAsking == true { setDue(exchange, at: now) }
+        watches[exchange]?.isAsking = false
+        return watches[exchange]?.follower.take()
     }
 
     // MARK: Parts
@@ -135,7 +178,7 @@ package struct Watches: Sendable {
     package var snapshotEntries: Int { shrunk(limits.snapshotEntries) }
 
     private func shrunk(_ limit: Int) -> Int {
-        held.bytes > heldLimit ? max(1, limit / Self.shrinkage) : limit
+        memory.hasRoom(for: 0) ? limit : max(1, limit / Self.shrinkage)
     }
 
     /// Queues events, which also postpone the next progress event.
@@ -146,9 +189,9 @@ package struct Watches: Sendable {
         let dueAt = now + limits.progressPause
         watches.values[place].parts.append(part)
         watches.values[place].queuedBytes += part.count
+        if dueAt < watches.values[place].dueAt { setDue(exchange, at: dueAt) }
         watches.values[place].dueAt = dueAt
         held.hold(part)
-        nextDeadline = min(nextDeadline, dueAt)
         return watches.values[place].queuedBytes - part.count > shrunk(limits.queuedBytes)
     }
 
@@ -207,8 +250,18 @@ package struct Watches: Sendable {
     /// Whether large events may be encoded for this watch. A client that is behind gets only half
     /// of the room, so that the rest is in connections, where a slow reader is noticed.
     package func hasRoom(for exchange: ExchangeID) -> Bool {
-        held.bytes <= (watches[exchange]?.isIdle == true ? heldLimit : heldLimit / 2)
+        memory.hasRoom(for: watches[exchange]?.isIdle == true ? 0 : held.bytes)
     }
+
+    /// Returns false if too much waits for the thread, or if starved watches wait for its end.
+    mutating func beginEncoding(_ changeBytes: Int) -> Bool {
+        let fits = starved.isEmpty && encodingBytes + changeBytes <= limits.roundBytes
+        guard fits || encodingBytes == 0 else { return false }
+        encodingBytes += changeBytes
+        return true
+    }
+
+    mutating func endEncoding(_ changeBytes: Int) { encodingBytes -= changeBytes }
 
     /// The watch follows again when its client has taken its events, or the core has room.
     package mutating func pause(_ exchange: ExchangeID, at version: Timestamp) {
@@ -220,11 +273,14 @@ package struct Watches: Sendable {
 
     /// The watches that may follow again. Those of one version share their next read.
     package mutating func takeStarved() -> [ExchangeID] {
-        guard held.bytes <= heldLimit, !isEncoding, let first = starved.first else { return [] }
+        guard let first = starved.first, encodingBytes == 0, memory.hasRoom(for: 0) else {
+            return []
+        }
         let version = watches[first]?.version
-        let taken = starved.filter { watches[$0]?.version == version }
-        starved = starved.filter { watches[$0]?.version != version }
-        return Array(taken)
+        let oldest = Array(starved.prefix(limits.visitsPerStep))
+        starved.removeFirst(oldest.count)
+        starved.prepend(contentsOf: oldest.filter { watches[$0]?.version != version })
+        return oldest.filter { watches[$0]?.version == version }
     }
 
     // MARK: Snapshots
@@ -238,7 +294,7 @@ package struct Watches: Sendable {
 
     /// The next watch that may read a page, and the keys that it lacks.
     package mutating func nextPage() -> (watch: Watch, rest: KeyRange)? {
-        guard pagesInFlight < Limits.snapshotPagesPerCore, held.bytes <= heldLimit,
+        guard pagesInFlight < Limits.snapshotPagesPerCore, memory.hasRoom(for: 0),
             let exchange = pageQueue.popFirst(),
             let watch = watches[exchange], case .queuedForPage(let rest) = watch.stage
         else { return nil }
@@ -260,18 +316,26 @@ package struct Watches: Sendable {
     // MARK: Time
 
     package mutating func setDue(_ exchange: ExchangeID, at time: Instant) {
+        guard let slot = watches[exchange]?.slot else { return }
         watches[exchange]?.dueAt = time
+        timers.set(time, of: slot)
         nextDeadline = min(nextDeadline, time)
     }
 
-    /// The watches whose time has come. Each is due again after the pause of progress events.
-    /// The search visits all watches, so it rests for a fiftieth of that pause.
-    package mutating func takeDue(at now: Instant) -> [ExchangeID] {
+    /// The watches whose time has come, as many as a step visits. Each is due again after the pause
+    /// of progress events. Those within a fiftieth of that pause share a step.
+    /// - Parameter mayPostpone: whether an event since a timer was set makes it void.
+    package mutating func takeDue(at now: Instant, mayPostpone: Bool) -> [ExchangeID] {
         guard nextDeadline <= now else { return [] }
-        let due = Self.inOrder(watches.filter { $0.value.dueAt <= now })
-        for exchange in due { watches[exchange]?.dueAt = now + limits.progressPause }
-        let next = watches.values.lazy.map(\.dueAt).min() ?? .distantFuture
-        nextDeadline = max(next, now + limits.progressPause / 50)
+        var due: [ExchangeID] = []
+        for slot in timers.takeDue(at: now, limit: limits.visitsPerStep) {
+            guard let dueAt = watches[slots[slot]]?.dueAt else { continue }
+            let isDue = dueAt <= now || !mayPostpone
+            if isDue { due.append(slots[slot]) }
+            setDue(slots[slot], at: isDue ? now + limits.progressPause : dueAt)
+        }
+        let next = timers.earliest
+        nextDeadline = next <= now ? next : max(next, now + limits.progressPause / 50)
         return due
     }
 }

@@ -3,7 +3,7 @@ package import Base
 
 extension Limits {
     /// Maximum number of watches and waiting requests for changes on a node: one for each of its
-    /// connections. Each core has an equal share, and each range of a watch counts.
+    /// connections. Each range of a watch counts.
     package static let watches = connections
     /// Maximum number of keys and ranges of one watch, so that a round can read all at a time.
     package static let rangesPerWatch = regionsPerRound
@@ -30,6 +30,8 @@ extension Limits {
     package static let changeRecordBytes = 64 << 10
     /// Number of changes that an event loop reads itself, each in a few microseconds.
     package static let changesReadInline = 32
+    /// Bytes that take as long to encode as one change takes to select for its watches.
+    package static let bytesPerSelectedChange = 16
     /// Number of regions that one round reads at a time.
     package static let regionsPerRound = 64
     /// Number of groups of watches that one core serves at a time. Others wait for their turn.
@@ -81,10 +83,19 @@ package struct FeedLimits: Hashable, Sendable {
     /// Bytes without a whole commit from which on the rounds of a core take turns, and read pages
     /// of this size. For each page a leader searches all keys of the commit.
     package var largeBytes = Limits.bytesPerPage
-    /// Bytes of changes that an event loop encodes itself in one turn: a round and one more value.
-    package var encodedInlineBytes = 12 << 20
-    /// Bytes of a delivery that do not count for that limit, because reading it again costs more.
-    package var smallDeliveryBytes: Int { encodedInlineBytes / 256 }
+    /// Bytes of the changes of one event or one response above which a thread encodes them.
+    package var encodedInlineBytes = 1 << 20
+    /// Bytes of changes after which a step encodes no further commit: about a millisecond.
+    package var bytesPerStep: Int { max(1, encodedInlineBytes / 4) }
+    /// Number of changes after which a step divides no further commit among its watches. They are
+    /// sorted by their keys in a few milliseconds.
+    package var changesPerStep = 16_384
+    /// Number of watches that one step visits, each in a few microseconds.
+    package var visitsPerStep = 512
+    /// Bytes of deliveries that may wait for a core before a feed drops its watches: two rounds.
+    package var backlogBytes = 16 << 20
+    /// Bytes of such deliveries above which the feed slows down: the work of a step or two.
+    package var pacedBytes: Int { backlogBytes / 64 }
     /// Bytes of changes from which on a response of `GET /v1/changes` is complete.
     package var answerBytes = Limits.bytesPerPage
     /// Bytes of JSON above which such a response is a stream. A smaller one finds room on any core.
@@ -97,7 +108,7 @@ package struct FeedLimits: Hashable, Sendable {
     package var snapshotEntries = 1_000
     /// Bytes that may wait for one client before its watch pauses.
     package var queuedBytes = 1 << 20
-    /// Bytes that may wait for all clients of a node. Above a core's share, pages and queues are 64
+    /// Bytes that may wait for all clients of a node. Above that, pages and queues are 64
     /// times smaller, and large events wait. It is half of `Limits.responseBytes`, so that slow
     /// readers are dropped first.
     package var heldBytes = Limits.responseBytes / 2

@@ -278,6 +278,8 @@ struct TraceHash {
         case .overdueIntent(let intent): mix(65, intent.id.number)
         case .oracle(let call): mix(71, call.grant?.first.rawValue ?? 0)
         case .tokens, .tokenAnswer, .tokensUsed: mix(152)
+        case .gateway(let message): mix(140, UInt64(message.subject.count))
+        case .moreWork: mix(140)
         }
     }
 

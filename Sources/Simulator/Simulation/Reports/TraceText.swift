@@ -206,6 +206,8 @@ extension GatewayNotice {
         case .tokens(let copy): "tokens of \(copy.table.revision)"
         case .tokenAnswer(_, let answer): answer.shown
         case .tokensUsed: "use of tokens"
+        case .gateway(let message): "\(message.subject.count) \(message.subject.kind)"
+        case .moreWork: "more work"
         }
     }
 }

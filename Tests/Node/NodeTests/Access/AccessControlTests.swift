@@ -165,7 +165,10 @@ import Transactions
             ).get()
             control.remember(try permitted.routed.result.get(), permitted.context)
             _ = control.adopt(AccessCopy(new, confirmedAt: accessTime(0).instant))
-            return control.forbiddenStreams(at: accessTime(time)).map(\.1.code.status)
+            control.beginCheck(confirming: nil)
+            return AnyIterator { control.checkNext(at: accessTime(time)) }.compactMap {
+                $0.1?.code.status
+            }
         }
         #expect(try ending(as: "reader", after: table) == [])
         #expect(try ending(as: "reader", after: .of(.named("reader", .keys(.read, "a/b")))) == [])

@@ -127,6 +127,8 @@ final class ClusterGateway {
         for envelope in all {
             if case .request(let request) = envelope.body, holds(request.commands[0]) {
                 queued.append(envelope)
+            } else if case .toGateway = envelope.body {
+                host.step(.received(envelope))
             } else {
                 cluster[envelope.to.store?.number ?? 1].inbox.append(.received(envelope))
             }

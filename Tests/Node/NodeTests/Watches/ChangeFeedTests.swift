@@ -9,7 +9,9 @@ import Transactions
 
 private func at(_ number: UInt64) -> Timestamp { Timestamp(rawValue: number) }
 private func keys(_ prefix: String) -> KeyRange { KeyRange(prefix: Key(utf8: prefix)) }
-private func watch(_ number: Int32) -> ExchangeID { .init(slot: 0, generation: 0, stream: number) }
+private func watch(_ number: Int32) -> Follower {
+    Follower(.init(slot: 0, generation: 0, stream: number), core: 0, number: UInt64(number))
+}
 private func change(_ version: UInt64, _ key: String) -> Change {
     Change(.put, at: ChangePosition(at(version), Key(utf8: key)))
 }
@@ -37,22 +39,26 @@ private struct Feeding {
             switch output {
             case .send(let step, let group): steps.append((step, group))
             case .withdraw(let group): steps.removeAll { $0.group == group }
-            case .deliver(let delivery, _, _):
+            }
+        }
+        for report in turn.reports {
+            switch report {
+            case .delivery(let delivery, _, _):
                 for watch in delivery.watches {
-                    versions[watch.stream, default: []] += delivery.changes.map(
-                        \.position.version.rawValue)
+                    versions[watch.exchange.stream, default: []] += delivery.selection.changes()
+                        .map(
+                            \.position.version.rawValue)
                 }
-            case .failed(let watch, let failure, _): failures[watch.stream] = failure
-            case .archiving, .accepted, .caughtUp: break
+            case .status(let watch, .failed(let failure), _):
+                failures[watch.exchange.stream] = failure
+            case .status: break
             }
         }
     }
 
     mutating func follow(_ number: Int32, _ prefixes: String..., after version: UInt64) {
-        step {
-            $0.follow(
-                watch(number), of: prefixes.map(keys), after: at(version), detail: .init(), in: &$1)
-        }
+        let member = Follower.Member(watch(number), of: prefixes.map(keys), after: at(version))
+        step { $0.follow([(member, ChangeDetail())], in: &$1) }
     }
 
     /// Answers the newest step.
@@ -95,7 +101,7 @@ private struct Feeding {
         #expect(feeding.ranges == [keys("z/1")])
         feeding.page(change(15, "z/1"))
         #expect(feeding.versions == [2: [15]] && feeding.feed.version(of: watch(1)) == at(20))
-        for number in [1, 2] as [Int32] { feeding.step { $0.leave(watch(number), in: &$1) } }
+        for number in [1, 2] as [Int32] { feeding.step { $0.leave([watch(number)], in: &$1) } }
         #expect(feeding.steps.isEmpty && feeding.feed.groupCount == 0)
     }
 
@@ -121,6 +127,19 @@ private struct Feeding {
         #expect(feeding.versions == [1: [11, 13], 2: [12], 3: [11, 12, 13]])
     }
 
+    @Test func aRoundWithManyChangesTakesSeveralStepsOfWholeCommits() {
+        var limits = FeedLimits()
+        limits.changesPerStep = 2
+        var feeding = Feeding.merged(limits)
+        feeding.news(20, quiet: 10, keys("a"))
+        feeding.page(change(11, "a"), change(12, "a"), change(12, "a1"), change(13, "a"))
+        #expect(feeding.versions == [1: [11, 12, 12]] && feeding.feed.nextDeadline <= feeding.now)
+        #expect(feeding.feed.version(of: watch(1)) == at(12))
+        feeding.step { $0.continueDueRounds(in: &$1) }
+        #expect(feeding.versions == [1: [11, 12, 12, 13]])
+        #expect(feeding.feed.version(of: watch(1)) == at(20))
+    }
+
     @Test func aRefusalOfTheKeysBetweenItsRangesEndsNoWatch() {
         var feeding = Feeding()
         feeding.follow(1, "a", "c", after: 10)
@@ -128,7 +147,7 @@ private struct Feeding {
         feeding.follow(2, "b", after: 10)
         feeding.news(10)
         feeding.news(20, quiet: 10, .all)
-        feeding.step { $0.leave(watch(2), in: &$1) }
+        feeding.step { $0.leave([watch(2)], in: &$1) }
         feeding.answer(.refused(.versionExpired(oldest: 15)))
         feeding.news(20, quiet: 10, .all)
         #expect(feeding.failures.isEmpty && feeding.ranges == [keys("a"), keys("c")])
@@ -142,7 +161,7 @@ private struct Feeding {
         feeding.page(change(15, "z"))
         #expect(feeding.versions.isEmpty)
         feeding.now = feeding.feed.nextDeadline
-        feeding.step { $0.separateSlowRegions(in: &$1) }
+        feeding.step { $0.continueDueRounds(in: &$1) }
         #expect(feeding.versions == [2: [15]] && feeding.feed.groupCount == 2)
         feeding.news(20, quiet: 10, .all)
         feeding.page(change(12, "a"))
@@ -169,7 +188,7 @@ private struct Feeding {
             feeding.follow(number, "a", after: version)
         }
         #expect(feeding.steps.count == Limits.roundsPerCore)
-        feeding.step { $0.leave(watch(100), in: &$1) }
+        feeding.step { $0.leave([watch(100)], in: &$1) }
         feeding.answer(.refused(.versionExpired(oldest: 5)))
         feeding.news(10)
         #expect(
@@ -190,7 +209,7 @@ private struct Feeding {
         feeding.page(change(15, "a"), next: change(16, "a").position)
         #expect(
             feeding.steps.last?.step == .poll(.init(range: keys("z"), after: at(90), waits: false)))
-        feeding.step { $0.leave(watch(2), in: &$1) }
+        feeding.step { $0.leave([watch(2)], in: &$1) }
         #expect(
             feeding.steps.last?.step == .poll(.init(range: keys("a"), after: at(15), waits: false)))
         #expect(feeding.versions == [1: [15]])

@@ -17,20 +17,25 @@ import Transactions
         var tree = RangeTree()
         var all: Set<KeyRange> = []
         for _ in 0..<200 {
-            let (changed, bounds) = (draw(), draw())
-            if all.insert(changed).inserted { tree.insert(changed) }
-            if Bool.random(using: &generator), let gone = tree.ranges(overlapping: draw()).first {
-                all.remove(gone)
-                tree.remove(gone)
+            let bounds = draw()
+            tree.insert((0...seed).map { _ in draw() }.filter { all.insert($0).inserted })
+            if Bool.random(using: &generator) {
+                let gone = Array(tree.ranges(overlapping: draw()).prefix(2 * Int(seed) + 1))
+                all.subtract(gone)
+                tree.remove(gone.reversed())
             }
             let overlapping = all.filter(bounds.overlaps)
             #expect(Set(tree.ranges(overlapping: bounds)) == overlapping)
             let hull = overlapping.reduce(nil) { (hull: KeyRange?, range) in range.hull(with: hull)
             }
             #expect(tree.hull(within: bounds) == hull?.intersection(bounds))
+            let keys = (0...seed).map { _ in draw().start }.sorted()
             var containing: Set<KeyRange> = []
-            tree.forEach(containing: bounds.start) { containing.insert($0) }
-            #expect(containing == all.filter { $0.contains(bounds.start) })
+            tree.forEach(containing: keys) { range, span in
+                containing.insert(range)
+                #expect(Array(keys[span]) == keys.filter { range.contains($0) })
+            }
+            #expect(containing == all.filter { range in keys.contains { range.contains($0) } })
         }
     }
 }

@@ -173,7 +173,7 @@ private final class Watching {
     @Test func aNodeHasALimitOfWatches() {
         var limits = FeedLimits()
         limits.watches = 4
-        var watches = Watches(limits: limits, cores: 2)
+        var watches = Watches(limits: limits, budgets: NodeBudgets(cores: 2))
         let context = ExchangeContext(
             exchange: Watching.client, method: .get, route: .watch, requestID: [],
             startedAt: .origin)

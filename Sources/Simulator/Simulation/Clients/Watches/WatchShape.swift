@@ -64,6 +64,9 @@ extension FeedLimits {
         if answerBytes < largeBytes, answerBytes.isMultiple(of: 2) {
             (wholeAnswerBytes, archivePartBytes) = (answerBytes, 100 + answerBytes)
         }
+        changesPerStep = min(changesPerStep, indexedPerPage)
+        visitsPerStep = min(visitsPerStep, snapshotEntries)
+        if queuedBytes < FeedLimits().queuedBytes { backlogBytes = queuedBytes }
         let periods: [(WritableKeyPath<FeedLimits, Duration>, ClosedRange<Int>)] = [
             (\.pollWait, 20...300), (\.oldAfter, 0...100), (\.progressPause, 10...300),
             (\.lateness, 1...20), (\.leaderWait, 300...2_000),
