@@ -10,6 +10,9 @@ extension Metric {
     package static let loopStalls = Metric(
         "martlet_event_loop_stalls_total", .counter,
         help: "Times that an event loop did not respond for more than 300 ms.")
+    package static let loopLongestBusy = Metric(
+        "martlet_loop_longest_busy_seconds", .gauge,
+        help: "The longest CPU time of an event loop between two polls, since the start.")
     package static let spansExported = Metric(
         "martlet_spans_exported_total", .counter, help: "Spans that the collector has accepted.")
     package static let spansDropped = Metric(
@@ -18,5 +21,7 @@ extension Metric {
             "Spans beyond the limits of the rate or the queue, or that the collector did not take."
     )
 
-    static let eventsAndTraces = [events, eventsDropped, loopStalls, spansExported, spansDropped]
+    static let eventsAndTraces = [
+        events, eventsDropped, loopStalls, loopLongestBusy, spansExported, spansDropped,
+    ]
 }

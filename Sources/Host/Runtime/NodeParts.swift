@@ -28,6 +28,7 @@ struct NodeParts {
     let workers: StoreWorkers
     let cores: [Core]
     let switchboard = Switchboard()
+    private let polls = PollObserver()
     let peers: PeerHub
     let stores: StoreDirectory
     let splits: SplitChecker
@@ -46,7 +47,7 @@ struct NodeParts {
         (self.engine, self.logger, storeMemoryBound) = (engine, logger, store.memoryBound)
         let threads = NodeThreads(cores: settings.cores)
         (self.threads, presence) = (threads, store.presence)
-        group = MultiThreadedEventLoopGroup(numberOfThreads: settings.cores)
+        group = MultiThreadedEventLoopGroup(numberOfThreads: settings.cores, metricsDelegate: polls)
         let receiver = SnapshotReceiver(
             directory, engine, threads: threads.snapshots, failpoints: failpoints, logger: logger)
         let (switchboard, applied) = (switchboard, AppliedStores(engine))
@@ -95,7 +96,7 @@ struct NodeParts {
             makeOutbox: { [log = store.log] in
                 PeerOutbox(log: log, thread: threads.catchUp, port: $0)
             }, tokens: tokens, log: settings.log, traces: diagnosis.traces)
-        let frontSettings = Self.front(settings, tls, failpoints)
+        let frontSettings = Self.front(settings, tls, services)
         let replicas = Self.startReplicas(beginning, using: &generator)
         cores = group.makeIterator().enumerated().map { index, loop in
             loop.execute { EngineStatistics.countNothingOnThisThread() }
@@ -104,6 +105,7 @@ struct NodeParts {
                 using: &generator)
         }
         switchboard.connect(cores)
+        polls.connect(cores)
     }
 
     private static func startReplicas(
@@ -121,7 +123,7 @@ struct NodeParts {
         _ engine: RocksEngine, _ replicas: [Replica], _ beginning: StoreBeginning,
         _ services: Core.Services, _ logger: Logger, using generator: inout SeededGenerator
     ) -> Core {
-        var settings = ShardSettings(cores: services.coreCount)
+        var settings = ShardSettings(cores: services.coreCount, sums: services.sums)
         settings.placement = beginning.placement
         let tokens = beginning.past.tokens
         let accessHost = AccessHost(core: index, loop: loop, services: services, tokens: tokens)
@@ -129,7 +131,7 @@ struct NodeParts {
             index: index, loop: loop,
             front: Front(
                 loop: loop, settings: front, names: RequestNames(generator: &generator),
-                logger: logger),
+                slice: TimeSlice(clock: Clocks.monotonic), logger: logger),
             gateway: Gateway(
                 address: UnitAddress(core: index, unit: .gateway),
                 cores: services.coreCount, info: info, tokens: tokens,
@@ -182,13 +184,13 @@ struct NodeParts {
     }
 
     private static func front(
-        _ settings: NodeSettings, _ tls: TLSAcceptor?, _ failpoints: FailpointRegistry
+        _ settings: NodeSettings, _ tls: TLSAcceptor?, _ services: Core.Services
     ) -> FrontSettings {
         var front = FrontSettings(
             allowedHosts: settings.allowedHosts, allowedOrigins: settings.allowedOrigins,
             takesClearFromLoopbackOnly: tls != nil && !settings.takesClearFromAnywhere,
-            connections: max(1, settings.connections / settings.cores), cores: settings.cores,
-            servesPeers: true, certifiesPeers: tls != nil, failpoints: failpoints)
+            connections: settings.connections, cores: settings.cores, sums: services.sums,
+            servesPeers: true, certifiesPeers: tls != nil, failpoints: services.failpoints)
         if let tls { front.makeTLSHandler = { _ in tls.makeHandler() } }
         return front
     }

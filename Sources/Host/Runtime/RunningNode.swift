@@ -88,7 +88,7 @@ package final class RunningNode: Sendable {
             parts.cores, parts.group, failpoints: failpoints, logger: logger,
             failed: { failed(.listener($0)) })
         do {
-            for core in parts.cores { core.start() }
+            for core in parts.cores { try await core.start() }
             for core in parts.cores { try await core.serving.futureResult.get() }
             var addresses: [SocketAddress] = []
             for place in settings.listen {

@@ -9,33 +9,48 @@ package struct HeldResponses: Sendable {
     /// needs memory too. The number of exchanges is limited, and each costs as much itself.
     package static let tiny = 1 << 10
 
-    package let limit: Int
-    package private(set) var bytes = 0
+    private var share: CoreShare
     /// The number of responses that share each large body, by the address of its first byte. Arrays
     /// with shared storage have the same address, and no other array can have it while one of them
     /// exists.
     private var holders: [Int: Int] = [:]
 
-    package init(limit: Int) { self.limit = limit }
+    package init(_ share: CoreShare) { self.share = share }
+
+    package init(limit: Int) { share = NodeBudgets().share(of: .responseBytes, total: limit) }
+
+    /// The limit of the whole node.
+    package var limit: Int { share.total }
+    package var bytes: Int { share.used }
+
+    /// Whether this core holds that part of its minimum, and the node that part of its limit.
+    package func reaches(partOfLimit divisor: Int) -> Bool { excess(over: divisor) >= 0 }
+
+    package func exceeds(partOfLimit divisor: Int) -> Bool { excess(over: divisor) > 0 }
+
+    private func excess(over divisor: Int) -> Int {
+        let ofOthers = limit - share.limit
+        return bytes - max(share.minimum / divisor, limit / divisor - ofOthers)
+    }
 
     package mutating func hold(_ body: Bytes) {
         guard let address = Self.address(body) else {
-            bytes += body.count
+            share.used += body.count
             return
         }
         let count = holders[address, default: 0]
         holders[address] = count + 1
-        if count == 0 { bytes += body.count }
+        if count == 0 { share.used += body.count }
     }
 
     package mutating func release(_ body: Bytes) {
         guard let address = Self.address(body) else {
-            bytes -= body.count
+            share.used -= body.count
             return
         }
         guard let count = holders[address] else { invariant(false, "a body was held"); return }
         holders[address] = count > 1 ? count - 1 : nil
-        if count == 1 { bytes -= body.count }
+        if count == 1 { share.used -= body.count }
     }
 
     /// Whether this body may be held: it is tiny, another response already holds it, or it is
@@ -47,8 +62,10 @@ package struct HeldResponses: Sendable {
     }
 
     package func hasRoom(for count: Int, isPreferred: Bool) -> Bool {
+        guard count > Self.tiny, bytes + count > share.minimum else { return true }
+        let limit = share.limit
         let reserve = count <= Limits.smallAnswerBytes ? limit / 4 : isPreferred ? limit / 8 : 0
-        return count <= Self.tiny || bytes + count <= limit + reserve
+        return bytes + count <= limit + reserve
     }
 
     private static func address(_ body: Bytes) -> Int? {

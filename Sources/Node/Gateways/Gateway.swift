@@ -49,7 +49,7 @@ package struct Gateway {
 
     var names: RequestNames
     var requests = OpenRequests()
-    var turn: TurnBudget
+    var turn = TurnBudget()
     var largeValues = LargeValues()
 
     var routing: RoutingTable
@@ -82,11 +82,9 @@ package struct Gateway {
 
     /// - Parameters:
     ///   - tokens: the store's copy from before the start.
-    ///   - turnWeightLimit: a simulation sets it smaller than production does.
     ///   - generator: gives this gateway's request ids their unique part.
     package init(
         address: UnitAddress, cores: Int = 1, info: NodeInfo, tokens: TokenTable? = nil,
-        turnWeightLimit: Int = Limits.batchWeightPerTurn,
         commitLimits: CommitLimits = CommitLimits(), feedLimits: FeedLimits = FeedLimits(),
         openBudget: OpenBudget.Sharing? = nil, sums: NodeBudgets.Addition? = nil,
         mutations: Mutations = Mutations(), generator: inout SeededGenerator
@@ -102,7 +100,6 @@ package struct Gateway {
         open = OpenTransactions(sharing: openBudget, generator: generator)
         let budgets = NodeBudgets(cores: cores, add: sums)
         lockWaits = LockWaits(budgets)
-        turn = TurnBudget(weightLimit: turnWeightLimit)
         routing = RoutingTable(store: info.store, core: address.core, cores: cores)
         self.commitLimits = commitLimits
         deliveries = Deliveries(address: address, mutations: mutations)
@@ -144,11 +141,11 @@ package struct Gateway {
             continueThrottled(at: now, into: &effects)
             continueDueCoordinators(at: now, into: &effects)
             requestDueTimestamps(at: now, into: &effects)
-            sendDeferred(at: now, into: &effects)
             answerDeferred(at: now, into: &effects)
             if isWatching { continueDueWatches(at: now, into: &effects) }
             feedDeferredStreams(at: now, into: &effects)
         case .turnEnded: turn.endTurn()
+        case .regionsHaveAsked: sendOracleCalls(at: now, into: &effects)
         case .peerLost(let store): lost(store, at: now, into: &effects)
         case .levels(let levels):
             routing.learn(levels)

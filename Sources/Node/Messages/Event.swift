@@ -66,6 +66,8 @@ package enum GatewayEvent: Sendable {
     case storeFailed(StorageError)
     /// Everything that arrived in this turn of the loop has been handed over.
     case turnEnded
+    /// The shard of this core has ended its turn, so its regions have asked for their timestamps.
+    case regionsHaveAsked
     /// `nextDeadline` has passed: a timeout is due, or deferred work can continue.
     case deadlineReached
 }

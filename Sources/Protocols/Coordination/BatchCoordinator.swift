@@ -17,7 +17,7 @@
 /// response, the remaining reads are refused.
 ///
 /// Time: reads from memory run on an event loop and delay its other requests. Therefore a run has a
-/// weight, which the sender of the runs limits per turn of the event loop.
+/// weight, which keeps its step short.
 internal import Base
 package import Commands
 internal import Raw
@@ -27,9 +27,6 @@ package struct BatchCoordinator: Sendable {
     /// Maximum weight of the reads that are sent together. It limits the memory to that number of
     /// values above the limit of the response.
     private static let readWeightPerRun = 16
-
-    /// Number of bytes that are copied in the time of a point read.
-    private static let bytesPerWeight = 8 << 10
 
     private var commands: [Command]
     private var answerBytes = 0
@@ -82,11 +79,6 @@ package struct BatchCoordinator: Sendable {
             return command.isWrite || weight > Self.readWeightPerRun
         }
         return end ?? commands.count
-    }
-
-    /// The load that a run causes on an event loop, in point reads.
-    package static func weight(of run: [Command]) -> Int {
-        run.reduce(0) { $0 + $1.weight }
     }
 
     private func endOfDisjointRanges(from start: Int) -> Int {
@@ -167,19 +159,15 @@ package struct BatchCoordinator: Sendable {
     }
 
     /// Takes the outcomes of a run.
-    /// - Returns: the additional weight of the received bytes, if more runs may follow.
-    @discardableResult
-    package mutating func received(_ part: [Outcome]) -> Int {
+    package mutating func received(_ part: [Outcome]) {
         let run = merge(part)
         settled = []
         invariant(run.count == sent.count, "an outcome for each command of the run")
         guard commands.count > 1 else {
             outcomes = run
-            return 0
+            return
         }
-        let before = answerBytes
         for outcome in run { outcomes.append(outcome.counted(in: &answerBytes)) }
-        return (answerBytes - before) / Self.bytesPerWeight
     }
 
     /// Ends the request: every command without an outcome gets this refusal.

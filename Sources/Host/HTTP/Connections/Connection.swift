@@ -37,7 +37,15 @@ final class Connection: ChannelDuplexHandler {
     private var shown = ShownCertificate.clear
     let acceptedAt: UInt32
 
+    /// A bit for each line of the front's `Backlog` that contains this connection.
+    var awaitedWork: UInt8 = 0
+
     // Input.
+    /// Bytes of the socket that wait for their turn: a small read and those of one more poll. They
+    /// share their memory with NIO's buffers of this connection.
+    @exclusivity(unchecked) var unparsed: Deque<ByteBuffer> = []
+    /// Where those bytes continue if they are encrypted.
+    var ciphertextGate: ChannelHandlerContext?
     /// Input that is not read yet because too many HTTP/1.1 requests wait for responses.
     var waiting: ByteBuffer?
     var readWithheld = false
@@ -49,6 +57,10 @@ final class Connection: ChannelDuplexHandler {
     /// The socket of a cleartext connection.
     var output: SocketOutput
     var isDirty = false
+    /// The bytes of responses since the output was last empty.
+    var recentBytes = 0
+    /// Responses that wait for their compression. They count among the unsent ones.
+    var uncoded: Deque<(stream: Int32, response: Response)> = []
     var end: CloseReason?
     var endingSince: UInt32 = 0
     /// Whether closing the socket resets the connection (`HTTP1Session.needsReset`).
@@ -82,7 +94,7 @@ final class Connection: ChannelDuplexHandler {
     private func gone() {
         guard context != nil else { return }
         front.state.failpoints.reached(.connectionGone)
-        serveRead()
+        serveAll()
         context = nil
         var streams: [Int32] = []
         switch mode {
@@ -92,6 +104,8 @@ final class Connection: ChannelDuplexHandler {
         }
         mode = .ending
         waiting = nil
+        unparsed = []
+        dropUncoded()
         endPause()
         front.remove(self, reason: end ?? .byClient, cancelling: streams)
     }
@@ -99,7 +113,10 @@ final class Connection: ChannelDuplexHandler {
     // MARK: Input
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        let bytes = unwrapInboundIn(data)
+        if isEncrypted { take(unwrapInboundIn(data)) } else { arrive(unwrapInboundIn(data)) }
+    }
+
+    func take(_ bytes: ByteBuffer) {
         front.state.counters.bytesReceived += UInt64(bytes.readableBytes)
         if front.state.failpoints.reached(.httpReceive) == .closed { return close(.failed) }
         switch mode {
@@ -119,6 +136,7 @@ final class Connection: ChannelDuplexHandler {
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case ChannelEvent.inputClosed? = event as? ChannelEvent {
+            if !isEncrypted { parseAll() }
             inputEnded = true
             switch mode {
             case .http1(let session):
@@ -126,7 +144,10 @@ final class Connection: ChannelDuplexHandler {
                 flush()
             case .sniffing, .http2, .ending:
                 // The client may still read the responses that are ready.
-                if isDirty { flush() }
+                if isDirty || awaitedWork != 0 {
+                    serveAll()
+                    send(as: .smallOutput, isLast: true)
+                }
                 close(.byClient)
             }
             return
@@ -179,8 +200,8 @@ final class Connection: ChannelDuplexHandler {
         if inputEnded, waiting == nil, case .http1(let session) = mode { session.inputEnded() }
     }
 
-    /// Passes the parsed requests to the core.
-    func serveRead() {
+    /// Passes events to the core, and stops after a request with a large body or response.
+    func deliverUpToCostlyEvent() {
         switch mode {
         case .http1(let session): deliver { session.events.popFirst() }
         case .http2(let session): deliver { session.events.popFirst() }
@@ -195,7 +216,10 @@ final class Connection: ChannelDuplexHandler {
             switch consume event {
             case .request(var request, let stream):
                 request.shown = shown
+                let sentBefore = recentBytes
                 front.serve(request, exchange(stream))
+                let byteCount = (request.body?.count ?? 0) + recentBytes - sentBefore
+                if byteCount > Self.smallBytes { return }
             case .cancelled(let stream): front.cancel(exchange(stream))
             case .writable(let stream): front.serving?.resume(exchange(stream))
             case .body(let piece, let stream): front.serving?.take(piece, exchange(stream))

@@ -11,6 +11,14 @@ extension Connection {
     // MARK: Responses
 
     func respond(_ stream: Int32, _ response: Response) {
+        guard Limits.gzipBytes.contains(response.body.count), response.mayBeCoded,
+            takesGzip(on: stream)
+        else { return place(response, on: stream) }
+        compressInTurn(response, on: stream)
+    }
+
+    func place(_ response: Response, on stream: Int32) {
+        recentBytes += response.body.count
         let isPreferred = response.body.count > Limits.smallAnswerBytes && isKnownToRead
         if front.postpones(response, to: stream, of: self, isPreferred: isPreferred) { return }
         switch mode {
@@ -22,6 +30,7 @@ extension Connection {
     }
 
     func stream(_ stream: Int32, _ step: StreamStep) {
+        if case .part(let bytes) = step { recentBytes += bytes.count }
         switch mode {
         case .http1(let session): session.stream(stream, step)
         case .http2(let session): session.stream(stream, step)
@@ -78,11 +87,20 @@ extension Connection {
         front.enqueueFlush(self)
     }
 
-    /// Writes all output, one batch after the other while the channel accepts it.
+    /// Sends the output, now or in the connection's turn. Small output has a line of its own, so
+    /// that it does not wait for a thousand large responses.
     func flush() {
         isDirty = false
         serveRead()
+        let work: TimeSlice.Work = recentBytes > Self.smallBytes ? .largeOutput : .smallOutput
+        if front.admits(self, to: work) { send(as: work) }
+    }
+
+    /// Writes one batch after the other, while the channel accepts it and the turn lasts.
+    /// - Parameter isLast: whether the connection gets no further turn.
+    func send(as firstWork: TimeSlice.Work, isLast: Bool = false) {
         guard let context else { return }
+        var work = firstWork
         while context.channel.isWritable {
             var buffer = front.state.takeBuffer()
             switch mode {
@@ -105,7 +123,10 @@ extension Connection {
                 write(buffer)
             }
             front.state.putBack(buffer)
-            if count < Limits.outputBatchBytes { break }
+            front.slice.charge(work)
+            recentBytes = count < Limits.outputBatchBytes ? 0 : count
+            work = .largeOutput
+            guard recentBytes > 0, isLast || front.admits(self, to: work) else { break }
         }
         settle()
     }
@@ -197,6 +218,7 @@ extension Connection {
     /// While memory is short, only connections that receive a body stop reading. Otherwise a few
     /// stalled uploads would block all other clients.
     private var mayRead: Bool {
+        if hasMuchUnparsed { return false }
         switch mode {
         case .sniffing, .ending: return true
         case .http1(let session):
@@ -216,7 +238,7 @@ extension Connection {
     /// into a reset (RFC 9112 §9.6).
     func close(_ reason: CloseReason) {
         guard end == nil, let context else { return }
-        serveRead()
+        serveAll()
         guard end == nil else { return }
         end = reason
         endingSince = front.state.tick
@@ -238,6 +260,7 @@ extension Connection {
         }
         mode = .ending
         waiting = nil
+        dropUncoded()
         for stream in streams { front.cancel(exchange(stream)) }
         // A client that has closed its sending side may still read the last response.
         if reason == .failed || reason == .byClient && buffered == 0 && !lingers {

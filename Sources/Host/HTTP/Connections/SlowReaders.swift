@@ -14,16 +14,16 @@ extension Front {
     /// Called once per tick. Beyond a quarter of the limit it frees memory down to an eighth, and
     /// begins with the clients that hold most.
     func dropSlowReaders(among connections: [Connection], delay: TimeAmount) {
-        let limit = state.settings.responseBytes
+        let isBusy = delay > Self.busyDelay || backlog.hasDelayedOutput
         var slow: [(connection: Connection, byteCount: Int)] = []
         for connection in connections {
-            if let count = connection.takeSlowBytes(isBusy: delay > Self.busyDelay) {
+            if let count = connection.takeSlowBytes(isBusy: isBusy) {
                 slow.append((connection, count))
             }
         }
-        guard state.responses.bytes >= limit / 4 else { return }
+        guard state.responses.reaches(partOfLimit: 4) else { return }
         slow.sort { $0.byteCount < $1.byteCount }
-        while state.responses.bytes > limit / 8, let next = slow.popLast() {
+        while state.responses.exceeds(partOfLimit: 8), let next = slow.popLast() {
             state.counters.timeouts[.write] += 1
             next.connection.close(.timeout)
         }

@@ -90,14 +90,14 @@ extension Connection {
         front.state.counters.connectionsTLS += 1
         mode = .sniffing(nil)
         do {
-            try context.pipeline.syncOperations.addHandler(
-                make(context.eventLoop), position: .before(self))
+            for handler in [CiphertextGate(of: self), make(context.eventLoop)] {
+                try context.pipeline.syncOperations.addHandler(handler, position: .before(self))
+            }
         } catch {
             front.logger.error("no TLS handler", metadata: ["error": "\(error)"])
             return close(.failed)
         }
-        // The bytes enter at the head of the pipeline and therefore pass the new handler.
-        context.pipeline.fireChannelRead(bytes)
+        ciphertextGate?.fireChannelRead(NIOAny(bytes))
     }
 
     private func startHTTP1(_ bytes: ByteBuffer) {

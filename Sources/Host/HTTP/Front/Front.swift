@@ -14,6 +14,9 @@ package final class Front {
     package let loop: any EventLoop
     let state: FrontState
     let logger: Logger
+    package let slice: TimeSlice
+    @exclusivity(unchecked) var backlog = Backlog()
+    private var connections: CoreShare
     /// The core sets it once, before the first connection.
     package weak var serving: (any Serving)?
     package private(set) var isDraining = false
@@ -40,12 +43,16 @@ package final class Front {
     private var isTicking = false
     private var whenEmpty: (() -> Void)?
 
-    /// - Parameter names: the request ids for requests that the front itself answers.
+    /// - Parameters:
+    ///   - names: the request ids for requests that the front itself answers.
+    ///   - slice: by default its time never ends.
     package init(
-        loop: any EventLoop, settings: FrontSettings, names: RequestNames, logger: Logger
+        loop: any EventLoop, settings: FrontSettings, names: RequestNames,
+        slice: TimeSlice = TimeSlice { .origin }, logger: Logger
     ) {
         self.loop = loop
         self.logger = logger
+        (self.slice, connections) = (slice, settings.connections)
         state = FrontState(settings: settings, names: names, logger: logger)
     }
 
@@ -60,7 +67,7 @@ package final class Front {
     /// has to close the channel.
     package func accept(_ channel: any Channel) -> Bool {
         guard state.failpoints.reached(.acceptConnection) != .closed, !isDraining,
-            state.counters.connectionsOpen < state.settings.connections
+            connections.hasRoom(for: 1)
         else {
             state.counters.connectionsRefused += 1
             return false
@@ -79,6 +86,7 @@ package final class Front {
             output: SocketOutput(of: channel))
         slots[Int(slot)].connection = connection
         state.counters.connectionsOpen += 1
+        connections.used += 1
         state.counters.connectionsAccepted += 1
         do {
             try channel.pipeline.syncOperations.addHandler(connection)
@@ -96,6 +104,7 @@ package final class Front {
         slots[slot].connection = nil
         freeSlots.append(connection.slot)
         state.counters.connectionsOpen -= 1
+        connections.used -= 1
         state.counters.connectionsClosed[reason] += 1
         for stream in streams { cancel(connection.exchange(stream)) }
         serving?.close(connection.exchange(0))
@@ -248,7 +257,7 @@ package final class Front {
     func pause(_ connection: Connection) { paused.append(connection) }
 
     private func resumePaused() {
-        guard state.requestBytesFit, !paused.isEmpty else { return }
+        guard !paused.isEmpty, state.requestBytesFit else { return }
         let waiting = paused
         paused = []
         for connection in waiting {
@@ -275,9 +284,10 @@ package final class Front {
     private func passSecond(_ due: NIODeadline) {
         state.advanceTick()
         for index in slots.indices { slots[index].connection?.advance() }
-        if state.responses.bytes > state.settings.responseBytes / 8 {
+        if state.responses.exceeds(partOfLimit: 8) {
             dropSlowReaders(among: slots.compactMap(\.connection), delay: loop.now - due)
         }
+        backlog.hasDelayedOutput = false
         refuseOverdueReads()
         resumePaused()
         flush()

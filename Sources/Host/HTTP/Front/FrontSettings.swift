@@ -1,5 +1,5 @@
 /// The settings of a front, fixed before its first connection.
-internal import Base
+package import Base
 internal import Failpoints
 package import Injection
 package import NIOCore
@@ -20,34 +20,34 @@ package struct FrontSettings: Sendable {
     /// Whether cleartext requests are accepted over loopback only, so that requests over the
     /// network are encrypted.
     package var takesClearFromLoopbackOnly: Bool
-    /// Maximum number of open connections of this front.
-    package var connections: Int
-    /// Maximum number of bytes of request bodies and of responses that this front holds.
-    package var requestBytes: Int
-    package var responseBytes: Int
+    /// This front's shares of the node's connections, and of its bytes of requests and responses.
+    package var connections: CoreShare
+    package var requestBytes: CoreShare
+    package var responseBytes: CoreShare
     /// Whether other stores may open streams.
     package var servesPeers: Bool
     /// Whether these stores need a certificate.
     package var certifiesPeers: Bool
     package var failpoints: FailpointRegistry
 
-    /// - Parameter cores: the number of cores, which share the limits on bytes.
+    /// - Parameter cores: the number of cores, which share the connections and the bytes.
     package init(
         allowedHosts: [String] = [], allowedOrigins: [String] = [],
         makeTLSHandler: (@Sendable (any EventLoop) -> any ChannelHandler)? = nil,
         takesClearFromLoopbackOnly: Bool = false, connections: Int, cores: Int = 1,
-        servesPeers: Bool = false, certifiesPeers: Bool = false,
+        sums: NodeBudgets.Addition? = nil, servesPeers: Bool = false, certifiesPeers: Bool = false,
         failpoints: FailpointRegistry = FailpointRegistry()
     ) {
         self.servesPeers = servesPeers
         self.certifiesPeers = certifiesPeers
         self.failpoints = failpoints
-        requestBytes = max(Limits.heldBytesPerCoreMin, Limits.requestBytes / cores)
-        responseBytes = max(Limits.heldBytesPerCoreMin, Limits.responseBytes / cores)
+        let (budgets, least) = (NodeBudgets(cores: cores, add: sums), Limits.heldBytesPerCoreMin)
+        requestBytes = budgets.share(of: .requestBytes, total: Limits.requestBytes, least: least)
+        responseBytes = budgets.share(of: .responseBytes, total: Limits.responseBytes, least: least)
         self.takesClearFromLoopbackOnly = takesClearFromLoopbackOnly
         self.allowedHosts = allowedHosts
         self.allowedOrigins = allowedOrigins
         self.makeTLSHandler = makeTLSHandler
-        self.connections = connections
+        self.connections = budgets.share(of: .connections, total: connections, least: 1)
     }
 }

@@ -22,6 +22,9 @@ package final class FrontState {
     /// The counters have their own allocation for the same reason as `HTTP2Slab`: each request
     /// changes a dozen of them.
     private let counted = UnsafeMutablePointer<FrontCounters>.allocate(capacity: 1)
+    @exclusivity(unchecked) private var requests: CoreShare
+    /// The bytes of requests that were within the limit when they arrived.
+    private var grantedRequestBytes = 0
     var responses: HeldResponses {
         didSet { counters.responseBytesHeld = responses.bytes }
     }
@@ -36,6 +39,8 @@ package final class FrontState {
     let fields = FieldBuffer()
     /// Created for the first compressed response, then reused.
     lazy var gzipEncoder = GzipEncoder(inputMax: Limits.gzipBytes.upperBound)
+    /// The last compression of this tick. One write can answer thousands of polls with one body.
+    var lastCoding: (plain: Bytes, coded: Bytes) = ([], [])
     /// The output buffer, reused by all connections unless a channel still refers to it.
     private var scratch = ByteBuffer()
 
@@ -44,7 +49,8 @@ package final class FrontState {
         failpoints = settings.failpoints
         self.names = names
         log = RefusalLog(logger: logger)
-        responses = HeldResponses(limit: settings.responseBytes)
+        responses = HeldResponses(settings.responseBytes)
+        requests = settings.requestBytes
         origins = OriginPolicy(
             allowedHosts: settings.allowedHosts, allowedOrigins: settings.allowedOrigins)
         date = .allocate(capacity: HTTPDate.length)
@@ -71,6 +77,7 @@ package final class FrontState {
     package func advanceTick() {
         tick &+= 1
         log.passSecond()
+        lastCoding = ([], [])
         refreshDate()
     }
 
@@ -89,18 +96,29 @@ package final class FrontState {
     // MARK: Bytes of requests
 
     /// Whether connections may read; otherwise they pause.
-    package var requestBytesFit: Bool { counters.requestBytesHeld < settings.requestBytes }
+    package var requestBytesFit: Bool {
+        counters.requestBytesHeld < requests.minimum || requests.hasRoom(for: 1)
+    }
 
     /// Counts further bytes of a request. Returns false if the request has to be refused, because
     /// the input that was in flight when reading stopped exceeds the limit by more than a quarter.
+    /// A limit that has fallen since, because other cores have taken their shares, only pauses.
     func holdRequestBytes(_ count: Int) -> Bool {
-        let limit = settings.requestBytes + settings.requestBytes / 4
-        guard counters.requestBytesHeld + count <= limit else { return false }
+        if requests.hasRoom(for: count) {
+            grantedRequestBytes = requests.used + count
+        } else {
+            let limit = max(requests.limit, grantedRequestBytes)
+            guard requests.used + count <= limit + limit / 4 else { return false }
+        }
+        requests.used += count
         counters.requestBytesHeld += count
         return true
     }
 
     func releaseRequestBytes(_ count: Int) {
+        guard count != 0 else { return }
+        requests.used -= count
+        grantedRequestBytes = min(grantedRequestBytes, requests.used)
         counters.requestBytesHeld -= count
         invariant(counters.requestBytesHeld >= 0, "request bytes are released once")
     }

@@ -13,7 +13,10 @@ extension FrontState {
         var answer = response
         answer.vary(on: .acceptEncoding)
         guard takesGzip, failpoints.reached(.httpDeflate) != .kept else { return answer }
-        let coded = gzipEncoder.encode(response.body)
+        if lastCoding.plain != response.body {
+            lastCoding = (response.body, gzipEncoder.encode(response.body))
+        }
+        let coded = lastCoding.coded
         if coded.count < response.body.count { answer.encode(coded, as: "gzip") }
         return answer
     }

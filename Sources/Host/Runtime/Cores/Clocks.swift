@@ -15,6 +15,8 @@ enum Clocks {
     /// The Unix time of `Instant.origin`.
     static func originNanoseconds() -> UInt64 { read(CLOCK_REALTIME) &- read(CLOCK_BOOTTIME) }
 
+    static func threadNanoseconds() -> UInt64 { read(CLOCK_THREAD_CPUTIME_ID) }
+
     private static func read(_ clock: clockid_t) -> UInt64 {
         var time = timespec()
         let result = clock_gettime(clock, &time)
@@ -44,10 +46,10 @@ extension EventLoop {
     /// Schedules a task, always slightly in the future. NIO runs all tasks that are due before it
     /// reads from its sockets, so a task that is always due at once would block them.
     func schedule(
-        at time: Instant, restMin: TimeAmount = .milliseconds(1),
+        at time: Instant, delayMin: TimeAmount = .milliseconds(1),
         _ task: @escaping @Sendable () -> Void
     ) -> Scheduled<Void> {
         let rest = time.since(Clocks.monotonic()).wholeNanoseconds
-        return scheduleTask(in: max(.nanoseconds(Int64(clamping: rest)), restMin), task)
+        return scheduleTask(in: max(.nanoseconds(Int64(clamping: rest)), delayMin), task)
     }
 }

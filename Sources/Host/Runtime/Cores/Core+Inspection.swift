@@ -19,10 +19,7 @@ extension Core {
     /// Reads the state of the shard after everything that was posted to it before. Can be called
     /// from any thread.
     func inspectLater(_ read: @escaping @Sendable (borrowing Shard) -> Void) {
-        loop.execute {
-            self.takeInbox()
-            self.inspect(read)
-        }
+        loop.execute { self.enqueue { core, _ in core.inspect(read) } }
     }
 
     /// The metrics of this core's units and connections.

@@ -11,12 +11,6 @@ internal import Storage
 internal import Synchronization
 
 extension Core {
-    /// Minimum delay of a deadline. It is short because requests wait for it.
-    static let restMin: TimeAmount = .microseconds(20)
-    /// How long the events of other threads may keep a core from its sockets: far below the period
-    /// of heartbeats, and far above `restMin`.
-    static let inboxRunMax = Duration.milliseconds(10)
-
     struct Services: Sendable {
         var append: @Sendable ([StoreWorkers.LogItem]) -> Void
         var apply: @Sendable ([StoreWorkers.DataItem]) -> Void
@@ -75,9 +69,8 @@ extension Core {
 
 extension Core.Services {
     /// Called within a step of the shard of core 0.
-    func execute(_ effect: PlacementEffect, on loop: any EventLoop) {
-        // The end of the turn is already scheduled, so the job follows the writes of this turn.
-        func start(_ job: StoreWorkers.RegionJob) { loop.execute { apply([.region(job)]) } }
+    func execute(_ effect: PlacementEffect, into jobs: inout [StoreWorkers.DataItem]) {
+        func start(_ job: StoreWorkers.RegionJob) { jobs.append(.region(job)) }
         switch effect {
         case .destroy(let destruction):
             peers.settings.receiver.abandon(destruction.group)

@@ -7,7 +7,7 @@
 ///
 /// An effect of a unit can cause another event at once; for example, a response frees a slot for
 /// the next request of a connection. Therefore events wait in a queue, and a unit is never entered
-/// while it runs.
+/// while it runs (`Core+Pump`).
 internal import API
 internal import Base
 internal import ClusterAdmin
@@ -33,29 +33,39 @@ final class Core: Serving, @unchecked Sendable {
     let port: PeerPort
     private let outbox: PeerOutbox
     /// Exclusively accessed during a step and its effects. Calls from the effects use only `queue`.
-    private(set) var units: Units
+    var units: Units
     let services: Services
-    private let parser: TransactionParser
+    let parser: TransactionParser
     private let accessHost: AccessHost
-    private let inbox = CoreInbox()
+    let inbox = CoreInbox()
+    let polls = LoopPolls()
+    let slice: TimeSlice
 
-    private var queue: Deque<Event> = []
-    private var isRunning = false
-    private var turnIsOpen = false
-    /// Since when every turn has ended with new events in the inbox.
-    private var inboxBusySince: Instant?
-    private var turnWall = Clocks.wall()
+    // The state of the pump. No access to it lasts beyond its statement.
+    @exclusivity(unchecked) var queue = CoreQueue()
+    @exclusivity(unchecked) var jobs: Deque<(position: CoreQueue.Position, job: Job)> = []
+    /// The buffer that is exchanged with that of the inbox.
+    @exclusivity(unchecked) var arrivals: Deque<Event> = []
+    var isRunning = false
+    var isTurnOpen = false
+    var isInboxLeft = false
+    var isDeadlineDue = false
+    var timer: (at: Instant, task: Scheduled<Void>)?
+    /// The wall clock is read once per turn.
+    var turnWall = Clocks.wall()
+
     private var expiryNotedAt = Instant.origin
     private var logged: [StoreWorkers.LogItem] = []
-    private var applies = CoreApplies()
+    var applies = CoreApplies()
+    /// They follow the writes of their turn.
+    private var regionJobs: [StoreWorkers.DataItem] = []
     /// The reads on reader threads.
-    private var tickets: [ReadToken: ReadTicket] = [:]
+    var tickets: [ReadToken: ReadTicket] = [:]
     private var outgoing: [[Envelope]]
     /// Envelopes for other stores.
     private var leaving: [Envelope] = []
     /// The streams that other stores have opened to this core.
     private var peerStreams: Set<ExchangeID> = []
-    private var deadline: (at: Instant, task: Scheduled<Void>)?
     /// Fulfilled once, when the node starts to accept requests.
     let serving: EventLoopPromise<Void>
     private var isServing = false
@@ -68,7 +78,7 @@ final class Core: Serving, @unchecked Sendable {
     ) {
         self.index = index
         self.loop = loop
-        self.front = front
+        (self.front, slice) = (front, front.slice)
         units = Units(gateway: gateway, shard: shard)
         (self.services, self.accessHost) = (services, accessHost)
         parser = TransactionParser(
@@ -83,38 +93,16 @@ final class Core: Serving, @unchecked Sendable {
     // MARK: Serving
 
     /// Starts the timers of the units.
-    func start() { loop.execute { self.handle(.shard(.deadlineReached)) } }
+    func start() async throws {
+        try await polls.start(for: self)
+        loop.execute { self.handle(.shard(.deadlineReached)) }
+    }
 
     func serve(_ request: Request, _ exchange: ExchangeID) {
         if let problem = services.failpoints.refusal(of: request) {
             return handle(.gateway(.refused(exchange, request, problem)))
         }
-        // The failpoint of the shard applies only to envelopes, so the shortcut is not used while
-        // it is set.
-        guard !isRunning, !services.failpoints.isSet(.shardRead) else {
-            return handle(.gateway(.request(exchange, request)))
-        }
-        loop.assertInEventLoop()
-        isRunning = true
-        openTurn()
-        let now = Now(instant: Clocks.monotonic(), wall: turnWall)
-        if request.isLargeTransaction {
-            let transaction = units.accept(large: request, at: now)
-            parser.parse(transaction, of: exchange) { [weak self] in self?.serve($0, exchange) }
-        } else {
-            units.serve(request, exchange, at: now, clock: Clocks.monotonic) { execute($0) }
-        }
-        if !queue.isEmpty { takeQueue() }
-        isRunning = false
-    }
-
-    private func serve(_ parsed: LargeTransaction.Parsed, _ exchange: ExchangeID) {
-        isRunning = true
-        openTurn()
-        let now = Now(instant: Clocks.monotonic(), wall: turnWall)
-        units.serve(parsed, exchange, at: now) { execute($0) }
-        takeQueue()
-        isRunning = false
+        begin(request, exchange)
     }
 
     func open(_ exchange: ExchangeID, from source: StreamSource) {
@@ -135,7 +123,7 @@ final class Core: Serving, @unchecked Sendable {
     }
 
     func close(_ connection: ExchangeID) {
-        if isRunning || units.gateway.hasOpenTransactions {
+        if isRunning || !queue.isEmpty || !jobs.isEmpty || units.gateway.hasOpenTransactions {
             handle(.gateway(.disconnected(connection)))
         }
     }
@@ -146,77 +134,9 @@ final class Core: Serving, @unchecked Sendable {
         handle(.gateway(.body(exchange, piece)))
     }
 
-    // MARK: From other threads
+    // MARK: Effects
 
-    /// Passes events to this core's units in order. Can be called from any thread.
-    func post(_ events: [Event]) {
-        if inbox.add(events) { loop.execute { self.takeInboxOrYield() } }
-    }
-
-    /// NIO reads its sockets only when no task is due. History without the pause: (1) a turn starts
-    /// reads, (2) their results arrive before it ends, (3) the next turn starts more, (4) no client
-    /// or store is heard until all that work is done.
-    private func takeInboxOrYield() {
-        let now = Clocks.monotonic()
-        let since = inboxBusySince.take() ?? now
-        guard now < since + Self.inboxRunMax else {
-            _ = loop.scheduleTask(in: Self.restMin) { self.takeInboxOrYield() }
-            return
-        }
-        inboxBusySince = since
-        takeInbox()
-    }
-
-    func takeInbox() {
-        loop.assertInEventLoop()
-        services.failpoints.reached(.coreInbox)
-        var place = queue.count
-        inbox.empty(into: &queue)
-        // Usually there are none of these, and checking an event costs as much as its size.
-        while applies.isWaitingForThread || !tickets.isEmpty, place < queue.count {
-            switch queue[place] {
-            case .shard(.readFinished(let token, _, _)): tickets[token] = nil
-            case .shard(.applied): applies.threadHasApplied()
-            default: break
-            }
-            place += 1
-        }
-        run()
-    }
-
-    // MARK: The loop
-
-    private func handle(_ event: Event) {
-        loop.assertInEventLoop()
-        queue.append(event)
-        run()
-    }
-
-    private func run() {
-        guard !isRunning else { return }
-        isRunning = true
-        openTurn()
-        takeQueue()
-        isRunning = false
-    }
-
-    /// Executes all queued events. The wall clock is read once per turn. The monotonic clock is
-    /// read again for each event of a gateway and after a write of the data, so that the durations
-    /// of both are measured.
-    private func takeQueue() {
-        var now = Now(instant: Clocks.monotonic(), wall: turnWall)
-        var isFresh = true
-        while let event = queue.popFirst() {
-            if !isFresh, event.unit == .gateway { now.instant = Clocks.monotonic() }
-            units.step(event, at: now) { execute($0) }
-            isFresh = queue.isEmpty
-            guard isFresh else { continue }
-            writeApplies()
-            if !queue.isEmpty { now.instant = Clocks.monotonic() }
-        }
-    }
-
-    private func execute(_ effect: consuming Effect) {
+    func execute(_ effect: consuming Effect) {
         if accessHost.awaitsStatus { accessHost.observe(effect) }
         switch consume effect {
         case .send(let envelope): send(envelope)
@@ -239,7 +159,7 @@ final class Core: Serving, @unchecked Sendable {
         case .stream(let exchange, let step, let access):
             front.stream(exchange, step)
             if let access { services.access.write(access) }
-        case .placement(let effect): services.execute(effect, on: loop)
+        case .placement(let effect): services.execute(effect, into: &regionJobs)
         case .access(let effect): accessHost.execute(effect)
         case .compute(let task): services.run(task, for: index)
         case .news(let news): services.take(news, on: loop)
@@ -299,7 +219,7 @@ final class Core: Serving, @unchecked Sendable {
         applies.add(apply)
     }
 
-    private func writeApplies() {
+    func writeApplies() {
         applies.write(core: index, atOnce: services.applyAtOnce) {
             queue.append(.shard($0))
         }
@@ -307,33 +227,14 @@ final class Core: Serving, @unchecked Sendable {
 
     /// Calls `whenDone` when all earlier requests of other stores are answered.
     func answerPeers(_ whenDone: @escaping () -> Void) {
-        loop.assertInEventLoop()
-        whenPeersAreAnswered = whenDone
-        // Requests may still be in the inbox. The end of this turn makes the first check.
-        takeInbox()
+        // Requests may still be in the inbox. The end of the job's turn makes the first check.
+        enqueue { core, _ in core.whenPeersAreAnswered = whenDone }
     }
 
-    // MARK: Turns
+    // MARK: The end of a turn
 
-    /// Schedules the end of the turn. NIO runs tasks after I/O events, so everything that is ready
-    /// runs before it.
-    private func openTurn() {
-        guard !turnIsOpen else { return }
-        turnIsOpen = true
-        units.setSlowThreshold(nanoseconds: services.log.slowNanoseconds)
-        turnWall = Clocks.wall()
-        loop.execute { self.endTurn() }
-    }
-
-    private func endTurn() {
-        turnIsOpen = false
-        isRunning = true
-        // The gateway sends its runs first, so that they are in the entries of this turn.
-        queue.append(.gateway(.turnEnded))
-        takeQueue()
-        queue.append(.shard(.turnEnded))
-        takeQueue()
-        isRunning = false
+    /// Passes on what the turn has for the disk, for other cores and for other stores.
+    func sendOutput() {
         if index == 0 { noteExpiry() }
         submit()
         for core in outgoing.indices where !outgoing[core].isEmpty {
@@ -345,15 +246,12 @@ final class Core: Serving, @unchecked Sendable {
             outbox.send(leaving)
             leaving.removeAll(keepingCapacity: true)
         }
-        if let call = whenPeersAreAnswered, !units.shard.owesPeers,
+        if let call = whenPeersAreAnswered, queue.isEmpty, !units.shard.owesPeers,
             !units.gateway.hasOpenTransactions
         {
             whenPeersAreAnswered = nil
             call()
         }
-        front.flush()
-        if inboxBusySince != nil, inbox.isEmpty { inboxBusySince = nil }
-        scheduleDeadline()
     }
 
     /// Updates the expiry time for compactions. Once per second is enough, because they keep
@@ -372,22 +270,10 @@ final class Core: Serving, @unchecked Sendable {
             services.append(logged)
             logged.removeAll(keepingCapacity: true)
         }
+        if !regionJobs.isEmpty { services.apply(exchange(&regionJobs, with: [])) }
         if !isServing, units.shard.takesRequests {
             isServing = true
             serving.succeed()
         }
-    }
-
-    private func scheduleDeadline() {
-        guard let next = units.nextDeadline else { return }
-        if let deadline, deadline.at <= next { return }
-        deadline?.task.cancel()
-        let task = loop.schedule(at: next, restMin: Self.restMin) {
-            self.deadline = nil
-            self.services.failpoints.reached(.coreDeadline)
-            self.handle(.gateway(.deadlineReached))
-            self.handle(.shard(.deadlineReached))
-        }
-        deadline = (next, task)
     }
 }

@@ -6,8 +6,6 @@ private import Synchronization
 struct CoreInbox: Sendable, ~Copyable {
     private let events = Mutex(Deque<Event>())
 
-    var isEmpty: Bool { events.withLock { $0.isEmpty } }
-
     /// Returns whether the event loop has to be woken. That takes tens of microseconds, so only the
     /// first event does it.
     func add(_ new: [Event]) -> Bool {
@@ -17,10 +15,5 @@ struct CoreInbox: Sendable, ~Copyable {
         }
     }
 
-    func empty(into queue: inout Deque<Event>) {
-        events.withLock { events in
-            guard !queue.isEmpty else { return swap(&queue, &events) }
-            queue.append(contentsOf: exchange(&events, with: []))
-        }
-    }
+    func exchange(with empty: inout Deque<Event>) { events.withLock { swap(&empty, &$0) } }
 }

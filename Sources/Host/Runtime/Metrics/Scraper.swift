@@ -79,6 +79,8 @@ struct Scraper: Sendable {
         ProcessStatistics.measure(into: &scrape)
         ThreadStatistics.measurePools(into: &scrape)
         diagnosis.measure(into: &scrape)
+        let busy = switchboard.all.map { $0.polls.longestBusyNanoseconds.load(ordering: .relaxed) }
+        scrape.add(.loopLongestBusy, real: Double(busy.max() ?? 0) / 1e9)
         scrape.add(.logLinesDropped, logLinesDropped())
         scrape.add(.failpointsSet, UInt64(failpoints.setCount))
         scrape.add(.buildInfo, 1, [build.version, build.revision, build.swift])

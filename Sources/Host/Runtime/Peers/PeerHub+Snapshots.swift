@@ -199,7 +199,7 @@ extension PeerHub {
     private func scheduleSnapshotExpiry() {
         guard snapshotExpiry == nil, let next = settings.receiver.nextDeadline else { return }
         let hub = NIOLoopBound(self, eventLoop: loop)
-        snapshotExpiry = loop.schedule(at: next, restMin: Self.snapshotExpiryDelayMin) {
+        snapshotExpiry = loop.schedule(at: next, delayMin: Self.snapshotExpiryDelayMin) {
             hub.value.snapshotExpiry = nil
             hub.value.settings.receiver.expire()
             hub.value.scheduleSnapshotExpiry()

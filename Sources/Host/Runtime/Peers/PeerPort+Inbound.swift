@@ -28,7 +28,7 @@ extension PeerPort {
             line.reader.append(bytes)
             read(line)
         }
-        // This runs after the shard of this core has taken the data.
+        // As a task, so that a question to the cores follows the envelopes.
         loop.execute { [self, count = bytes.count] in
             stepWindows { $0.taken(count, of: exchange, into: &$1) }
         }

@@ -7,9 +7,13 @@ internal import Replication
 internal import Transactions
 
 extension Gateway {
+    /// Whether calls wait for `regionsHaveAsked`.
+    package var hasOracleCalls: Bool { oracleCalls.deadline < .distantFuture }
+
+    /// The request leaves when all regions of this turn have asked. History otherwise: (1) the
+    /// first call leaves alone, (2) the others wait for its round trip, and then for their own.
     mutating func askOracle(_ call: OracleCall, at now: Now, into effects: inout Effects) {
         if !oracleCalls.add(call, at: now.instant) { answer(call, into: &effects) }
-        sendOracleCalls(at: now, into: &effects)
     }
 
     /// If the end of a scan does not reach region 1, its hold lasts for the whole time. If the
@@ -17,9 +21,10 @@ extension Gateway {
     mutating func report(_ use: VersionUse, at now: Now, into effects: inout Effects) {
         let request = TimestampRequest(count: 1, holds: [use], writes: [])
         askOracle(OracleCall(region: .first, number: 0, request: request), at: now, into: &effects)
+        sendOracleCalls(at: now, into: &effects)
     }
 
-    private mutating func sendOracleCalls(at now: Now, into effects: inout Effects) {
+    mutating func sendOracleCalls(at now: Now, into effects: inout Effects) {
         guard let (request, number, deadline) = oracleCalls.nextRequest(at: now.instant) else {
             return
         }
@@ -48,6 +53,5 @@ extension Gateway {
         for call in oracleCalls.finish(number, with: grant, at: now.instant) {
             answer(call, into: &effects)
         }
-        sendOracleCalls(at: now, into: &effects)
     }
 }

@@ -77,9 +77,7 @@ extension Gateway {
             else { return invariant(false, "an exchange outlives its run") }
             let added = requests.add(part: exchange)
             runs.sent(part, of: handle, as: added)
-            // A scan over thousands of empty regions must not stay in one turn.
-            turn.spend(weight: 1)
-            sendOrDefer(exchange.run, of: added, at: now, into: &effects)
+            send(exchange.run, of: added, at: now, into: &effects)
         }
         guard let run = runs.conclude(handle) else { return }
         for part in run.unneeded where requests[part]?.isExpired == false {

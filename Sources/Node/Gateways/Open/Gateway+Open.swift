@@ -181,9 +181,7 @@ extension Gateway {
                 deliveries.withdrawAll(of: .open(handle.number, errand), into: &effects)
             case .read(let read, let deadline):
                 let exchange = addRun(.transaction(read), of: handle, until: deadline, at: now)
-                // A step may have thousands of reads, which a local leader answers in this turn.
-                self.turn.spend(weight: read.then.count)
-                sendOrDefer([.transaction(read)], of: exchange, at: now, into: &effects)
+                send([.transaction(read)], of: exchange, at: now, into: &effects)
             case .commit(let draft, let deadline):
                 commit(draft, of: handle, until: deadline, at: now, into: &effects)
             case .stopRead:

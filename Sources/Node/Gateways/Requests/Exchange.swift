@@ -85,8 +85,6 @@ package struct CommandExchange: Sendable {
     var worker: Worker?
     /// The region that has answered last.
     private(set) var region = GroupID.first
-    /// The commands that go out in the next turn; nil while some are in progress.
-    var deferredRun: [Command]?
     /// Every command has its outcome, and the answer is written in a later turn.
     var answer: [Outcome]?
 

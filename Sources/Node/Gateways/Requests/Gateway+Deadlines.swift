@@ -34,6 +34,7 @@ extension Gateway {
     /// Coordinators and their steps may outlive all requests.
     private var isCoordinating: Bool {
         !(commits.isEmpty && deletions.isEmpty && deliveries.isEmpty && open.isEmpty)
+            || hasOracleCalls
     }
 
     /// Whether every request has its answer.

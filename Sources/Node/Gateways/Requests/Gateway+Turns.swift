@@ -1,4 +1,4 @@
-/// Takes a request from one run to the next. Runs and responses for which a turn has no budget
+/// Takes a request from one run to the next. Responses for which a turn has no budget
 /// (`TurnBudget`) continue in later turns.
 internal import API
 internal import Base
@@ -24,13 +24,13 @@ extension Gateway {
         {
             return drawKeys(for: requests.add(exchange), at: now, into: &effects)
         }
-        turn.spend(weight: exchange.batch.received(outcomes))
+        exchange.batch.received(outcomes)
         exchange.isCutShort = endsRequest
         if exchange.isExpired { exchange.batch.abandon(.deadlineExceeded) }
         if endsRequest { exchange.batch.abandon(.noLeader) }
         if let run = exchange.batch.nextRun() {
             exchange.worker = nil
-            sendOrDefer(run, of: requests.add(exchange), at: now, into: &effects)
+            send(run, of: requests.add(exchange), at: now, into: &effects)
         } else {
             finish(consume exchange, at: now, into: &effects)
         }
@@ -47,27 +47,6 @@ extension Gateway {
             return hold(exchange.run, of: handle, after: refusal, at: now, into: &effects)
         }
         proceed(handle, with: [outcome], endsRequest: outcome.isUnknown, at: now, into: &effects)
-    }
-
-    mutating func sendOrDefer(
-        _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
-        into effects: inout Effects
-    ) {
-        if turn.canSendRun {
-            send(run, of: handle, at: now, into: &effects)
-        } else {
-            requests[handle]?.deferredRun = run
-            turn.deferRun(of: handle, at: now.instant)
-        }
-    }
-
-    /// Sends one run of each deferred batch, within this turn's budget.
-    mutating func sendDeferred(at now: Now, into effects: inout Effects) {
-        while let handle = turn.nextRun() {
-            // nil: its deadline passed, or its client left.
-            guard let run = requests[handle]?.deferredRun.take() else { continue }
-            send(run, of: handle, at: now, into: &effects)
-        }
     }
 
     /// Defers a large response to a later turn. History: forty reads of 4 MiB of control characters

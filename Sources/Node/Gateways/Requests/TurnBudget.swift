@@ -1,11 +1,8 @@
-/// Limits a gateway's work in one turn of the event loop, and queues the rest for later turns.
+/// Limits the responses that a gateway encodes at once, and queues the rest for later turns.
 ///
-/// Cached reads return in the turn in which they were sent, so a large batch could block the loop,
-/// including deadlines and other sockets. So could many large responses. Each kind of work has a
-/// budget per turn and a queue:
+/// The host's clock bounds a turn, but it cannot interrupt a step, and one step can end many
+/// requests.
 ///
-/// - Runs of batches cost their weight (`BatchCoordinator.weight`). Above the limit, the next run
-///   of a request waits.
 /// - Responses cost their bytes. Above `Limits.answerBytesPerTurn`, a large response waits. These
 ///   responses keep their order, and hold at most `Limits.unansweredBytes`.
 /// - A response that is too large for any turn waits for a thread, in a queue of its own.
@@ -21,10 +18,6 @@ package struct TurnBudget: Sendable {
     /// itself, which holds back further requests. Reads leave most of this to writes.
     private static let encodingBytesMax = 4 * Limits.unansweredBytes
 
-    private let weightLimit: Int
-    private var weight = 0
-    private var runs: Deque<CommandExchange.Handle> = []
-
     private var answerBytes = 0
     private var answers: Deque<(exchange: CommandExchange.Handle, byteCount: Int)> = []
     /// The sum of the bytes in `answers`.
@@ -35,32 +28,15 @@ package struct TurnBudget: Sendable {
     /// When work was deferred last; the next turn is due from then on.
     private var deferredAt = Instant.origin
 
-    package init(weightLimit: Int) { self.weightLimit = weightLimit }
+    package init() {}
 
     package var nextDeadline: Instant {
-        runs.isEmpty && answers.isEmpty ? .distantFuture : deferredAt
+        answers.isEmpty ? .distantFuture : deferredAt
     }
 
     /// Renews all budgets.
     package mutating func endTurn() {
-        weight = 0
         answerBytes = 0
-    }
-
-    // MARK: Runs
-
-    package mutating func spend(weight: Int) { self.weight += weight }
-
-    package var canSendRun: Bool { weight < weightLimit }
-
-    package mutating func deferRun(of exchange: CommandExchange.Handle, at now: Instant) {
-        runs.append(exchange)
-        deferredAt = now
-    }
-
-    /// The request whose run has waited longest; nil if there is none, or no budget.
-    package mutating func nextRun() -> CommandExchange.Handle? {
-        canSendRun ? runs.popFirst() : nil
     }
 
     // MARK: Responses

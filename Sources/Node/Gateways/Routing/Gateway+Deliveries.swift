@@ -26,7 +26,6 @@ extension Gateway {
         }
         guard var parcel = requests[handle]?.pack(run, as: handle, at: now.instant) else { return }
         if parcel.bill.isLimited, throttles(&parcel, of: handle, at: now.instant) { return }
-        if run.count > 1 { turn.spend(weight: BatchCoordinator.weight(of: run)) }
         parcel.route = route
         if let id = run[0].call?.id, let since = lostStores.loss(ofCoordinator: id) {
             parcel.beginWait(at: since)

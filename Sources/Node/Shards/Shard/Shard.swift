@@ -27,7 +27,7 @@ package struct Shard {
     var placement: StorePlacement
     var access: StoreAccess
     /// Whether a region has taken a step since the last end of a turn.
-    private var isTurnOpen = false
+    package private(set) var isTurnOpen = false
     /// The deadline of region 1 at the last end of a turn. `RegionTable` has those of the others.
     private var firstDeadline = Instant.distantFuture
     /// The pattern of the replicas of new regions.

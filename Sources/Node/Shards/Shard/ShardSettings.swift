@@ -1,5 +1,5 @@
 /// The sizes and periods of a shard. A simulation sets them smaller than production does.
-internal import Base
+package import Base
 package import KnownBugs
 package import Placement
 package import Transactions
@@ -7,7 +7,7 @@ package import Transactions
 package struct ShardSettings: Sendable {
     package var cores: Int
     package var unsyncedBytesLimit: Int
-    package var readsWaitingLimit: Int
+    package var waitingReads: CoreShare
     package var entriesScannedInline: Int
     package var ownClockFor: Duration
     package var timeRecordedEvery: Duration
@@ -39,7 +39,7 @@ package struct ShardSettings: Sendable {
 
     /// - Parameter cores: the node's cores, which share the limit on reads.
     package init(
-        cores: Int = 1,
+        cores: Int = 1, sums: NodeBudgets.Addition? = nil,
         unsyncedBytesLimit: Int = Limits.unsyncedBytes,
         readsWaitingLimit: Int = Limits.readsWaiting,
         entriesScannedInline: Int = Limits.entriesScannedInline,
@@ -50,7 +50,8 @@ package struct ShardSettings: Sendable {
         campaignsAtOnce = max(Limits.campaignsPerCoreMin, Limits.campaignsPerStore / cores)
         self.unsyncedBytesLimit = unsyncedBytesLimit
         let least = min(readsWaitingLimit, Limits.readsWaitingPerCoreMin)
-        self.readsWaitingLimit = max(least, readsWaitingLimit / cores)
+        waitingReads = NodeBudgets(cores: cores, add: sums)
+            .share(of: .waitingReads, total: readsWaitingLimit, least: least)
         self.entriesScannedInline = entriesScannedInline
         self.ownClockFor = ownClockFor
         self.timeRecordedEvery = timeRecordedEvery

@@ -20,7 +20,8 @@ struct ShardState {
     /// Finds a request by its requester's number, for `expire`.
     var names: [RequestName: PendingRequest.Handle] = [:]
     var work = CoreWork()
-    var reads = Slab<PendingRead>()
+    var reads = Slab<PendingRead>() { didSet { waitingReads.used = reads.count } }
+    private(set) var waitingReads: CoreShare
     var shares = ReadShares()
     /// The time of the current step, and its work that no request has taken yet.
     var now = Instant.origin
@@ -83,6 +84,7 @@ struct ShardState {
         self.address = address
         self.engine = engine
         self.settings = settings
+        waitingReads = settings.waitingReads
     }
 
     /// Since when the log's syncs are slow. All cores share the log.

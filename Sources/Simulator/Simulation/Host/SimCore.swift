@@ -1,7 +1,7 @@
 /// One core of a simulated node: the loop of `Runtime`, with an inbox instead of sockets.
 ///
-/// A turn processes the inbox with one clock reading, sends `turnEnded` to the units, and returns
-/// their output.
+/// A turn processes the inbox with one clock reading, ends as `TurnEnd` says, and returns the
+/// output of the units. A number of steps stands for the time of its slice.
 internal import API
 internal import Base
 internal import Commands
@@ -64,7 +64,8 @@ final class SimCore {
     private var isStopLate = false
     private let rules: HostRules
 
-    private var queue: Deque<Event> = []
+    private var queue = CoreQueue()
+    private var stepsLeft = 0
     private var effects: Effects = []
 
     init(index: Int, incarnation: Int, units: consuming Units, rules: HostRules) {
@@ -81,6 +82,8 @@ final class SimCore {
 
     /// A compaction may drop values that expired up to this time.
     func timeOfExpiry(at now: Now) -> WallTime? { units.shard.timeOfExpiry(at: now) }
+
+    var hasEvents: Bool { !inbox.isEmpty || !queue.isEmpty }
 
     func receive(_ event: Event) { inbox.append(event) }
 
@@ -102,50 +105,62 @@ final class SimCore {
         }
     }
 
-    /// Takes the first `count` events of the inbox as one turn.
-    func turn(
-        taking count: Int, at now: Now, trace: (_ unit: UnitAddress.Unit, Trace.Content) -> Void
-    ) -> Output {
+    typealias Tracing = (_ unit: UnitAddress.Unit, Trace.Content) -> Void
+
+    /// Takes the first `count` events of the inbox as one turn, whose slice ends after `steps`.
+    func turn(taking count: Int, steps: Int, at now: Now, trace: Tracing) -> Output {
         var output = Output()
-        queue.append(contentsOf: inbox.prefix(count))
+        stepsLeft = steps
+        let hasBacklog = !queue.isEmpty
+        for event in inbox.prefix(count) {
+            switch event {
+            case .gateway(.request) where hasBacklog: step(event, at: now, &output, trace)
+            case .shard(.deadlineReached): queue.addDeadlines()
+            default: queue.receive(event)
+            }
+        }
         inbox.removeFirst(min(count, inbox.count))
-        run(at: now, &output, trace)
-        queue.append(.gateway(.turnEnded))
-        run(at: now, &output, trace)
-        output.touched = units.touchedGroups()
-        queue.append(.shard(.turnEnded))
-        run(at: now, &output, trace)
+        stepQueue(at: now, &output, trace)
+        var end = TurnEnd()
+        while let event = end.next(for: units) {
+            if event.unit == .shard {
+                output.touched += units.touchedGroups().filter { !output.touched.contains($0) }
+            }
+            step(event, at: now, &output, trace)
+            stepQueue(at: now, &output, trace)
+        }
         samples = units.sampleReplicas(at: now)
         return output
     }
 
-    private func run(
-        at now: Now, _ output: inout Output,
-        _ trace: (_ unit: UnitAddress.Unit, Trace.Content) -> Void
-    ) {
-        while let event = queue.popFirst() {
-            let unit = event.unit
-            // Observers see each member of a run.
-            if case .received(let envelope) = event {
-                for member in envelope.members { trace(unit, .event(.received(member))) }
+    private func stepQueue(at now: Now, _ output: inout Output, _ trace: Tracing) {
+        // The last step stands for those after the time of urgent events.
+        while stepsLeft > 0, let event = queue.next(prefersUrgent: stepsLeft > 1) {
+            stepsLeft -= 1
+            step(event, at: now, &output, trace)
+        }
+    }
+
+    private func step(_ event: Event, at now: Now, _ output: inout Output, _ trace: Tracing) {
+        let unit = event.unit
+        // Observers see each member of a run.
+        if case .received(let envelope) = event {
+            for member in envelope.members { trace(unit, .event(.received(member))) }
+        } else {
+            trace(unit, .event(event))
+        }
+        if case .gateway(.request(let exchange, let request)) = event {
+            units.serve(request, exchange, at: now, clock: { now.instant }) { effects.append($0) }
+        } else {
+            units.step(event, at: now) { effects.append($0) }
+        }
+        while let effect = effects.popFirst() {
+            if case .send(let envelope) = effect {
+                for member in envelope.members { trace(unit, .effect(.send(member))) }
             } else {
-                trace(unit, .event(event))
+                trace(unit, .effect(effect))
             }
-            if case .gateway(.request(let exchange, let request)) = event {
-                units.serve(request, exchange, at: now, clock: { now.instant }) {
-                    effects.append($0)
-                }
-            } else {
-                units.step(event, at: now) { effects.append($0) }
-            }
-            while let effect = effects.popFirst() {
-                if case .send(let envelope) = effect {
-                    for member in envelope.members { trace(unit, .effect(.send(member))) }
-                } else {
-                    trace(unit, .effect(effect))
-                }
-                execute(effect, &output)
-            }
+            execute(effect, &output)
         }
     }
 

@@ -93,9 +93,6 @@ final class SimNode {
         disk = SimDisk(rules: rules.ofDisk(replica))
     }
 
-    /// Small enough that batches of a few operations are deferred to the next turn.
-    private static let turnWeightLimit = 2
-
     /// The number of a machine whose directory is empty, and which cannot start before it joins.
     static let noStore = StoreID(0)
 
@@ -154,12 +151,12 @@ final class SimNode {
         let engine: any KeyValueEngine =
             if let meter { MeteredEngine(disk.engine, meter: meter) } else { disk.engine }
         cores = []
+        let sums = SimSums()
         for index in 0..<count {
             let gateway = Gateway(
                 address: UnitAddress(core: index, unit: .gateway), cores: count, info: info,
                 tokens: past.tokens,
-                turnWeightLimit: Self.turnWeightLimit,
-                commitLimits: commitLimits, feedLimits: settings.feed,
+                commitLimits: commitLimits, feedLimits: settings.feed, sums: sums.add,
                 mutations: settings.mutations,
                 generator: &generator)
             let shard = Shard(
@@ -239,7 +236,7 @@ final class SimNode {
     var work: String? {
         guard isUp else { return nil }
         for core in cores {
-            if !core.inbox.isEmpty { return "core \(core.index) has \(core.inbox.count) events" }
+            if core.hasEvents { return "core \(core.index) has events" }
             if !core.units.gateway.isIdle { return "gateway \(core.index) has requests" }
             if !core.units.shard.isIdle { return "shard \(core.index) has requests or proposals" }
             if core.units.shard.isChanging { return "shard \(core.index) changes a group" }

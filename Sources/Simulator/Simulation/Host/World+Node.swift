@@ -13,6 +13,8 @@ internal import Transactions
 extension World {
     /// Far more turns than deferred work needs.
     private static let overdueTurnsMax = 2_000
+    /// About as many small steps as a real core takes between two polls.
+    private static let stepsPerSlice = 512
 
     private func shardSettings(of node: SimNode) -> ShardSettings {
         var settings = ShardSettings(
@@ -130,7 +132,8 @@ extension World {
             hostStream.chance(1, in: 8) && whole > 1
             ? 1 + Int(hostStream.next() % UInt64(whole)) : whole
         let world = events.now
-        let output = core.turn(taking: count, at: node.clock.now(at: world)) { unit, content in
+        let (steps, now) = (drawSlice(), node.clock.now(at: world))
+        let output = core.turn(taking: count, steps: steps, at: now) { unit, content in
             trace.note(world, node: node.id, .unit(unit, core: core.index), content)
             observeSteps(content, node)
             if case .event(.received(let envelope)) = content { observeReleases(in: envelope) }
@@ -150,9 +153,18 @@ extension World {
             node.isListening = true
             if nodes.count == 1 { checkRestart(node, crashedAt: node.crashedAt) }
         }
-        if !core.inbox.isEmpty { scheduleTurn(of: core, place) }
+        if core.hasEvents { scheduleTurn(of: core, place) }
         settle(node)
         checkBounds(node)
+    }
+
+    /// The steps of a turn. A slice may end at any place, and in some worlds most of them do.
+    private func drawSlice() -> Int {
+        let cutsOfEight: UInt64 = options.seed % 4 == 1 ? 6 : 1
+        guard options.script == nil, hostStream.next() % 8 < cutsOfEight else {
+            return Self.stepsPerSlice
+        }
+        return 1 + Int(hostStream.next() % 4)
     }
 
     private func leave(_ output: SimCore.Output, _ core: SimCore, _ node: SimNode) {
@@ -258,7 +270,6 @@ extension World {
             return
         }
         core.scheduledDeadline = nil
-        arrives(place, .gateway(.deadlineReached))
         arrives(place, .shard(.deadlineReached))
     }
 

@@ -73,7 +73,7 @@ extension World {
     func checkBounds(_ node: SimNode) {
         let settings = ShardSettings(
             cores: shape.cores, readsWaitingLimit: shape.readsWaitingLimit)
-        let readsWaitingLimit = settings.readsWaitingLimit * shape.cores
+        let readsWaitingLimit = settings.waitingReads.minimum * shape.cores
         if node.limitedReadsOut > readsWaitingLimit {
             violate(
                 .bounds, "\(node.limitedReadsOut) reads wait; the limit is \(readsWaitingLimit)")

@@ -165,6 +165,7 @@ struct TraceHash {
         case .diskSpace(let space): mix(6, space.space.freeBytes)
         case .storeFailed: mix(11)
         case .turnEnded: mix(9)
+        case .regionsHaveAsked: mix(9, 1)
         case .deadlineReached: mix(10)
         }
     }

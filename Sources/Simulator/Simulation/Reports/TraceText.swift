@@ -46,6 +46,7 @@ extension GatewayEvent {
         case .diskSpace(let space): "disk space: \(space.space.freeBytes) free"
         case .storeFailed(let error): "store failed: \(error)"
         case .turnEnded: "turn ended"
+        case .regionsHaveAsked: "regions have asked"
         case .deadlineReached: "deadline reached"
         }
     }

@@ -35,14 +35,14 @@ import Testing
     @Test(arguments: [1, 2, 8, 64]) func coresShareTheBoundsOnBytes(cores: Int) {
         let settings = FrontSettings(connections: 1, cores: cores)
         for share in [settings.requestBytes, settings.responseBytes] {
-            #expect(share == max(32 << 20, (256 << 20) / cores))
+            #expect(share.minimum == max(32 << 20, (256 << 20) / cores))
         }
         #expect(Limits.requestBytes == 256 << 20 && Limits.responseBytes == 256 << 20)
     }
 
     @Test(arguments: [1, 4])
     func readingStopsWhileRequestsTakeTooMuchMemory(cores: Int) throws {
-        let harness = FrontHarness(FrontSettings(connections: 100, cores: cores))
+        let harness = FrontHarness(FrontSettings(connections: 100 * cores, cores: cores))
         let megabyte = Bytes(repeating: 1, count: 1 << 20)
         var uploads: [EmbeddedClient] = []
         while harness.front.counters.requestBytesHeld < Limits.requestBytes / cores {
@@ -66,7 +66,7 @@ import Testing
 
     /// The output was full first, and when it was not, memory was short.
     @Test func aConnectionThatWaitedForItsOutputThenWaitsForMemory() throws {
-        let harness = FrontHarness(FrontSettings(connections: 100, cores: 8))
+        let harness = FrontHarness(FrontSettings(connections: 800, cores: 8))
         let client = try harness.connect()
         let reads = ReadCounter()
         try client.channel.pipeline.syncOperations.addHandler(reads, position: .first)

@@ -120,7 +120,7 @@ import Testing
     }
 
     @Test(arguments: [1, 4]) func largeAnswersAreShedWhenTooManyWait(cores: Int) throws {
-        let harness = FrontHarness(FrontSettings(connections: 1_000, cores: cores))
+        let harness = FrontHarness(FrontSettings(connections: 1_000 * cores, cores: cores))
         let limit = Limits.responseBytes / cores
         var blocked: [EmbeddedClient] = []
         for _ in 0..<limit / (4 << 20) + 1 {

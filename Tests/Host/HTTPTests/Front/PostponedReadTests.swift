@@ -6,7 +6,7 @@ import NIOEmbedded
 import Testing
 
 @Suite struct PostponedReadTests {
-    private let harness = FrontHarness(FrontSettings(connections: 100, cores: 64))
+    private let harness = FrontHarness(FrontSettings(connections: 6_400, cores: 64))
     private var slow: [EmbeddedClient] = []
 
     /// Fills the memory with responses that are not read.

@@ -92,9 +92,11 @@ final class FrontHarness {
 
     init(
         _ settings: FrontSettings = FrontSettings(connections: 10),
+        slice: TimeSlice = TimeSlice { .origin },
         logger: Logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
     ) {
-        front = Front(loop: loop, settings: settings, names: .seeded(1), logger: logger)
+        front = Front(
+            loop: loop, settings: settings, names: .seeded(1), slice: slice, logger: logger)
         core = EchoCore(front)
         front.serving = core
     }

@@ -13,6 +13,10 @@ import Testing
 
     static let get = #"{"op":"get","key":"k"}"#
 
+    static let steps = 16
+    /// A run has 16 reads, and takes a step of each unit.
+    static let readsPerTurn = 16 * steps / 2
+
     /// A node with a batch of ten thousand reads under way, at the end of its first turn.
     static func begun(
         _ host: inout NodeHost, _ fields: [HeaderName: String] = [:]
@@ -25,6 +29,7 @@ import Testing
         _ operation: String, count: Int, to host: inout NodeHost,
         _ fields: [HeaderName: String] = [:]
     ) -> ExchangeID {
+        host.stepsPerTurn = steps
         let json = [HeaderName.contentType: "application/json"]
         return host.send(
             .post, "/v1/raw/batch", batch(operation, count: count),
@@ -46,14 +51,14 @@ import Testing
             let counters = host.core.units.shard.counters
             let done =
                 counters[.get, .ok] + counters[.get, .missing] + counters[.scan, .ok]
-            #expect(Int(done) - before <= Limits.batchWeightPerTurn)
+            #expect(Int(done) - before <= Self.readsPerTurn)
             #expect(Int(done) > before, "each turn does something")
             before = Int(done)
             host.endTurn()
             turns += 1
         }
         #expect(host.responses[exchange]?.first?.status == 200)
-        #expect(turns >= 2_000 / Limits.batchWeightPerTurn)
+        #expect(turns >= 2_000 / Self.readsPerTurn)
         let isIdle = host.core.units.gateway.isIdle && host.core.units.shard.isIdle
         #expect(isIdle)
     }
@@ -74,8 +79,6 @@ import Testing
             let other = host.send(.get, "/v1/raw/kv/k")
             #expect(host.responses[other]?.first?.status == 200)
             #expect(host.responses[batch] == nil)
-            let due = host.core.units.gateway.nextDeadline
-            #expect(due.map { $0 <= host.now.instant } == true, "it wants its next turn at once")
             host.endTurn()
         }
         host.settle()
@@ -104,9 +107,11 @@ import Testing
         var host = NodeHost()
         let batch = Self.begun(&host, [.requestTimeout: "0.5"])
         host.endTurn()
-        let done = Self.readsDone(host)
+        // One more run waits in the queue.
+        let done = Self.readsDone(host) + 16
         host.now.instant = host.now.instant + .milliseconds(500)
         host.handle(.gateway(.deadlineReached))
+        host.endTurn()
         let text = host.responses[batch]?.first?.text ?? ""
         #expect(text.components(of: #""value":"v""#) == done)
         #expect(text.components(of: #""code":"deadline_exceeded""#) == 10_000 - done)
@@ -121,8 +126,9 @@ import Testing
         var host = NodeHost()
         let batch = Self.begun(&host)
         host.endTurn()
-        let done = Self.readsDone(host)
+        let done = Self.readsDone(host) + 16
         host.handle(.gateway(.cancelled(batch)))
+        host.endTurn()
         #expect(host.released == [batch])
         host.settle()
         #expect(Self.readsDone(host) == done && host.responses[batch] == nil)

@@ -215,6 +215,6 @@ import Transactions
                 nil
             }
         }
-        #expect(counts == [2, 6] && grants == [1_020, 1_030, 1_032, 1_034])
+        #expect(counts == [8] && grants == [1_020, 1_022, 1_024, 1_026])
     }
 }

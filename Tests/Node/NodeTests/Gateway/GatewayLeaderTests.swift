@@ -19,14 +19,13 @@ struct LoneGateway {
     var statuses: [Int] { responses.map(\.status) }
     private var stream: Int32 = 0
 
-    init(turnWeightLimit: Int = 100) {
+    init() {
         var generator = SeededGenerator(seed: 1)
         let info = NodeInfo(
             version: "1", revision: "1", nodeID: "node", store: StoreID(1), engine: "memory",
             memoryBoundBytes: nil, startedAt: now)
         gateway = Gateway(
-            address: UnitAddress(core: 0, unit: .gateway), info: info,
-            turnWeightLimit: turnWeightLimit, generator: &generator)
+            address: UnitAddress(core: 0, unit: .gateway), info: info, generator: &generator)
     }
 
     mutating func ask(
@@ -249,19 +248,17 @@ struct LoneGateway {
     }
 
     /// History: (1) a batch has the outcomes of its first run from another store, (2) its next run
-    /// waits for the next turn, (3) that store is lost: the run that waits is not there.
-    @Test func aRunThatWaitsForItsTurnIsAtNoStore() {
-        var host = LoneGateway(turnWeightLimit: 1)
+    /// has left for the new leader, (3) that store is lost: the run is not there.
+    @Test func theNextRunIsNotLostWithTheStoreOfTheFirst() {
+        var host = LoneGateway()
         host.leads(.store(other))
         host.ask(
             .post, "/v1/raw/batch",
             #"{"ops":[{"op":"put","key":"a","value":"1"},{"op":"put","key":"b","value":"1"},"#
                 + #"{"op":"get","key":"a"}]}"#)
+        host.leads(.here)
         host.answer(.raw(.written(previous: nil)), .raw(.written(previous: nil)), from: other)
         host.step(.peerLost(other))
-        host.leads(.here)
-        host.step(.turnEnded)
-        host.wait()
         host.answer(.raw(.found(RawValue(value: [1]))))
         #expect(host.statuses == [200])
         #expect(host.targets == [other, nil])

@@ -25,7 +25,7 @@ final class DistantRegions {
     private(set) var asked: [UInt32] = []
     private(set) var served: [(store: UInt32, command: Command)] = []
 
-    private var host = LoneGateway(turnWeightLimit: 1_000)
+    private var host = LoneGateway()
     private var takenCount = 0
     private var timestamp: UInt64 = 1_000
     private let engine = MemoryEngine()
@@ -85,6 +85,7 @@ final class DistantRegions {
     func settle() throws {
         for _ in 0..<100_000 {
             host.step(.turnEnded)
+            host.step(.regionsHaveAsked)
             if takenCount < host.sent.count {
                 takenCount += 1
                 try answer(host.sent[takenCount - 1])

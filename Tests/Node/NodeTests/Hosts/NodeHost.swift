@@ -41,6 +41,9 @@ struct NodeHost: ~Copyable {
     /// What each read on a reader thread reports.
     var readCost = ReadCost()
     var sender = Sender()
+    /// The steps that a turn takes from the queue, in place of a host's clock.
+    var stepsPerTurn = Int.max { didSet { stepsLeft = stepsPerTurn } }
+    private var stepsLeft = Int.max
     /// The work for other threads, if a test runs it itself; nil runs it at once.
     var heldTasks: [GatewayTask]?
     private(set) var stopped: Set<ReadToken> = []
@@ -126,18 +129,27 @@ struct NodeHost: ~Copyable {
     }
 
     private mutating func takeEvents() {
-        while !events.isEmpty {
-            let event = events.removeFirst()
-            var effects: [Effect] = []
-            core.units.step(event, at: now) { effects.append($0) }
-            for effect in effects { execute(effect) }
+        while !events.isEmpty, stepsLeft > 0 {
+            stepsLeft -= 1
+            step(events.removeFirst())
         }
     }
 
-    /// Ends a turn and, if the gateway asks for that, begins the next one at once.
+    private mutating func step(_ event: Event) {
+        var effects: [Effect] = []
+        core.units.step(event, at: now) { effects.append($0) }
+        for effect in effects { execute(effect) }
+    }
+
+    /// Ends a turn and, if there is work for one, begins the next at once.
     mutating func endTurn() {
-        handle(.gateway(.turnEnded))
-        handle(.shard(.turnEnded))
+        var end = TurnEnd()
+        while let event = end.next(for: core.units) {
+            step(event)
+            takeEvents()
+        }
+        stepsLeft = stepsPerTurn
+        takeEvents()
         if let due = core.units.gateway.nextDeadline, due <= now.instant {
             handle(.gateway(.deadlineReached))
         }

@@ -262,8 +262,8 @@ import Testing
     /// However many cores share the limit, neither a batch nor a connection refuses itself.
     @Test func manyCoresLeaveEachOneEnoughReads() {
         let settings = ShardSettings(cores: 64)
-        #expect(settings.readsWaitingLimit >= Limits.rangeDeletesPerRun)
-        #expect(settings.readsWaitingLimit >= Limits.streamsPerConnection)
+        #expect(settings.waitingReads.minimum >= Limits.rangeDeletesPerRun)
+        #expect(settings.waitingReads.minimum >= Limits.streamsPerConnection)
     }
 
     /// Conditions that fail wait for no disk: without a bound a thousand on one large value are one

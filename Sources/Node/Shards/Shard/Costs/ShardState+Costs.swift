@@ -113,9 +113,9 @@ extension ShardState {
 
     /// A dropped read keeps its place until its thread reports, so twice as many may be listed.
     mutating func makesRoom(for read: PendingRead) -> Bool {
-        guard reads.count >= settings.readsWaitingLimit else { return true }
+        guard !waitingReads.hasRoom(for: 1) else { return true }
         let payer = request(of: read).flatMap { requests[$0]?.payer } ?? .cluster
-        guard reads.count < 2 * settings.readsWaitingLimit, let dropped = shares.drop(for: payer)
+        guard reads.count < 2 * waitingReads.limit, let dropped = shares.drop(for: payer)
         else { return false }
         effects.append(.stopRead(dropped))
         return true

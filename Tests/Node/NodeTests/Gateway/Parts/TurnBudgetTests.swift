@@ -1,37 +1,18 @@
-// The budgets of one turn for runs and for responses, and the queues behind them.
+// The budgets of one turn for responses, and the queues behind them.
 import Base
 import Node
 import Testing
 
 @Suite struct TurnBudgetTests {
-    private var turn = TurnBudget(weightLimit: 10)
+    private var turn = TurnBudget()
     private let now = Fixture.start
     private let first = Fixture.handle(1)
     private let second = Fixture.handle(2)
 
-    @Test mutating func runsAboveTheLimitWaitForLaterTurnsInTheirOrder() {
-        turn.spend(weight: 9)
-        #expect(turn.canSendRun && turn.nextDeadline == .distantFuture)
-        turn.spend(weight: 1)
-        #expect(!turn.canSendRun)
-        turn.deferRun(of: first, at: now)
-        turn.deferRun(of: second, at: now)
-        var sent = [turn.nextRun()]
-        for _ in 0..<2 {
-            #expect(turn.nextDeadline == now)
-            turn.endTurn()
-            sent.append(turn.nextRun())
-            turn.spend(weight: 10)
-            sent.append(turn.nextRun())
-        }
-        #expect(sent == [nil, first, nil, second, nil])
-        #expect(turn.nextDeadline == .distantFuture)
-    }
-
     @Test mutating func aLargeAnswerDoesNotOvertakeADeferredOne() {
         #expect(turn.canSendLargeAnswer)
         turn.spend(answerBytes: Limits.answerBytesPerTurn)
-        #expect(!turn.canSendLargeAnswer && turn.canSendRun)
+        #expect(!turn.canSendLargeAnswer)
         turn.deferAnswer(of: first, byteCount: 1, at: now)
         let later = now + .milliseconds(1)
         let early = turn.nextAnswer(at: later)

@@ -111,7 +111,7 @@ import Transactions
     /// No reader thread has time for the first search, and nothing is written until the second one.
     @Test func aRoundThatFailedIsRepeated() throws {
         var settings = ShardSettings()
-        settings.readsWaitingLimit = 1
+        settings.waitingReads = ShardSettings(readsWaitingLimit: 1).waitingReads
         var host = ShardHost(settings: settings)
         _ = host.run(Self.put("1"))
         Self.pass(.seconds(1), &host)

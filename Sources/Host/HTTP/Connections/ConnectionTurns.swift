@@ -1,0 +1,137 @@
+/// Divides the work of a connection into pieces that can wait for a later slice (`Backlog`).
+internal import API
+internal import Base
+internal import DequeModule
+internal import NIOCore
+
+extension Connection {
+    /// Bytes of input or output that take a few microseconds, about as long as their system call.
+    static let smallBytes = 4 << 10
+
+    var isOfStore: Bool {
+        if case .http2(let session) = mode { session.peerStreams > 0 } else { false }
+    }
+
+    // MARK: Input
+
+    /// Takes bytes of the socket. NIO reads every ready one, but all further work can wait.
+    func arrive(_ bytes: ByteBuffer) {
+        guard unparsed.isEmpty, front.admits(self, to: .input) else {
+            return unparsed.append(bytes)
+        }
+        parse(bytes)
+    }
+
+    /// Whether reading has to stop. That costs two system calls, so one small request does not.
+    var hasMuchUnparsed: Bool {
+        !unparsed.isEmpty && (unparsed.count > 1 || unparsed[0].readableBytes >= Self.smallBytes)
+    }
+
+    func parseNext() {
+        guard let bytes = unparsed.popFirst() else { return }
+        parse(bytes)
+        if unparsed.isEmpty { resumeReading() } else { front.backlog.add(self, for: .input) }
+    }
+
+    /// The end of the input must not overtake its last bytes.
+    func parseAll() {
+        while let bytes = unparsed.popFirst() { parse(bytes) }
+    }
+
+    private func parse(_ bytes: ByteBuffer) {
+        if let ciphertextGate { ciphertextGate.fireChannelRead(NIOAny(bytes)) } else { take(bytes) }
+        front.slice.charge(.input)
+    }
+
+    // MARK: Requests
+
+    /// Passes the parsed requests to the core, now or in the connection's turn.
+    func serveRead() {
+        if hasEvents, front.admits(self, to: .requests) { serveInTurn() }
+    }
+
+    /// Small requests that have arrived together stay together, and share their log entry. A
+    /// connection has at most `Limits.streamsPerConnection` of them.
+    func serveInTurn() {
+        repeat {
+            deliverUpToCostlyEvent()
+            front.slice.charge(.requests)
+        } while hasEvents && front.admits(self, to: .requests)
+    }
+
+    /// The end of the connection must not overtake its requests. The core queues them if need be.
+    func serveAll() {
+        while hasEvents {
+            deliverUpToCostlyEvent()
+            front.slice.charge(.requests)
+        }
+    }
+
+    private var hasEvents: Bool {
+        switch mode {
+        case .http1(let session): !session.events.isEmpty
+        case .http2(let session): !session.events.isEmpty
+        case .sniffing, .ending: false
+        }
+    }
+
+    // MARK: Responses
+
+    /// A response without room does not wait here, because it is postponed or refused.
+    func compressInTurn(_ response: Response, on stream: Int32) {
+        if !front.state.responses.admits(response.body) || front.admits(self, to: .largeOutput) {
+            place(response, on: stream)
+            front.slice.charge(.largeOutput)
+        } else {
+            front.state.responses.hold(response.body)
+            uncoded.append((stream, response))
+        }
+    }
+
+    func sendLargeInTurn() {
+        if let (stream, response) = uncoded.popFirst() {
+            front.state.responses.release(response.body)
+            place(response, on: stream)
+            front.slice.charge(.largeOutput)
+            if !uncoded.isEmpty { front.backlog.add(self, for: .largeOutput) }
+        }
+        send(as: .largeOutput)
+    }
+
+    func dropUncoded() {
+        for (_, response) in uncoded { front.state.responses.release(response.body) }
+        uncoded = []
+    }
+
+    func takesGzip(on stream: Int32) -> Bool {
+        switch mode {
+        case .http1(let session):
+            session.exchanges.contains { $0.sequence == stream && $0.takesGzip }
+        case .http2(let session):
+            session.index(of: stream).map { session.slab[$0].takesGzip } ?? false
+        case .sniffing, .ending: false
+        }
+    }
+}
+
+/// Stands before the TLS handler, so that handshakes and decryption wait for their turn too.
+final class CiphertextGate: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+
+    private let connection: Connection
+
+    init(of connection: Connection) { self.connection = connection }
+
+    func handlerAdded(context: ChannelHandlerContext) { connection.ciphertextGate = context }
+
+    func handlerRemoved(context: ChannelHandlerContext) { connection.ciphertextGate = nil }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        connection.arrive(unwrapInboundIn(data))
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if case ChannelEvent.inputClosed? = event as? ChannelEvent { connection.parseAll() }
+        context.fireUserInboundEventTriggered(event)
+    }
+}

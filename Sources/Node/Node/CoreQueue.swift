@@ -1,0 +1,97 @@
+/// The events that wait for the units of a core, in the order in which a host steps them.
+///
+/// A host stops stepping when its time is up, so the queue can outlast many turns. The Raft
+/// messages of other stores and the shard's deadline therefore go first. History otherwise: (1) a
+/// thousand costly transactions wait, (2) the heartbeats wait behind them, (3) a follower
+/// campaigns.
+///
+/// Nothing overtakes an urgent event. History otherwise: (1) a leader lets its region sleep and
+/// dies, (2) the loss of its connection wakes the follower, (3) the message puts it to sleep again.
+internal import DequeModule
+internal import Raft
+internal import Replication
+
+package struct CoreQueue: Sendable {
+    /// The numbers of events that came before some place in the queue.
+    package struct Position: Sendable {
+        fileprivate let urgent: Int
+        fileprivate let ordinary: Int
+    }
+
+    private var urgent: Deque<Event> = []
+    /// For each urgent event, the number of ordinary ones that came before it.
+    private var ordinaryBefore: Deque<Int> = []
+    private var ordinary: Deque<Event> = []
+    private var urgentTaken = 0
+    private var ordinaryTaken = 0
+    /// The last deadlines have left the queue when so many events of their kind are taken.
+    private var shardDeadlineEnd = 0
+    private var gatewayDeadlineEnd = 0
+
+    package init() {}
+
+    package var isEmpty: Bool { urgent.isEmpty && ordinary.isEmpty }
+    package var hasUrgent: Bool { !urgent.isEmpty }
+
+    /// Adds an event from outside the core.
+    package mutating func receive(_ event: consuming Event) {
+        if case .received(let envelope) = event, envelope.isUrgent {
+            append(urgent: event)
+        } else {
+            ordinary.append(event)
+        }
+    }
+
+    /// Adds an event behind all others.
+    package mutating func append(_ event: consuming Event) { ordinary.append(event) }
+
+    /// Tells each unit that a deadline has passed, unless that news already waits. A gateway's is
+    /// not urgent, because it continues the work of clients.
+    package mutating func addDeadlines() {
+        if urgentTaken >= shardDeadlineEnd {
+            append(urgent: .shard(.deadlineReached))
+            shardDeadlineEnd = end.urgent
+        }
+        if ordinaryTaken >= gatewayDeadlineEnd {
+            ordinary.append(.gateway(.deadlineReached))
+            gatewayDeadlineEnd = end.ordinary
+        }
+    }
+
+    private mutating func append(urgent event: consuming Event) {
+        urgent.append(event)
+        ordinaryBefore.append(end.ordinary)
+    }
+
+    /// - Parameter prefersUrgent: false when urgent events have had their time. All events then
+    ///   leave in the order of their arrival, so that a flood of appends starves no other work.
+    package mutating func next(prefersUrgent: Bool) -> Event? {
+        if let before = ordinaryBefore.first, prefersUrgent || ordinaryTaken >= before {
+            ordinaryBefore.removeFirst()
+            urgentTaken += 1
+            return urgent.removeFirst()
+        }
+        if !ordinary.isEmpty { ordinaryTaken += 1 }
+        return ordinary.popFirst()
+    }
+
+    /// The position behind the events that wait now.
+    package var end: Position {
+        Position(urgent: urgentTaken + urgent.count, ordinary: ordinaryTaken + ordinary.count)
+    }
+
+    package func hasReached(_ position: Position) -> Bool {
+        urgentTaken >= position.urgent && ordinaryTaken >= position.ordinary
+    }
+}
+
+extension Envelope {
+    /// A message that core 0 has passed on must stay behind the order that creates its replica, and
+    /// a snapshot behind the host's reports on that replica.
+    fileprivate var isUrgent: Bool {
+        guard from.store != nil, to.core == 0 || to.skipsDirectory, case .raft(let peer) = body
+        else { return false }
+        if case .snapshot = peer.message.body { return false }
+        return true
+    }
+}
