@@ -141,6 +141,7 @@ extension RaftGroup {
                 effects.append(.outdone(by: follower, through: index))
                 break
             }
+            wakeIfAwaitingSnapshot(follower, at: now, into: &effects)
             let isProgress = leadership!.followers[place].accepted(
                 through: index, logBegins: trail.first)
             if isProgress {

@@ -8,7 +8,11 @@
 /// Thousands of groups that are awake would delay each other's heartbeats, and then never become
 /// quiet. So a crowded group sleeps at its first quiet heartbeat. It also sleeps while a minority
 /// is absent, but only for a limited time, after which the leader looks for the absent followers.
-internal import Base
+///
+/// A follower that waits for a snapshot sleeps with the others, and the end of the transfer wakes
+/// the leader. History otherwise: (1) a store joins, and receives its regions one at a time, (2)
+/// all others send heartbeats meanwhile, (3) the cost of the join is quadratic in the regions.
+package import Base
 
 extension RaftGroup {
     mutating func handleLeaderDeadline(at now: Instant, into effects: inout RaftEffects) {
@@ -32,7 +36,7 @@ extension RaftGroup {
             commit == last && writes.lastToken == nil && leadership.transfer == nil
             && leadership.reads.isEmpty && !membership.isJoint
             && allPresent(at: now) {
-                $0.match == last && $0.sentCommit == last
+                ($0.match == last && $0.sentCommit == last || $0.state == .awaitingSnapshot)
                     && (isCrowded || $0.answeredRound == leadership.round)
             }
         self.leadership!.quietRounds = isQuiet ? leadership.quietRounds + 1 : 0
@@ -66,6 +70,27 @@ extension RaftGroup {
 
     private func isAbsent(_ follower: Progress, at now: Instant) -> Bool {
         follower.heardAt + settings.electionTimeout <= now
+    }
+
+    /// Whether a follower that answers gets a snapshot, which a new leader would begin anew.
+    package func isSendingSnapshot(at now: Instant) -> Bool {
+        guard let leadership else { return false }
+        return leadership.followers.contains { follower in
+            guard follower.state == .awaitingSnapshot else { return false }
+            guard let round = follower.asleepSince else { return !isAbsent(follower, at: now) }
+            if isAsleep { return round >= leadership.sleepRound }
+            return now < max(follower.heardAt, leadership.activeSince) + settings.electionTimeout
+        }
+    }
+
+    /// Only heartbeats find out what a follower lacks after its wait, so the group has to be awake.
+    mutating func wakeIfAwaitingSnapshot(
+        _ follower: ReplicaID, at now: Instant, into effects: inout RaftEffects
+    ) {
+        guard leadership?.asksSleep == true,
+            leadership?.progress(of: follower)?.state == .awaitingSnapshot
+        else { return }
+        wake(at: now, into: &effects)
     }
 
     /// Whether a sleeping follower leaves a pre-vote unanswered, and wakes its leader instead. The

@@ -118,6 +118,7 @@ package struct RaftGroup: Sendable {
             withProgress(of: id) { $0.lost(at: now) }
             if id == leader { shortenElectionTimeout() }
         case .snapshotEnded(let id, let index):
+            wakeIfAwaitingSnapshot(id, at: now, into: &effects)
             withProgress(of: id) { $0.snapshotEnded(at: index, now) }
         case .compacted(let index):
             invariant(index <= applied, "only what is applied is compacted")

@@ -21,15 +21,21 @@ final class SnapshotReceiver: Sendable {
         var files: [UInt64: SnapshotFiles] = [:]
     }
 
+    /// The regions that have received a chunk since the start, and were not destroyed afterwards.
+    private struct Regions: Sendable {
+        /// The regions that have a snapshot here, or a part of one. Each transfer visits them.
+        var active: [GroupID: State] = [:]
+        /// The other regions, which remember the terms of their senders.
+        var idle: [GroupID: IncomingSnapshots] = [:]
+        var countsOfDestroyed = IncomingSnapshots.Counts()
+    }
+
     private let directory: DataDirectory
     private let engine: RocksEngine
     private let threads: SnapshotThreads
     private let failpoints: FailpointRegistry
     private let logger: Logger
-    /// The regions that have received a chunk since the start, and were not destroyed afterwards.
-    private let regions = Mutex<[GroupID: State]>([:])
-    /// The counts of the destroyed ones. It is locked inside `regions`.
-    private let former = Mutex(IncomingSnapshots.Counts())
+    private let regions = Mutex(Regions())
     /// Keeps two threads from claiming the same space. Event loops never wait for it.
     private let reserving = Mutex(())
 
@@ -46,13 +52,16 @@ final class SnapshotReceiver: Sendable {
 
     var counts: IncomingSnapshots.Counts {
         regions.withLock { regions in
-            regions.values.reduce(into: former.withLock { $0 }) { $0.add($1.incoming.counts) }
+            var sum = regions.countsOfDestroyed
+            for state in regions.active.values { sum.add(state.incoming.counts) }
+            for incoming in regions.idle.values { sum.add(incoming.counts) }
+            return sum
         }
     }
 
     /// The next time at which an unused snapshot may have to be deleted.
     var nextDeadline: Instant? {
-        regions.withLock { $0.values.compactMap(\.incoming.nextDeadline).min() }
+        regions.withLock { $0.active.values.compactMap(\.incoming.nextDeadline).min() }
     }
 
     @discardableResult
@@ -61,14 +70,19 @@ final class SnapshotReceiver: Sendable {
     ) -> [IncomingSnapshots.Effect] {
         var effects: [IncomingSnapshots.Effect] = []
         let old = regions.withLock { regions in
-            if case .came = event, regions[group] == nil {
-                regions[group] = State(incoming: IncomingSnapshots(of: group))
+            if case .came = event, regions.active[group] == nil {
+                let known = regions.idle.removeValue(forKey: group)
+                regions.active[group] = State(incoming: known ?? IncomingSnapshots(of: group))
             }
-            regions[group]?.incoming.step(event, at: Clocks.monotonic(), into: &effects)
-            return effects.compactMap { effect -> SnapshotFiles? in
+            regions.active[group]?.incoming.step(event, at: Clocks.monotonic(), into: &effects)
+            let old = effects.compactMap { effect -> SnapshotFiles? in
                 guard case .remove(let number) = effect else { return nil }
-                return regions[group]?.files.removeValue(forKey: number)
+                return regions.active[group]?.files.removeValue(forKey: number)
             }
+            if regions.active[group]?.incoming.isEmpty == true {
+                regions.idle[group] = regions.active.removeValue(forKey: group)?.incoming
+            }
+            return old
         }
         for files in old { remove(files, of: group) }
         return effects
@@ -150,7 +164,7 @@ final class SnapshotReceiver: Sendable {
             let files = try files(of: number, arrival)
             if chunk.number == 0 {
                 try reserving.withLock { _ in
-                    let all = regions.withLock { $0.values.flatMap(\.files.values) }
+                    let all = regions.withLock { $0.active.values.flatMap(\.files.values) }
                     try files.reserve(size, beside: all)
                 }
             }
@@ -167,12 +181,14 @@ final class SnapshotReceiver: Sendable {
     private func files(
         of number: UInt64, _ arrival: SnapshotArrival
     ) throws(StorageError) -> SnapshotFiles {
-        if let files = regions.withLock({ $0[arrival.group]?.files[number] }) { return files }
+        if let files = regions.withLock({ $0.active[arrival.group]?.files[number] }) {
+            return files
+        }
         let position = arrival.snapshot.position
         let origin = String(arrival.origin, radix: 16)
         let files = try directory.makeSnapshot(
             "\(arrival.group)-\(position.index)-\(position.term)-\(origin)-\(number)", engine)
-        regions.withLock { $0[arrival.group]?.files[number] = files }
+        regions.withLock { $0.active[arrival.group]?.files[number] = files }
         return files
     }
 
@@ -188,7 +204,7 @@ final class SnapshotReceiver: Sendable {
     }
 
     func expire() {
-        for group in regions.withLock({ Array($0.keys) }) { step(group, .deadlineReached) }
+        for group in regions.withLock({ Array($0.active.keys) }) { step(group, .deadlineReached) }
     }
 
     // MARK: Decisions of the replica, on any thread
@@ -206,16 +222,15 @@ final class SnapshotReceiver: Sendable {
     func abandon(_ group: GroupID) {
         step(group, .abandoned)
         regions.withLock { regions in
-            guard let incoming = regions[group]?.incoming, incoming.isEmpty else { return }
-            former.withLock { $0.add(incoming.counts) }
-            regions[group] = nil
+            guard let incoming = regions.idle.removeValue(forKey: group) else { return }
+            regions.countsOfDestroyed.add(incoming.counts)
         }
     }
 
     /// The files of the snapshot that the replica accepts. They are kept until `installed`.
     func staged(_ snapshot: SnapshotIdentity, of group: GroupID) -> SnapshotFiles? {
         for case .install(let number, _) in step(group, .taken(snapshot)) {
-            return regions.withLock { $0[group]?.files[number] }
+            return regions.withLock { $0.active[group]?.files[number] }
         }
         return nil
     }

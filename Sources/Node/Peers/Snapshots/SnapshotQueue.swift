@@ -24,25 +24,51 @@ package struct SnapshotRequest: Hashable, Sendable {
 }
 
 package struct SnapshotQueue: Sendable {
-    private var requests: [SnapshotRequest] = []
+    /// The requests for one store. A join has one for each region, so nothing searches them.
+    private struct Line: Sendable {
+        var requests: [Int: SnapshotRequest] = [:]
+        var positions: [GroupID: Int] = [:]
+        /// The positions whose turn has not come. Removed requests leave gaps in it.
+        var waiting = 0..<0
+
+        mutating func add(_ request: SnapshotRequest) {
+            let position = positions[request.group] ?? waiting.upperBound
+            (requests[position], positions[request.group]) = (request, position)
+            waiting = waiting.lowerBound..<max(waiting.upperBound, position + 1)
+        }
+
+        mutating func takeNext() -> SnapshotRequest? {
+            while let position = waiting.popFirst() {
+                guard let request = requests[position] else { continue }
+                remove(request.group)
+                return request
+            }
+            return nil
+        }
+
+        mutating func remove(_ group: GroupID) {
+            if let position = positions.removeValue(forKey: group) { requests[position] = nil }
+        }
+    }
+
+    private var lines: [StoreID: Line] = [:]
 
     package init() {}
 
     /// Adds a request, or replaces the one of the same region and store in its position.
     package mutating func add(_ request: SnapshotRequest) {
-        let earlier = requests.firstIndex {
-            $0.group == request.group && $0.to.store == request.to.store
-        }
-        if let earlier { requests[earlier] = request } else { requests.append(request) }
+        lines[request.to.store, default: Line()].add(request)
     }
 
     package mutating func takeNext(for store: StoreID) -> SnapshotRequest? {
-        requests.firstIndex { $0.to.store == store }.map { requests.remove(at: $0) }
+        let next = lines[store]?.takeNext()
+        if next == nil { lines[store] = nil }
+        return next
     }
 
-    package mutating func removeAll(of group: GroupID) { requests.removeAll { $0.group == group } }
-
-    package mutating func removeAll(for store: StoreID) {
-        requests.removeAll { $0.to.store == store }
+    package mutating func removeAll(of group: GroupID) {
+        for store in Array(lines.keys) { lines[store]?.remove(group) }
     }
+
+    package mutating func removeAll(for store: StoreID) { lines[store] = nil }
 }

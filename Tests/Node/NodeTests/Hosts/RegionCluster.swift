@@ -18,6 +18,8 @@ final class RegionCluster {
     /// Stores that are partitioned from all others.
     var cut: Set<UInt32> = []
     var drops: (PeerMessage) -> Bool = { _ in false }
+    /// While true, snapshots stay in `RegionStore.outgoing`.
+    var holdsSnapshots = false
 
     var now: Now {
         let wall = WallTime(milliseconds: wallOrigin + instant.nanoseconds / 1_000_000)
@@ -112,12 +114,14 @@ final class RegionCluster {
             for message in store.sent where arrives(message) {
                 self[message.message.to.store.number].receive(message)
             }
+            store.sent = []
+            if holdsSnapshots { continue }
             for (message, batch) in store.outgoing {
                 let index = arrives(message) ? deliver(message, batch) : nil
                 store.inbox.append(
                     .shard(.snapshotEnded(message.group, to: message.message.to, at: index)))
             }
-            (store.sent, store.outgoing) = ([], [])
+            store.outgoing = []
         }
         return isBusy
     }

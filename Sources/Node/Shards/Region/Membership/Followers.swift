@@ -64,13 +64,6 @@ extension RaftGroup {
         followers.filter { isAsleep || now < $0.heardAt + settings.electionTimeout }.map(\.id.store)
     }
 
-    /// Whether a follower that answers gets a snapshot, which a new leader would begin anew.
-    func isSendingSnapshot(at now: Instant) -> Bool {
-        followers.contains {
-            $0.state == .awaitingSnapshot && now < $0.heardAt + settings.electionTimeout
-        }
-    }
-
     var readyLearners: [ReplicaID] {
         followers.filter {
             membership.learners.contains($0.id) && $0.state == .replicating

@@ -19,8 +19,10 @@ extension Shard {
         while sweep.nextSlot < table.regions.count, visitedCount < room {
             let slot = sweep.nextSlot
             sweep.nextSlot += 1
-            if let known = table.visits[slot] {
+            if let known = table.visits[slot], !(sweep.isBalancing && known.mayBalance) {
                 sweep.findings.add(known)
+                // The number of portions sets the pace at which leaders move.
+                if sweep.isBalancing { visitedCount += 1 }
             } else if table.regions[slot].hasData {
                 visit(slot, movesLeft: &movesLeft, at: now)
                 visitedCount += 1
@@ -51,8 +53,9 @@ extension Shard {
             sweep.roundsUntilBalance =
                 mayBalance ? Limits.sweepsPerGatheredBalance : sweep.roundsUntilBalance - 1
         }
+        if sweep.nextSlot == RegionTable.firstSlot { sweep.isBalancing = mayBalance }
         guard
-            mayBalance || demands != sweep.demands || state.lossCount != sweep.lossCount
+            demands != sweep.demands || state.lossCount != sweep.lossCount
                 || hasNoRoom != sweep.hasNoRoom
         else { return }
         (sweep.demands, sweep.lossCount, sweep.hasNoRoom) = (demands, state.lossCount, hasNoRoom)
@@ -87,8 +90,10 @@ extension Shard {
         let isOther = slot != RegionTable.firstSlot
         let leads = isOther && table.regions[slot].leadsOtherVoters
         let term = table.regions[slot].replica?.raft.term ?? 0
+        let isSending = table.regions[slot].replica?.raft.isSendingSnapshot(at: now.instant) == true
         let visit = RegionVisit(
             expired: record?.expired, term: term, leadsOtherVoters: leads,
+            mayBalance: leads && !isSending,
             links: LinkTally(table.regions[slot].placement.distances))
         sweep.findings.add(visit)
         guard let record else { return }

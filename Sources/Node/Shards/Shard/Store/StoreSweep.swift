@@ -67,6 +67,8 @@ struct RegionVisit: Sendable {
     var expired: WallTime?
     var term: Term
     var leadsOtherVoters: Bool
+    /// Whether unequal counts of leaders are a reason to visit the region again.
+    var mayBalance: Bool
     var links = LinkTally()
 }
 
@@ -140,6 +142,8 @@ struct CoreSweep: Sendable {
     var hasNoRoom = false
     /// The rounds until idle regions are visited for balance again.
     var roundsUntilBalance = 0
+    /// Whether this round visits idle leaders for balance.
+    var isBalancing = false
 }
 
 /// The progress of a round over all cores, and the changes that wait for one.
