@@ -109,10 +109,17 @@ package struct LoadReport: Hashable, Sendable {
     }
 }
 
-/// Why a region that fills its event loop is not split. The raw values are sent between stores.
+/// Why a region that fills its event loop is not split. The raw values are sent between stores,
+/// which ignore those that they do not know.
 package enum SplitObstacle: UInt64, Error, Hashable {
     case crossingWrites = 1
     case fewKeys, bulkWrites, noSpareCore
+    case measuring, otherWork, notEnabled, regionLimit, refused, pending
+
+    /// Whether even a nearly idle region of a busy loop has it. Only the busiest reports it.
+    package var concernsAllRegions: Bool {
+        [.measuring, .otherWork, .notEnabled, .regionLimit].contains(self)
+    }
 
     package var text: String {
         switch self {
@@ -125,6 +132,19 @@ package enum SplitObstacle: UInt64, Error, Hashable {
         case .bulkWrites:
             "most of its load is an import or a restore; if that lasts, use martlet region split"
         case .noSpareCore: "no other core or store has time for a half; add cores or stores"
+        case .measuring: "its load is still being measured; look again in half a minute"
+        case .otherWork:
+            "its core is mostly busy with connections, watches or other regions; use more "
+                + "connections, or add cores or stores"
+        case .notEnabled:
+            "its cluster is from a version without regions; make the first split with martlet "
+                + "region split"
+        case .regionLimit: "its store has \(Limits.regionsPerStore) regions; add stores"
+        case .refused:
+            "a disk is full, or a store is absent, outdated or being changed; see martlet stores"
+        case .pending:
+            "its split waits for an earlier change, a transaction or region 1; look again in half "
+                + "a minute"
         }
     }
 }

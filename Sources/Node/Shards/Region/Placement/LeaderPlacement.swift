@@ -44,6 +44,10 @@ package struct LeaderPlacement: Sendable {
         load.record(command, oneOf: count)
     }
 
+    package mutating func add(work: Int, of command: Command, isReplicated: Bool = false) {
+        load.add(work: work, of: command, isReplicated: isReplicated)
+    }
+
     package mutating func endWindowWhenDue(
         at now: Instant, onCore core: Int, _ loads: StoreLoads, settings: ShardSettings
     ) {
@@ -51,7 +55,7 @@ package struct LeaderPlacement: Sendable {
         load.endWindowWhenDue(
             at: now, after: settings.loadWindow,
             busyRate: isBusy
-                ? max(settings.busyStoreLoad, loads.cores[core] / Self.loopShare) : .max)
+                ? max(settings.busyStoreLoad, loads.cores[core] / Self.loopShare) : nil)
         if now < staysUntil, self.isBusy(settings) { noteMoveForLoad(at: now) }
     }
 
@@ -116,12 +120,12 @@ package struct LeaderPlacement: Sendable {
         return target
     }
 
-    /// What takes half of the region's load off its loop; nil unless the two are busy.
+    /// What takes half of the region's load off its loop; nil unless the loop is busy.
     package func split(
         onCore core: Int, among voters: [ReplicaID], _ loads: StoreLoads, settings: ShardSettings
     ) -> Result<Split, SplitObstacle>? {
         guard loads.loop(core).isBusy else { return nil }
-        return load.splitKey?.flatMap { key in
+        return load.splitKey.flatMap { key in
             if let calm = loads.calmCore {
                 return .success(Split(border: key, place: .init(core: calm, of: settings.cores)))
             }

@@ -1,6 +1,7 @@
 /// Moves the leader of a region when a sweep visits it: off a store that leaves, for equal counts,
 /// and as its `LeaderPlacement` decides.
 internal import Base
+internal import Commands
 internal import Messages
 internal import Placement
 internal import Raft
@@ -90,6 +91,16 @@ extension Region {
         shard.counters.leadersBalanced += 1
     }
 
+    /// Counts the work that a command has caused on the event loop towards the load.
+    // Hot path: every command, as far as the first condition.
+    @inline(__always)
+    mutating func weigh(
+        _ command: @autoclosure () -> Command, work: Int, isReplicated: Bool = false
+    ) {
+        guard work >= RegionLoad.workPerCommand, isServing else { return }
+        placement.add(work: work, of: command(), isReplicated: isReplicated)
+    }
+
     /// The load of this region, if this store leads it and it has any.
     var heat: HeatReport.Region? {
         guard isServing, placement.load.rate > 0, let voters = replica?.raft.membership.voters.ids
@@ -103,9 +114,17 @@ extension Region {
     >? {
         guard isServing else { return nil }
         let voters = eligibleLeaders(at: now, shard.store.demands)
-        return placement.split(
+        let wanted = placement.split(
             onCore: shard.address.core, among: voters.map(\.id), shard.store.loads,
             settings: settings)
+        guard let wanted else { return nil }
+        guard shard.isSplit || shard.store.loads.maySplit else { return .failure(.notEnabled) }
+        guard shard.store.regionCount < Limits.regionsPerStore else {
+            return .failure(.regionLimit)
+        }
+        return wanted.flatMap { split in
+            splitObstacle(at: split.border, on: shard) == nil ? wanted : .failure(.refused)
+        }
     }
 
     /// Gives the region to a much less busy store, or else half of it to a calm loop.
@@ -124,9 +143,7 @@ extension Region {
             transferWhenAwake(to: target, isForLoad: true, at: now, on: &shard)
         {
             shard.counters.leadersBalanced += 1
-        } else if case .success(let split)? = splitForLoad(at: now.instant, on: shard),
-            shard.store.regionCount < Limits.regionsPerStore
-        {
+        } else if case .success(let split)? = splitForLoad(at: now.instant, on: shard) {
             requestSplit(nil, at: split.border, place: split.place, at: now, on: &shard)
         } else {
             return

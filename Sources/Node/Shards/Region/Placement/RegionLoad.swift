@@ -5,6 +5,9 @@
 /// one half. Few writes may cross the border. History otherwise: (1) transfers between random
 /// accounts fill a loop, (2) after the split half of them cost four times as much, (3) both loops
 /// are full, and split again.
+///
+/// A costly command counts as several, in the rate and in the samples. Only its work on the event
+/// loop counts, because the reader threads serve all regions and gain nothing from a split.
 internal import Base
 internal import Commands
 internal import Placement
@@ -25,7 +28,9 @@ struct RegionLoad: Sendable {
         /// The keys that imports and restores have written.
         var bulkKeys: UInt64 = 0
         var otherCommands: UInt64 = 0
-        /// The first keys of the latest samples, as a ring.
+        /// The cost of bulk writes, in commands. It is no part of the rate, because imports end.
+        var bulkCost: UInt64 = 0
+        /// The first keys of a uniform choice among the samples (reservoir sampling).
         var keys: [Key] = []
         var borders: [Border] = []
         var samples = 0
@@ -36,12 +41,15 @@ struct RegionLoad: Sendable {
     private static let sampleInterval: UInt64 = 13
     /// Enough samples to find the median within about a tenth of the load.
     private static let sampleCount = 32
+    /// The work that counts as one more command: about 30 µs. A small command needs less.
+    static let workPerCommand = 8
 
     /// Commands per second in the last window.
     private(set) var rate: UInt64 = 0
     private var writeRate: UInt64 = 0
-    /// A border with at least a quarter of the load on each side; nil while that is unknown.
-    private(set) var splitKey: Result<Key, SplitObstacle>?
+    /// A border with at least a quarter of the load on each side.
+    private(set) var splitKey = Result<Key, SplitObstacle>.failure(.measuring)
+    private var generator = SeededGenerator(seed: 0)
     private var window = Window()
     private var windowStart: Instant?
     /// Only a busy region keeps samples, so that their memory does not grow with the regions.
@@ -69,11 +77,24 @@ struct RegionLoad: Sendable {
         sample(extent, isWrite: isWrite)
     }
 
+    /// Adds the work of a command that `record` has counted once.
+    /// - Parameter isReplicated: whether the followers have that work too.
+    mutating func add(work: Int, of command: Command, isReplicated: Bool) {
+        let (count, isWrite) = (UInt64(work / Self.workPerCommand), command.isWrite)
+        if isWrite, command.operationCount >= Limits.bulkWrites { return window.bulkCost += count }
+        let before = isReplicated ? window.writes : window.reads
+        if isReplicated { window.writes += count } else { window.reads += count }
+        let due = before / Self.sampleInterval..<(before + count) / Self.sampleInterval
+        guard isSampling, !due.isEmpty, let extent = command.storedExtent else { return }
+        for _ in due { sample(extent, isWrite: isWrite) }
+    }
+
     private mutating func sample(_ extent: KeyRange, isWrite: Bool) {
         if window.keys.count < Self.sampleCount {
             window.keys.append(extent.start)
         } else {
-            window.keys[window.samples % Self.sampleCount] = extent.start
+            let place = Int(generator.next() % UInt64(window.samples + 1))
+            if place < Self.sampleCount { window.keys[place] = extent.start }
         }
         window.samples += 1
         if isWrite { window.sampledWrites += 1 }
@@ -88,8 +109,9 @@ struct RegionLoad: Sendable {
         }
     }
 
-    /// - Parameter busyRate: the rate from which the region looks for a split key.
-    mutating func endWindowWhenDue(at now: Instant, after length: Duration, busyRate: UInt64) {
+    /// - Parameter busyRate: the rate from which the region looks for a split key; nil if its
+    ///   loop is not busy.
+    mutating func endWindowWhenDue(at now: Instant, after length: Duration, busyRate: UInt64?) {
         guard !isIdle else { return }
         let start = windowStart ?? now
         windowStart = start
@@ -97,8 +119,8 @@ struct RegionLoad: Sendable {
         let milliseconds = (now.nanoseconds - start.nanoseconds) / 1_000_000
         rate = (window.reads + window.writes) * 1_000 / milliseconds
         writeRate = window.writes * 1_000 / milliseconds
-        isSampling = rate >= max(1, busyRate)
-        splitKey = isSampling ? bestBorder : nil
+        isSampling = rate >= max(1, busyRate ?? .max)
+        splitKey = busyRate == nil ? .failure(.measuring) : bestBorder
         let keys = isSampling && window.keys.count == Self.sampleCount ? window.keys.sorted() : []
         let middle = keys.dropFirst(keys.count / 4).dropLast(keys.count / 4)
         (window, windowStart) = (
@@ -106,11 +128,14 @@ struct RegionLoad: Sendable {
         )
     }
 
-    private var bestBorder: Result<Key, SplitObstacle>? {
-        if window.bulkKeys > window.otherCommands {
-            return .failure(.bulkWrites)
+    private var bestBorder: Result<Key, SplitObstacle> {
+        guard window.bulkKeys <= window.otherCommands,
+            window.bulkCost <= window.reads + window.writes
+        else { return .failure(.bulkWrites) }
+        guard isSampling else { return .failure(.otherWork) }
+        guard !window.borders.isEmpty, window.samples >= Self.sampleCount else {
+            return .failure(.measuring)
         }
-        guard !window.borders.isEmpty, window.samples >= Self.sampleCount else { return nil }
         let cheap = window.borders.filter {
             $0.crossingWrites * 100 <= window.sampledWrites * Limits.crossingWritesPercent
         }

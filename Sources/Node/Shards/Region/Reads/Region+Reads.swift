@@ -193,6 +193,7 @@ extension Region {
         guard shard.readBytes < Limits.answerBytesPerTurn else { return nil }
         do {
             let time = rules.timeOfCachedRead(time)
+            let workBefore = shard.unbilledWork
             let outcome = try shard.readCached(command.read, view, at: time)
             guard let outcome else {
                 if looksAgain { shard.missedRead = command } else { shard.counters.readsCold += 1 }
@@ -204,6 +205,7 @@ extension Region {
                 return try rules.outcome(ofBlocked: command, last: self.time.last, in: shard.engine)
             }
             shard.noteRead(byteCount: outcome.byteCount)
+            weigh(command, work: shard.unbilledWork - workBefore)
             shard.counters.count(command, outcome)
             return rules.page(withInnerMarks(outcome, of: command))
         } catch {
@@ -224,12 +226,14 @@ extension Region {
         let pending = PendingRead.answer(place, .transaction(read))
         do {
             let time = readTime(of: place.request, at: now, on: shard)
+            let workBefore = shard.unbilledWork
             let found = try shard.readCached(.atVersion(read, version), view, at: time)
             guard let found else {
                 shard.counters.readsCold += 1
                 return false
             }
             shard.noteRead(byteCount: found.byteCount)
+            weigh(.transaction(read), work: shard.unbilledWork - workBefore)
             conclude(pending, .success(found), at: now, on: &shard)
         } catch {
             shard.counters.readErrors += 1

@@ -75,7 +75,7 @@ extension Region {
     }
 
     /// Why the region cannot split there now; nil if it can.
-    private func splitObstacle(at key: Key, on shard: borrowing ShardState) -> GroupChangeResult? {
+    func splitObstacle(at key: Key, on shard: borrowing ShardState) -> GroupChangeResult? {
         guard isServing, hasLeadership, let raft = replica?.raft else {
             return .notLeader(standing.leader?.store)
         }

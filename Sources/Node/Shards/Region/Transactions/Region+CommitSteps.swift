@@ -73,7 +73,9 @@ extension Region {
             // another leader issues that.
             recordBound(for: time.issuePresent(at: now.wall))
             traceLocks(of: prewrite.work, at: nil)
-            shard.noteWritten(keys: prewrite.work.then.count, byteCount: decision.batch.byteCount)
+            let work = shard.noteWritten(
+                keys: prewrite.work.then.count, byteCount: decision.batch.byteCount)
+            weigh(task.command, work: work, isReplicated: true)
         }
         proposals.add { $0.append(decision.batch) }
         noteFinish(decision)

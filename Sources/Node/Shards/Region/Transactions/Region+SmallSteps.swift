@@ -66,6 +66,7 @@ extension Region {
         let ruling = try prewrite.decide(with: reader, safePoint: safePoint)
         shard.noteDecision(of: prewrite.work, looks: settings.looksInline - looksLeft)
         if case .notCached = ruling { shard.counters.readsCold += 1 }
+        weigh(.commitStep(.prewrite(prewrite)), work: settings.looksInline - looksLeft)
         guard looksLeft >= 0, case .stepped(let decision) = ruling else { return nil }
         shard.conditionBytes += decision.batch.byteCount + decision.outcome.byteCount
         return ruling

@@ -113,6 +113,7 @@ extension Region {
             looksLeft -= 1
             return looksLeft >= 0
         }
+        weigh(.transaction(transaction), work: looks - looksLeft)
         shard.unbilledWork += looks - looksLeft
         shard.noteDecision(of: transaction, looks: looks - looksLeft)
         return looksLeft < 0 ? .notCached : ruling
@@ -275,8 +276,9 @@ extension Region {
             traceLocks(of: work, at: version)
         }
         recordBound(for: version)
-        shard.noteWritten(
+        let work = shard.noteWritten(
             keys: decision.writes.count, byteCount: decision.writes.storedBytes + record.count)
+        weigh(command, work: work, isReplicated: true)
         joinNext(write, .transaction(outcome), at: now, on: &shard)
     }
 

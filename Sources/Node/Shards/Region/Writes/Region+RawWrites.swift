@@ -99,7 +99,8 @@ extension Region {
         if hasChanges, let seconds = command.timeToLive {
             leadership?.time.noteExpiry(wall.adding(seconds: seconds))
         }
-        shard.noteWritten(keys: 1, byteCount: proposals.nextByteCount - sizeBefore)
+        let work = shard.noteWritten(keys: 1, byteCount: proposals.nextByteCount - sizeBefore)
+        weigh(task.command, work: work, isReplicated: true)
         joinNext(write, outcome, at: now, on: &shard)
         injectBug(afterDeciding: write, outcome, on: &shard)
     }

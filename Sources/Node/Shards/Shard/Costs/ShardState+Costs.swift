@@ -39,9 +39,13 @@ extension ShardState {
         requests[request]?.watch.cost.add(work: work)
     }
 
-    mutating func noteWritten(keys: Int, byteCount: Int) {
+    /// Returns the work.
+    @discardableResult
+    mutating func noteWritten(keys: Int, byteCount: Int) -> Int {
         let unit = Limits.writtenBytesPerWork
-        unbilledWork += keys * Limits.workPerWrittenKey + (byteCount + unit - 1) / unit
+        let work = keys * Limits.workPerWrittenKey + (byteCount + unit - 1) / unit
+        unbilledWork += work
+        return work
     }
 
     /// Reads from memory, and counts the work, also if it returns nil because data is not there.

@@ -16,11 +16,19 @@ extension Shard {
     /// What the regions of this core have served. Hosts ask every core for it.
     package func load(at now: Instant) -> LoadReport {
         var report = state.traffic.report(at: now)
-        for group in report.regions.keys {
+        var isBusiest = true
+        for (group, _) in report.regions.sorted(by: {
+            ($1.value.work, $0.key) < ($0.value.work, $1.key)
+        }) {
             guard let slot = table.slot(of: group),
-                case .failure(let obstacle)? = table.regions[slot].splitForLoad(at: now, on: state)
+                let split = table.regions[slot].splitForLoad(at: now, on: state)
             else { continue }
-            report.regions[group]?.staysWhole = obstacle
+            defer { isBusiest = false }
+            let obstacle =
+                if case .failure(let found) = split { found } else { SplitObstacle.pending }
+            if isBusiest || !obstacle.concernsAllRegions {
+                report.regions[group]?.staysWhole = obstacle
+            }
         }
         return report
     }

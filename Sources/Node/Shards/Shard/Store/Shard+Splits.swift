@@ -32,6 +32,7 @@ extension Shard {
     mutating func noteLoops(_ times: [Duration], maySplit: Bool, at now: Now) {
         placement.loops.note(times, at: now.instant, window: settings.loadWindow)
         state.store.loads.loops = placement.loops.uses
+        state.store.loads.maySplit = maySplit
         // A store with one region has no sweeps.
         guard !state.isSplit, maySplit else { return }
         withFirst(at: now) { region, now, state in

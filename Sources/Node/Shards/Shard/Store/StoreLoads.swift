@@ -1,4 +1,5 @@
-/// The commands per second in the regions that each store and each local core leads.
+/// The commands per second in the regions that each store and each local core leads. A costly
+/// command counts as several (`RegionLoad`).
 internal import Base
 package import Replication
 
@@ -10,6 +11,8 @@ package struct StoreLoads: Sendable {
     /// The parts of `own` on the cores of this store.
     package var cores: [UInt64] = []
     package var loops: [LoopUse] = []
+    /// See `SizeChecks.maySplit`.
+    var maySplit = false
     /// The work of this store and of others according to the planner; nil and empty unless the
     /// cluster is active and busy.
     package var ownWork: Int?

@@ -26,11 +26,15 @@ import Transactions
     }
 
     /// Three windows with 100 commands per second.
-    private mutating func serve(inBatchesOf count: Int = 1, _ command: (Int) -> Command) {
+    private mutating func serve(
+        inBatchesOf count: Int = 1, work: [Int] = [0], _ command: (Int) -> Command
+    ) {
         placement = LeaderPlacement()
         for window in 0...3 {
             for index in 0..<1_000 {
-                placement.record(command(window * 1_000 + index), oneOf: count)
+                let next = command(window * 1_000 + index)
+                placement.record(next, oneOf: count)
+                placement.add(work: work[index % work.count], of: next)
             }
             let now = Instant.origin + Limits.loadWindow * window
             placement.endWindowWhenDue(at: now, onCore: 0, loads, settings: settings)
@@ -88,6 +92,28 @@ import Transactions
         #expect(split == .failure(.crossingWrites))
         serve { Self.transfer("\($0 % 100)/a", "\($0 % 100)/b") }
         #expect(try split?.get() != nil)
+    }
+
+    @Test mutating func theBorderHalvesTheWorkAndNotTheCommands() throws {
+        settings.busyStoreLoad = Limits.busyStoreLoad
+        serve(work: Array(repeating: 0, count: 8) + [4_000, 4_000]) { Part.put("\($0 % 10)") }
+        #expect(try split?.get().border == Part.put("9").storedExtent?.start)
+    }
+
+    @Test mutating func aFullLoopAlwaysHasAReason() {
+        settings.busyStoreLoad = Limits.busyStoreLoad
+        serve { Part.put("\($0 % 10)") }
+        #expect(split == .failure(.otherWork))
+        serve(work: [1_000]) { _ in Part.put("hot") }
+        #expect(split == .failure(.fewKeys))
+        let puts = (0..<Limits.bulkWrites).map {
+            Transaction.Operation.put(
+                Key(utf8: "\($0)"), [1], timeToLive: nil, returnPrevious: false)
+        }
+        serve(work: [1_000]) { _ in .transaction(Transaction(then: puts)) }
+        #expect(split == .failure(.bulkWrites) && !placement.isBusy(settings))
+        placement = LeaderPlacement()
+        #expect(split == .failure(.measuring))
     }
 
     @Test mutating func importsAndSingleKeysCauseNoSplit() {
