@@ -16,6 +16,7 @@ extension Region {
         hearReach(in: message, at: now.instant)
         let heard = groupTime(Now(instant: now.instant, wall: shard.wallClock))
         stepReplica(.received(message), at: heard, on: &shard)
+        if placement.leavesWhenAnswered { leaveIfAnswered(at: heard, on: &shard) }
     }
 
     mutating func send(_ message: PeerMessage, at now: Now, on shard: inout ShardState) {

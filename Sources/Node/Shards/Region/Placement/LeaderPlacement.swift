@@ -29,6 +29,8 @@ package struct LeaderPlacement: Sendable {
     var distances = VoterDistances()
     /// The target of a transfer for load, until that is told so.
     var relievedBy: ReplicaID?
+    /// Whether a drain has woken this leader, which waits for the answers of its voters.
+    var leavesWhenAnswered = false
     /// Until then the leader does not follow that of region 1, because load has brought it here.
     private var staysUntil = Instant.origin
     /// Until then the region does not sleep early, because a sweep has woken it for a change.

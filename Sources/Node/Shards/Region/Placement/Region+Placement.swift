@@ -22,6 +22,8 @@ extension Region {
         }
         guard preference.isDrained != shard.store.demands.avoidsLeading else { return }
         setDrained(shard.store.demands.avoidsLeading, at: now, on: &shard)
+        placement.leavesWhenAnswered =
+            preference.isDrained && status.isLeader && replica?.raft.isAsleep == true
         // A sleeping leader would not learn the new priority.
         stepReplica(.wake, at: now, on: &shard)
     }
@@ -45,6 +47,19 @@ extension Region {
         }
         transferWhenAwake(to: target, at: now, on: &shard)
         return true
+    }
+
+    /// Hands over as soon as the voters have answered. History of waiting for the next sweep: (1) a
+    /// drain wakes a thousand leaders, (2) their heartbeats fill the loop, (3) the sweep finds few
+    /// answers that are recent enough for a transfer.
+    mutating func leaveIfAnswered(at now: Now, on shard: inout ShardState) {
+        guard let raft = replica?.raft else { return }
+        let awaited = raft.followers.count {
+            raft.membership.isVoter($0.id) && $0.state == .replicating
+        }
+        guard raft.responsiveVoters(at: now.instant).count == awaited else { return }
+        placement.leavesWhenAnswered = false
+        if preference.isDrained { _ = moveLeaderAway(at: now, on: &shard) }
     }
 
     /// Moves the leadership to a store that leads clearly fewer regions, and fewer of this core.

@@ -68,6 +68,17 @@ import Testing
         #expect(cluster.stores.allSatisfy { $0.shard.counters.leadersBalanced == 0 })
     }
 
+    @Test func aDrainMovesEachPortionBeforeItWakesTheNext() throws {
+        let count = Limits.regionsPerPortion + 6
+        let cluster = try RegionCluster(3, splitAt: (1..<count).map { "k\(100 + $0)" })
+        try cluster.pass(.milliseconds(5_500))
+        cluster[1].ask(.stop)
+        try cluster.pass(Limits.regionPortionPause)
+        #expect(cluster[1].shard.leaderCount == 6)
+        try cluster.pass(Limits.regionPortionPause)
+        #expect(cluster.stores.map(\.leaderCount) == [0, count / 2, count / 2])
+    }
+
     @Test func aDrainThatCannotMoveARegionSaysSo() throws {
         let cluster = try RegionCluster(3, splitAt: ["m"])
         cluster.drops = { $0.group != .first && $0.message.body == .timeoutNow }
