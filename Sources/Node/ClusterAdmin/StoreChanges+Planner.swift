@@ -17,6 +17,8 @@ extension StoreChanges {
         func call(_ request: AdminRequest, wait: Duration = Limits.adminChangeWait) -> [Effect] {
             [.call(PlannerCall(request: request, wait: wait, command: command, asker: asker))]
         }
+        // A copy may take minutes. Its answer comes in time to say what the change waits for.
+        let copyWait = max(Limits.adminChangeWait, asker.timeout - Limits.adminAnswerLead)
         switch command {
         case .list, .regions, .region, .load, .sizes, .inquire, .profile:
             throw Problem(.internal, "A command that only collects reports is no change.")
@@ -31,10 +33,10 @@ extension StoreChanges {
             return call(.configure(change), wait: wait)
         case .quotas(let request): return call(.quotas(request))
         case .move(let region, let from, let to):
-            return call(.move(GroupID(region), from: from, to: to))
+            return call(.move(GroupID(region), from: from, to: to), wait: copyWait)
         case .merge(let border):
             // Only this answer says what a merge waits for, so it has to come in time.
-            let wait = max(asker.timeout / 2, asker.timeout - .seconds(1))
+            let wait = max(asker.timeout / 2, asker.timeout - Limits.adminAnswerLead)
             return call(.merge(border: border), wait: wait)
         case .split(let region, let key):
             guard let status = view.status else { return [.refer(asker, to: GroupID(region))] }
@@ -50,7 +52,7 @@ extension StoreChanges {
         case .remove(let store):
             guard view.isActive else { return try remove(store, asker, view) }
             guard !view.table.hasRemoved(store) else { throw Self.notFound(store, in: view.table) }
-            return call(.remove(store))
+            return call(.remove(store), wait: copyWait)
         case .drain(let store): return try drain(store, asker, view)
         case .undrain(let store):
             // Only the emptying is recorded in the cluster. A drain is in its store's memory.

@@ -3,7 +3,7 @@
 ///
 /// One local change runs at a time; a second one is refused and can be retried. A change completes
 /// even if its client has left. A stopping node also transfers its leadership here, and retries
-/// while the obstacle is temporary.
+/// while the obstacle is temporary or the number of its leaders falls.
 package import API
 package import Base
 package import Node
@@ -78,6 +78,8 @@ package struct StoreChanges: Sendable {
         case told(GroupChangeID, GroupChangeResult)
         /// The node is stopping.
         case ends(GroupStatus?, ClusterState?)
+        /// The store leads so many regions. The host reports it after `ends` and before a deadline.
+        case leads(Int)
         case deadlineReached
     }
 
@@ -109,6 +111,10 @@ package struct StoreChanges: Sendable {
     private struct Yield: Sendable {
         var id: GroupChangeID
         var until: Instant
+        /// No progress extends `until` beyond this time.
+        let latest: Instant
+        /// The least number of regions that the store has led so far.
+        var leaderCount = Int.max
         /// When to retry; nil while the shard works on the transfer.
         var again: Instant?
     }
@@ -144,8 +150,14 @@ package struct StoreChanges: Sendable {
             let hasSuccessor = cluster.map { $0.stores.count > 1 } ?? status.map(Self.canYield)
             guard hasSuccessor == true else { return [.yielded] }
             let id = nextID()
-            yield = Yield(id: id, until: now + Limits.leaderYields)
+            yield = Yield(
+                id: id, until: now + Limits.leaderYields, latest: now + Limits.leaderYieldsMax)
             return [.change(.first, id, .stop, nil)]
+        case .leads(let count):
+            guard let old = yield, count < old.leaderCount else { return [] }
+            yield?.leaderCount = count
+            yield?.until = min(now + Limits.leaderYields, old.latest)
+            return []
         case .deadlineReached: return yieldAgain(at: now)
         }
     }
@@ -320,7 +332,7 @@ package struct StoreChanges: Sendable {
 
     private mutating func yieldAgain(at now: Instant) -> [Effect] {
         guard let yield, let due = nextDeadline, due <= now else { return [] }
-        self.yield = now < yield.until ? Yield(id: yield.id, until: yield.until) : nil
+        if now < yield.until { self.yield?.again = nil } else { self.yield = nil }
         return [self.yield == nil ? .yielded : .change(.first, yield.id, .stop, nil)]
     }
 }

@@ -176,7 +176,10 @@ final class StoreDirectory: @unchecked Sendable {
         for effect in changes.step(event, at: Clocks.monotonic()) { execute(effect) }
         timer?.cancel()
         timer = changes.nextDeadline.map {
-            peers.loop.schedule(at: $0) { self.step(.deadlineReached) }
+            peers.loop.schedule(at: $0) {
+                self.countLeaders()
+                self.step(.deadlineReached)
+            }
         }
     }
 
@@ -249,6 +252,11 @@ extension StoreDirectory {
         let promise = peers.loop.makePromise(of: Void.self)
         ending = promise
         step(.ends(firstStatus, reader.state))
+        countLeaders()
         return promise.futureResult
+    }
+
+    private func countLeaders() {
+        if let count = switchboard.all.first?.inspect({ $0.leaderCount }) { step(.leads(count)) }
     }
 }

@@ -331,6 +331,30 @@ struct StoreChangesTests {
         expect(.told(again, .done), makes: [.yielded])
     }
 
+    @Test(arguments: [0, 3, 100])
+    mutating func theEndWaitsWhileLeadersLeave(periodsWithProgress: Int) throws {
+        _ = step(.ends(try Self.view([1, 2, 3]).status, nil))
+        for period in 0..<100 {
+            expect(.leads(1_000 - min(period, periodsWithProgress)), makes: [])
+            if step(.deadlineReached) == [.yielded] { break }
+            now = try #require(changes.nextDeadline)
+        }
+        let wanted = Limits.leaderYields * (periodsWithProgress + 1)
+        #expect(now.since(.origin) == min(wanted, Limits.leaderYieldsMax))
+    }
+
+    @Test mutating func aChangeThatCopiesDataWaitsAsLongAsItsRequest() throws {
+        var view = try Self.view([1, 2, 3])
+        view.cluster = ClusterState()
+        let (source, asker) = (StoreID(3), Asker(core: 0, token: 1, timeout: .seconds(600)))
+        for command in [StoreCommand.move(region: 2, from: source, to: view.own), .remove(source)] {
+            let waits = step(.asked(command, asker, view)).map { effect -> Duration? in
+                if case .call(let call) = effect { call.wait } else { nil }
+            }
+            #expect(waits == [.seconds(599)])
+        }
+    }
+
     @Test mutating func afterASplitAFollowerOfTheFirstRegionYieldsToo() throws {
         var status = try Self.view([1, 2], leads: false).status
         status?.region =

@@ -8,13 +8,17 @@ extension Limits {
     package static let adminElectionWait = Duration.seconds(2)
     /// For a change whose sender asks again by itself. The shard answers within three seconds.
     package static let adminBriefWait = Duration.seconds(4)
-    /// For a change that copies data. It ends before the default timeout of a request, so that the
-    /// response can say what the change waits for.
-    package static let adminChangeWait = requestTimeoutDefault - .seconds(1)
+    /// For other changes. One that copies data waits longer if its request allows that.
+    package static let adminChangeWait = requestTimeoutDefault - adminAnswerLead
+    /// How long before its request a wait ends, so that the response can say what it was for.
+    package static let adminAnswerLead = Duration.seconds(1)
     /// The pause before a request that is in progress is repeated.
     package static let adminPause = Duration.milliseconds(100)
     /// The time that connections get to open before their stores are reported as unreachable.
     package static let adminConnectWait = Duration.milliseconds(200)
+    /// How long a stopping node hands over leaders at most. Its requests then get 30 seconds, and
+    /// the files for Compose, Kubernetes and systemd allow a stop at least a minute.
+    package static let leaderYieldsMax = Duration.seconds(20)
     /// Requests that wait at one store. Each may be repeated ten times a second.
     package static let adminCallsMax = 1_024
 }

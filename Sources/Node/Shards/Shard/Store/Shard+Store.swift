@@ -22,6 +22,12 @@ extension Shard {
         isCoordinator && state.failure == nil ? rounds.nextAt ?? .distantFuture : .distantFuture
     }
 
+    /// How many regions this store leads.
+    package var leaderCount: Int {
+        guard state.isSplit else { return leads(.first) ? 1 : 0 }
+        return ownStore.flatMap { directory.leaderCounts[$0] } ?? 0
+    }
+
     private var isLeaving: Bool {
         placement.isEmptied || state.store.demands.leaving.contains { $0 == ownStore }
     }
@@ -178,8 +184,9 @@ extension Shard {
 
     private mutating func continueDrains(remaining: Int, at now: Now) {
         guard state.drains.contains(where: \.isFirstDone) else { return }
-        if remaining < rounds.drainProgress?.remaining ?? .max {
-            rounds.drainProgress = (remaining, now.instant)
+        // A slow round has counted many leaders that have left since.
+        if leaderCount < rounds.drainProgress?.remaining ?? .max {
+            rounds.drainProgress = (leaderCount, now.instant)
         }
         let isStalled =
             rounds.drainProgress.map { $0.at + Limits.drainStall <= now.instant } ?? false
