@@ -21,6 +21,8 @@ package enum PlacementEvent: Sendable {
     case timed([Duration], maySplit: Bool)
     /// Another store has no space for a snapshot of this region.
     case snapshotTooLarge(GroupID)
+    /// Another store has acknowledged a further chunk of a snapshot.
+    case copied(CopyProgress)
     /// Gets exactly one `answer` with this number, after `wait` at the latest.
     case asked(number: UInt64, AdminRequest, wait: Duration)
     /// The address at which other stores reach this one, which may differ from start to start.

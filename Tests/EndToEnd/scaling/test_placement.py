@@ -1,4 +1,4 @@
-"""One short run of placement: a fourth store joins under load and takes its share of regions."""
+"""Short runs of placement: a store takes its share of regions, and a move shows its progress."""
 
 import pytest
 from sizes import OPTIONS, REGION_SIZE
@@ -20,3 +20,23 @@ def test_a_fourth_store_takes_its_share_and_replaces_a_dead_one(cluster, start_l
         cluster[1].kill()
         cluster.wait_until_settled()
     load.check()
+
+
+def test_a_move_reports_the_bytes_that_it_has_sent(new_cluster):
+    cluster = new_cluster(1, replicas=1, options=OPTIONS)
+    cluster.configure(balance=False)
+    (target,) = cluster.add(1)
+    cluster.until(lambda: cluster.region_of("0")["region_id"] != "1", "placement")
+    for number in range(16):
+        cluster[0].succeed("PUT", f"/v1/raw/{number}", bytes(1 << 20))
+    cluster.configure(move_bytes_per_second=256 << 10)
+    path = f"/v1/regions/{cluster.region_of('0')['region_id']}/move"
+    stores = {"from_store_id": cluster[0].id, "to_store_id": target.id}
+    assert cluster[0].send("POST", path, stores, {"Request-Timeout": "1"}).status == 504
+
+    def has_sent():
+        return any(move.get("sent_bytes", 0) >= 1 << 20 for move in cluster.moves()["moves"])
+
+    cluster.until(has_sent, "the progress of the copy")
+    cluster.configure(move_bytes_per_second=128 << 20)
+    cluster.move("0", cluster[0].id, target.id)

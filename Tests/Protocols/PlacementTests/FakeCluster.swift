@@ -16,6 +16,7 @@ final class FakeCluster {
         /// The space that other programs use.
         var foreignBytes: UInt64 = 0
         var isDrained = false
+        var copies: [CopyProgress] = []
     }
 
     var stores: [UInt32: Store] = [:]
@@ -253,6 +254,7 @@ final class FakeCluster {
         }
         report.heat = HeatReport(of: led, ledBy: StoreID(number))
         report.heat?.avoidsLeading = store.isDrained
+        report.copies = store.copies
         return report
     }
 

@@ -38,7 +38,7 @@ import Transactions
         )
         (listed.bytes, listed.targetBytes, listed.capacityBytes, listed.freeBytes) = (3, 4, 5, 6)
         var move = ClusterOverview.Move(.first, from: nil, to: other, step: .copying, reason: "r")
-        move.bytes = 7
+        (move.bytes, move.sentBytes) = (7, 8)
         (overview.stores, overview.moves) = ([listed, .init(store)], [move])
         (overview.blocked, overview.isRepairPaused) = ([.init(regions: 2, reason: "full")], true)
         (overview.regionCount, overview.regionsLackingReplicas, overview.toleratedFailures) = (
@@ -57,6 +57,7 @@ import Transactions
         (heat.busiest, heat.otherWork) = ([.first: CommandRates(reads: 1, writes: 2)], [store: 3])
         heat.avoidsLeading = true
         report.heat = heat
+        report.copies = [CopyProgress(of: .first, to: other, sentBytes: 10)]
         var reply = ReportReply(number: 1, term: 2, time: WallTime(milliseconds: 3))
         let plainReply = reply
         reply.work = [store: 0, other: 7]

@@ -15,11 +15,14 @@ struct PlacementWait {
     /// Set if the user has given a timeout, which then applies to the whole wait.
     private let deadline: ContinuousClock.Instant?
     private var line = ProgressLine()
+    /// The most that the move of each region has sent, and when one of them last grew.
+    private var sentBytes: [String: UInt64] = [:]
+    private var copiedAt = ContinuousClock.now
 
     private static let pause = Duration.milliseconds(250)
     /// The time without progress after which the command ends.
     private static let stallMax = Duration.seconds(120)
-    /// The same while regions move. The largest is copied in less at a tenth of the default rate.
+    /// The same while regions move. Nodes before 0.5.0 do not report the progress of a copy.
     private static let copyMax = Duration.seconds(1_200)
     /// How long a node waits for the end of a change, in seconds, before progress is shown.
     private static let requestSeconds = "4"
@@ -51,11 +54,27 @@ struct PlacementWait {
         return try server.success(response, changes: .stores, json: output.isJSON).body
     }
 
-    private func mayWait(unchangedSince start: ContinuousClock.Instant) async throws -> Bool {
+    private mutating func mayWait(unchangedSince start: ContinuousClock.Instant) async throws
+        -> Bool
+    {
         if let deadline { return .now < deadline }
         if .now < start + Self.stallMax { return true }
         let view = try ClusterView(try await ClusterView.list(server, output))
-        return view.placement?.moves ?? 0 > 0 && .now < start + Self.copyMax
+        for move in try await moves() {
+            guard let region = move.text("region_id"), let bytes = move.number("sent_bytes"),
+                bytes > sentBytes[region] ?? 0
+            else { continue }
+            (sentBytes[region], copiedAt) = (bytes, .now)
+        }
+        let isMoving = view.placement?.moves ?? 0 > 0
+        return .now < max(start, copiedAt) + (isMoving ? Self.copyMax : Self.stallMax)
+    }
+
+    /// The moves in progress; none while region 1 has no leader.
+    func moves() async throws(CommandFailure) -> [AnswerObject] {
+        let response = try await server.exchange("GET", Bytes("/v1/moves".utf8))
+        guard response.status == 200 else { return [] }
+        return try AnswerObject(response.body, of: server.origin).objects("moves")
     }
 
     /// - Parameter poll: returns the progress in words, or nil at the end.

@@ -246,7 +246,7 @@ struct MoveRegionCommand: AsyncParsableCommand {
         var wait = PlacementWait("the move of region \(region)", server, connection, output)
         var body = Bytes()
         try await wait.run { wait in
-            if let step = try await step(server) { return "region \(region): \(step)" }
+            if let step = step(among: try await wait.moves()) { return "region \(region): \(step)" }
             // The request begins the move, or confirms that it is complete.
             guard let done = try await wait.begin("POST", target, request) else {
                 return "region \(region): waiting"
@@ -257,12 +257,12 @@ struct MoveRegionCommand: AsyncParsableCommand {
         try ShowRegionCommand.show(body, of: server.origin, output)
     }
 
-    /// What the region's current move does; nil if it has none, or region 1 has no leader.
-    private func step(_ server: NodeClient) async throws(CommandFailure) -> String? {
-        let response = try await server.exchange("GET", Bytes("/v1/moves".utf8))
-        guard response.status == 200 else { return nil }
-        let moves = try AnswerObject(response.body, of: server.origin).objects("moves")
-        return moves.first { $0.text("region_id") == "\(region)" }?.text("step")
+    /// What the region's current move does; nil if it has none.
+    private func step(among moves: [AnswerObject]) -> String? {
+        guard let move = moves.first(where: { $0.text("region_id") == "\(region)" }),
+            let step = move.text("step")
+        else { return nil }
+        return step + (move.count("sent_bytes").map { ", \(ByteSize(bytes: $0)) sent" } ?? "")
     }
 }
 

@@ -8,6 +8,7 @@ internal import NIOCore
 internal import NIOPosix
 internal import Node
 internal import Peers
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
@@ -97,6 +98,11 @@ extension PeerHub {
         loop.scheduleTask(in: TimeAmount(rest)) { [switchboard] in
             switchboard.post(0, [.shard(event)])
         }
+    }
+
+    func report(_ wanted: SnapshotRequest, sentBytes: UInt64) {
+        let progress = CopyProgress(of: wanted.group, to: wanted.to.store, sentBytes: sentBytes)
+        switchboard.post(0, [.shard(.placement(.copied(progress)))])
     }
 
     /// The client of a sender. There is one snapshot stream per store, which belongs to the current

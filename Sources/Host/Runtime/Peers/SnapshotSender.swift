@@ -70,7 +70,9 @@ final class SnapshotSender {
 
     func step(_ event: SnapshotSending.Event) {
         var effects: [SnapshotSending.Effect] = []
+        let sentBefore = sending.sentBytes
         sending.step(event, at: Clocks.monotonic(), into: &effects)
+        if sending.sentBytes > sentBefore { hub.report(wanted, sentBytes: sending.sentBytes) }
         for effect in effects { execute(effect) }
         schedule()
     }

@@ -45,6 +45,7 @@ extension JSONWriter {
             member("step", move.step.rawValue)
             member("reason", move.reason)
             member("bytes", move.bytes)
+            if move.sentBytes > 0 { member("sent_bytes", move.sentBytes) }
             endObject()
         }
         endArray()

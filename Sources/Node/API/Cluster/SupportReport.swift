@@ -39,7 +39,7 @@ package struct SupportReport: Sendable {
         writes_stopped cut_off_from slow_links majority_round_trip_seconds round_trips
 
         regions region_id system system_region epoch leader_store_id term commit_index applied_index
-        replicas match_index moves from_store_id to_store_id step reason blocked
+        replicas match_index moves from_store_id to_store_id step sent_bytes reason blocked
 
         seconds reads writes stays_whole work tokens clients name requests
 

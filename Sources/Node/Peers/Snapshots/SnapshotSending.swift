@@ -59,6 +59,8 @@ package struct SnapshotSending: Sendable {
     private var unsent: UInt64 = 0
     /// The highest number that the other store has requested.
     private var reached: UInt64 = 0
+    /// The size of the acknowledged chunks. A repeated one counts once.
+    package private(set) var sentBytes: UInt64 = 0
 
     package init(origin: UInt64, at now: Instant) {
         self.origin = origin
@@ -115,7 +117,7 @@ package struct SnapshotSending: Sendable {
             effects.append(.close)
             return end(answer.isComplete, into: &effects)
         }
-        let answered = inFlight.removeFirst().number
+        let (answered, byteCount) = inFlight.removeFirst()
         answerDueAt = now + Limits.snapshotPatience
         let isInOrder = answer.wanted == answered + 1
         // The other store cannot have chunks that were never sent. After a gap it would refuse each
@@ -126,6 +128,7 @@ package struct SnapshotSending: Sendable {
         }
         if answer.wanted > reached {
             reached = answer.wanted
+            sentBytes += UInt64(byteCount)
             losses = 0
         } else if answer.wanted <= answered {
             // The other store has lost chunks, or has started to receive another snapshot.

@@ -17,6 +17,7 @@ extension ActiveCluster {
             var listed = ClusterOverview.Move(
                 region, from: move.from, to: move.to, step: move.step, reason: reason)
             listed.bytes = move.entry.record.bytes
+            listed.sentBytes = move.sentBytes
             return listed
         }
         if overview.moves.isEmpty, let region = planner.splitting {

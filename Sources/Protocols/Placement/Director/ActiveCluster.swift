@@ -227,6 +227,7 @@ struct ActiveCluster: Sendable {
                 waiting.regions.append(region)
             }
         }
+        moves.follow(report.copies, from: store, at: now.instant)
         if let new = report.heat { heat.hear(new, from: store, map: map, at: now.instant) }
         var removed: [GroupID: Membership] = [:]
         for (region, replica) in report.replicas {

@@ -44,6 +44,8 @@ package struct ClusterOverview: Hashable, Sendable {
         package var step: Step
         package var reason: String
         package var bytes: UInt64 = 0
+        /// See `CopyProgress`.
+        package var sentBytes: UInt64 = 0
 
         package init(_ region: GroupID, from: StoreID?, to: StoreID?, step: Step, reason: String) {
             self.region = region

@@ -36,6 +36,10 @@ struct Move: Sendable {
     private(set) var hasStalled = false
     /// Whether the copy takes much longer than it should. Other moves then do not wait for it.
     private(set) var isOverdue = false
+    /// The most that a snapshot of this move has sent.
+    var sentBytes: UInt64 = 0
+    /// The bytes of this copy and of those for which it has waited, and when they last grew.
+    private var copied: (bytes: UInt64, at: Instant)?
     private var hasLearner = false
     private var progressedAt: Instant
     private var attempts = 0
@@ -60,6 +64,13 @@ struct Move: Sendable {
         if hasProgressed { progressedAt = now }
         return hasProgressed || new.leader != entry.leader
             || new.record.region.route != entry.record.region.route
+    }
+
+    /// Whether that store has yet to begin the snapshot of this move.
+    func waits(behind sender: StoreID) -> Bool { entry.leader == sender && sentBytes == 0 }
+
+    mutating func noteCopied(_ bytes: UInt64, at now: Instant) {
+        copied = ((copied?.bytes ?? 0) + bytes, now)
     }
 
     /// The store that has reported the region last if it is present, else each voter in turn.
@@ -113,7 +124,9 @@ struct Move: Sendable {
     private mutating func checkLearner(on store: StoreID, _ chart: StoreChart, at now: Instant) {
         let options = chart.options
         let rate = chart.settings.moveBytesPerSecond
-        let copy = Int(min(entry.record.bytes.scaled(by: Self.copySlowness, over: rate), 1 << 32))
+        let bytes = max(entry.record.bytes, copied?.bytes ?? 0)
+        let isAdvancing = copied.map { now < $0.at + options.pauses(Limits.pausesPerCopy) } ?? false
+        let copy = Int(min(bytes.scaled(by: Self.copySlowness, over: rate), 1 << 32))
         isOverdue = now.since(progressedAt) >= options.pauses(Limits.pausesPerMoveStep + copy)
         if !chart.mayPromote(on: store) {
             cancellation = "store \(store) takes no replicas any more"
@@ -121,7 +134,9 @@ struct Move: Sendable {
             target.isDead || target.absence >= options.pauses(Limits.pausesPerMoveStep)
         {
             cancellation = "store \(store) is absent"
-        } else if now.since(progressedAt) >= options.pauses(Limits.pausesPerCopy + copy) {
+        } else if !isAdvancing,
+            now.since(progressedAt) >= options.pauses(Limits.pausesPerCopy + copy)
+        {
             giveUpCopy()
         }
     }

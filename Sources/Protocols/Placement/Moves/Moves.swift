@@ -6,6 +6,8 @@ internal import Replication
 
 struct Moves: Sendable {
     private var running: [GroupID: Move] = [:]
+    /// The regions of `running` by the store to which they move.
+    private var incoming: [StoreID: [GroupID]] = [:]
     private(set) var recent = RecentMoves()
     /// Until when repairs prefer other stores, because a copy to this one was given up.
     private var stalls: [StoreID: Instant] = [:]
@@ -27,11 +29,37 @@ struct Moves: Sendable {
     func forEachUnordered(_ visit: (Move) -> Void) { running.values.forEach(visit) }
 
     /// Replaces a move of the same region. `advance` sends the first order.
-    mutating func begin(_ move: Move) { running[move.entry.id] = move }
+    mutating func begin(_ move: Move) {
+        remove(move.entry.id)
+        running[move.entry.id] = move
+        if let target = move.to { incoming[target, default: []].append(move.entry.id) }
+    }
+
+    private mutating func remove(_ region: GroupID) {
+        guard let target = running.removeValue(forKey: region)?.to else { return }
+        incoming[target]?.removeAll { $0 == region }
+        if incoming[target]?.isEmpty == true { incoming[target] = nil }
+    }
 
     /// Returns whether the region has a move that should advance now.
     mutating func follow(_ entry: MapEntry, at now: Instant) -> Bool {
         running[entry.id]?.follow(entry, at: now) ?? false
+    }
+
+    /// A store sends one snapshot at a time to each other one, so the progress of a copy also
+    /// excuses the moves that wait behind it. A snapshot that begins again makes no progress until
+    /// it is further than before, so one that always fails is given up.
+    mutating func follow(_ copies: [CopyProgress], from sender: StoreID, at now: Instant) {
+        for copy in copies {
+            guard let move = running[copy.region], move.to == copy.target,
+                move.sentBytes < copy.sentBytes
+            else { continue }
+            running[copy.region]?.sentBytes = copy.sentBytes
+            for region in incoming[copy.target] ?? []
+            where region == copy.region || running[region]?.waits(behind: sender) == true {
+                running[region]?.noteCopied(copy.sentBytes - move.sentBytes, at: now)
+            }
+        }
     }
 
     /// Sends the next order of a move, or ends it. Returns whether it has ended.
@@ -69,7 +97,7 @@ struct Moves: Sendable {
         _ move: Move, isFinished: Bool, _ options: PlacementOptions, at now: Instant
     ) {
         let region = move.entry.id
-        running[region] = nil
+        remove(region)
         let until = now + options.pauses(Limits.pausesAfterMove)
         if isFinished, move.cause == .manual {
             recent.add(.placedByHand, of: region, until: until)

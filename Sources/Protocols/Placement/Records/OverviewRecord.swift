@@ -97,6 +97,7 @@ extension ClusterOverview.Move {
         bytes.appendField(4, text: step.rawValue)
         bytes.appendField(5, text: reason)
         bytes.appendField(6, varint: self.bytes)
+        bytes.appendField(7, varint: sentBytes)
     }
 
     fileprivate init(reading reader: WireReader) throws(DecodeError) {
@@ -112,6 +113,7 @@ extension ClusterOverview.Move {
                 step = try reader.require(known, "a known step of a move")
             case 5: reason = try reader.text(field)
             case 6: bytes = try reader.varint(field)
+            case 7: sentBytes = try reader.varint(field)
             default: try reader.skip(field)
             }
         }

@@ -26,6 +26,13 @@ extension PlacementReport {
             }
             bytes.appendField(9, varint: latestExpiry.milliseconds)
             if let address { bytes.appendField(10, text: address) }
+            for copy in copies {
+                bytes.appendMessage(11) { bytes in
+                    bytes.appendField(1, varint: copy.region.number)
+                    bytes.appendField(2, store: copy.target)
+                    bytes.appendField(3, varint: copy.sentBytes)
+                }
+            }
             heat?.append(100, to: &bytes)
         }
     }
@@ -47,7 +54,23 @@ extension PlacementReport {
                 replicas[GroupID(group)] = ReplicaID(replica)
             case 9: latestExpiry = WallTime(milliseconds: try reader.varint(field))
             case 10: address = try reader.text(field)
+            case 11: copies.append(try CopyProgress(reading: reader.message(field)))
             case 100: heat = try HeatReport(reading: reader.message(field))
+            default: try reader.skip(field)
+            }
+        }
+    }
+}
+
+extension CopyProgress {
+    fileprivate init(reading reader: WireReader) throws(DecodeError) {
+        self.init(of: GroupID(0), to: StoreID(0), sentBytes: 0)
+        var reader = reader
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: region = GroupID(try reader.varint(field))
+            case 2: target = try reader.store(field)
+            case 3: sentBytes = try reader.size(field)
             default: try reader.skip(field)
             }
         }

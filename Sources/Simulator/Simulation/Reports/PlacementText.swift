@@ -22,6 +22,7 @@ extension PlacementEvent {
         case .undrained: "undrained"
         case .timed: "timed the loops"
         case .snapshotTooLarge(let group): "no space for a snapshot of region \(group)"
+        case .copied(let copy): "sent \(copy.sentBytes) bytes of region \(copy.region)"
         case .surveyed(let copies): "surveyed: \(copies.weakRegions) weak regions"
         case .sizesSurveyed(let survey): "sizes \(survey.sum.sizes), complete: \(survey.isComplete)"
         case .advertised(let address): "advertised \(address)"

@@ -25,6 +25,9 @@ extension Shard {
             }
         case .timed(let times, let maySplit): return noteLoops(times, maySplit: maySplit, at: now)
         case .snapshotTooLarge(let group): halveForSnapshots(group)
+        case .copied(let copy):
+            if isPlaced { placement.copies[copy.target] = copy }
+            return
         case .asked(let ticket, let request, let wait):
             // A leader that runs an earlier program would never answer.
             if let leader = groupStatus?.leader?.store, level(of: leader) ?? .current < .release3 {
@@ -184,6 +187,9 @@ extension Shard {
         report.heat?.avoidsLeading =
             state.store.demands.avoidsLeading || placement.followed.hasSlowLinks
         report.latestExpiry = state.store.demands.latestExpiry
+        report.copies = exchange(&placement.copies, with: [:]).values.sorted {
+            $0.target < $1.target
+        }
         report.regions = placement.reporter.begin(report.number, to: target, at: now.instant)
         if rules.namesReplicasInReports { report.replicas = replicasToName() }
         send(.report(report), to: target)

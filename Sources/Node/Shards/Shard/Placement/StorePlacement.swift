@@ -32,6 +32,8 @@ struct StorePlacement: Sendable {
     var leastCapacity: UInt64 = 0
     /// The regions that split above a lower size than usual, while they have this epoch.
     var halvings: [GroupID: (epoch: UInt64, above: UInt64)] = [:]
+    /// The progress for the next report, by the store that receives the snapshot.
+    var copies: [StoreID: CopyProgress] = [:]
     var loops = LoopMeter()
     /// The address that reports carry.
     var address: String?
