@@ -1245,7 +1245,7 @@ paths:
         arrive. If this request fails, no transaction remains. It is refused with `store_outdated`
         until all stores are upgraded.
 
-        Generated clients write with runBatch, because some cannot read the 202 of putValue.
+        Some generated clients cannot read the 202 of putValue, and have to write with runBatch.
       parameters:
         - { $ref: '#/components/parameters/LockWaitSeconds' }
         - { $ref: '#/components/parameters/Encoding' }
@@ -4870,6 +4870,10 @@ components:
         step: { type: string, description: '`adding`, `copying` or `removing`. Later versions may add others.' }
         reason: { type: string, description: A text for people. }
         bytes: { type: integer, format: int64, description: 'The estimated size of the region.' }
+        sent_bytes:
+          type: integer
+          format: int64
+          description: The uncompressed bytes that the copy has sent, which may exceed `bytes`. Absent while none are known.
       example: { region_id: '12', from_store_id: '2', to_store_id: '7', step: copying, reason: an operator has requested it, bytes: 536870912 }
     BlockedRegions:
       type: object
