@@ -3,6 +3,7 @@
 /// A few groups are kept exactly. Beyond the capacity, the nearest ranges are joined, so the cover
 /// then also contains groups between them. Ascending keys and clusters of hot keys remain precise.
 /// All bytes are in one arena, because every versioned write is inserted into a cover.
+/// Each range has the sum of the credits that were inserted into it.
 package import Base
 
 package struct GroupCover: Hashable, Sendable {
@@ -11,9 +12,27 @@ package struct GroupCover: Hashable, Sendable {
         /// One range is kept whatever its size.
         package var byteCount: Int
 
+        package static let unbounded = Capacity(byteCount: .max)
+
         package init(rangeCount: Int = .max, byteCount: Int) {
             self.rangeCount = rangeCount
             self.byteCount = byteCount
+        }
+    }
+
+    /// The bytes that a search may read in a range.
+    package struct Credit: Hashable, Sendable {
+        package var bytes: Int
+        /// Those of them with which a search has already failed to reach the end.
+        package var triedBytes: Int
+
+        package init(bytes: Int = 0, triedBytes: Int = 0) {
+            self.bytes = bytes
+            self.triedBytes = triedBytes
+        }
+
+        fileprivate static func + (a: Credit, b: Credit) -> Credit {
+            Credit(bytes: a.bytes + b.bytes, triedBytes: a.triedBytes + b.triedBytes)
         }
     }
 
@@ -21,12 +40,15 @@ package struct GroupCover: Hashable, Sendable {
     private struct Span: Hashable, Sendable {
         var first: Range<UInt32>
         var last: Range<UInt32>
+        var credit: Credit
     }
 
     private let capacity: Capacity
     private var arena: Bytes = []
     /// Sorted and disjoint.
     private var spans: [Span] = []
+    /// The sum for all ranges.
+    package private(set) var creditBytes = 0
 
     package init(capacity: Capacity) { self.capacity = capacity }
 
@@ -44,10 +66,13 @@ package struct GroupCover: Hashable, Sendable {
         }
     }
 
+    package func credit(ofRange index: Int) -> Credit { spans[index].credit }
+
     /// Inserts two groups and all between them.
     // Hot path: every versioned write.
     package mutating func insert(
-        _ first: UnsafeRawBufferPointer, through last: UnsafeRawBufferPointer
+        _ first: UnsafeRawBufferPointer, through last: UnsafeRawBufferPointer,
+        credit: Credit = Credit()
     ) {
         let (touched, keepsFirst, keepsLast) = arena.withUnsafeBytes { arena in
             func precedes(_ span: Span) -> Bool { compareBytes(arena.part(span.last), first) < 0 }
@@ -65,19 +90,52 @@ package struct GroupCover: Hashable, Sendable {
                 compareBytes(arena.part(spans[end - 1].last), last) >= 0
             )
         }
-        if touched.count == 1, keepsFirst, keepsLast { return }
+        creditBytes += credit.bytes
+        var sum = credit
+        for index in touched { sum = sum + spans[index].credit }
+        if touched.count == 1, keepsFirst, keepsLast {
+            spans[touched.lowerBound].credit = sum
+            return
+        }
         let low = keepsFirst ? spans[touched.lowerBound].first : store(first)
         let isOne = touched.isEmpty && compareBytes(first, last) == 0
         let high = keepsLast ? spans[touched.upperBound - 1].last : isOne ? low : store(last)
-        spans.replaceSubrange(touched, with: CollectionOfOne(Span(first: low, last: high)))
+        let span = Span(first: low, last: high, credit: sum)
+        spans.replaceSubrange(touched, with: CollectionOfOne(span))
         if spans.count > capacity.rangeCount || byteCount > capacity.byteCount { shrink() }
     }
 
     package mutating func insert(contentsOf other: GroupCover) {
+        for span in other.spans { insert(span, of: other, credit: span.credit) }
+    }
+
+    /// Inserts a range of another cover from one of its groups on, with all its credit.
+    package mutating func insert(restOfRange index: Int, of other: GroupCover, from group: Bytes) {
+        let span = other.spans[index]
         other.arena.withUnsafeBytes { arena in
-            for span in other.spans {
-                insert(arena.part(span.first), through: arena.part(span.last))
+            group.withUnsafeBytes {
+                insert($0, through: arena.part(span.last), credit: span.credit)
             }
+        }
+    }
+
+    /// Moves the ranges for which `select` returns a credit into a new cover, with that credit.
+    package mutating func extract(_ select: (Credit) -> Credit?) -> GroupCover {
+        var (kept, taken) = (GroupCover(capacity: capacity), GroupCover(capacity: capacity))
+        for span in spans {
+            if let credit = select(span.credit) {
+                taken.insert(span, of: self, credit: credit)
+            } else {
+                kept.insert(span, of: self, credit: span.credit)
+            }
+        }
+        self = kept
+        return taken
+    }
+
+    private mutating func insert(_ span: Span, of other: GroupCover, credit: Credit) {
+        other.arena.withUnsafeBytes {
+            insert($0.part(span.first), through: $0.part(span.last), credit: credit)
         }
     }
 
@@ -112,7 +170,9 @@ package struct GroupCover: Hashable, Sendable {
             for end in widest.sorted() + [oldSpans.count - 1] {
                 let (first, last) = (oldSpans[start].first, oldSpans[end].last)
                 let low = store(old.part(first))
-                spans.append(Span(first: low, last: first == last ? low : store(old.part(last))))
+                let high = first == last ? low : store(old.part(last))
+                let credit = oldSpans[start...end].reduce(Credit()) { $0 + $1.credit }
+                spans.append(Span(first: low, last: high, credit: credit))
                 start = end + 1
             }
         }

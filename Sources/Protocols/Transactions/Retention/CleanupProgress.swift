@@ -21,17 +21,38 @@ package struct CleanupProgress: Hashable, Sendable {
         package init() {}
     }
 
+    /// The garbage that a leader leaves, as long as it is not worth a pass over all keys. A wrong
+    /// debt only changes the time of that pass.
+    package struct Debt: Hashable, Sendable {
+        /// The term of that leader. The debt says nothing about the writes of later terms.
+        package var term: UInt64
+        /// The reading that the garbage justifies, and the reading that the pass would need.
+        package var bytes: Int
+        package var regionBytes: Int
+        /// Since when it waits, by the time of region 1.
+        package var since: WallTime
+
+        package init(term: UInt64, bytes: Int, regionBytes: Int, since: WallTime) {
+            self.term = term
+            self.bytes = bytes
+            self.regionBytes = regionBytes
+            self.since = since
+        }
+    }
+
     package var versions = Pass()
     package var outcomes = Pass()
     /// The term of a leader that has left no garbage among the versions; otherwise 0. Its next
     /// write of a version resets it. It says nothing about the writes of later terms.
     package var cleanTerm: UInt64 = 0
+    package var debt: Debt?
 
     package init() {}
 
     /// For each pass its two times and `hiddenBy` or zero in eight bytes each, then the key of the
     /// cursor with its length: empty without a cursor, and 0x00 at the start. Then `cleanTerm`,
-    /// unless it is 0. Frozen.
+    /// unless it is 0 and the last field. Then the four numbers of a debt, which programs up to
+    /// 0.4.0 ignore and drop. Frozen.
     package var encoded: Bytes {
         var bytes = Bytes()
         for pass in [versions, outcomes] {
@@ -40,7 +61,13 @@ package struct CleanupProgress: Hashable, Sendable {
             bytes.appendUInt64(pass.next?.hiddenBy?.rawValue ?? 0)
             bytes.appendPrefixed(pass.next.map { $0 == .start ? [0] : $0.key.bytes } ?? [])
         }
-        if cleanTerm > 0 { bytes.appendUInt64(cleanTerm) }
+        if cleanTerm > 0 || debt != nil { bytes.appendUInt64(cleanTerm) }
+        if let debt {
+            bytes.appendUInt64(debt.term)
+            bytes.appendUInt64(UInt64(debt.bytes))
+            bytes.appendUInt64(UInt64(debt.regionBytes))
+            bytes.appendUInt64(debt.since.milliseconds)
+        }
         return SystemSpace.record(bytes)
     }
 
@@ -52,6 +79,11 @@ package struct CleanupProgress: Hashable, Sendable {
             versions = try Self.readPass(&cursor)
             outcomes = try Self.readPass(&cursor)
             if !cursor.isAtEnd { cleanTerm = try cursor.readUInt64() }
+            guard !cursor.isAtEnd else { return }
+            debt = try Debt(
+                term: cursor.readUInt64(), bytes: Int(clamping: cursor.readUInt64()),
+                regionBytes: Int(clamping: cursor.readUInt64()),
+                since: WallTime(milliseconds: cursor.readUInt64()))
         } catch {
             throw .corrupt("the progress of the cleanup: \(error)")
         }

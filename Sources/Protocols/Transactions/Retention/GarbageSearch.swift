@@ -20,6 +20,8 @@ package struct GarbageSearch {
         package var keys = KeyRange.all
         /// The only ones among them that may have garbage; nil if that is unknown.
         package var written: GroupCover?
+        /// What the steps before have left; nil if every range is read to its end.
+        package var allowance: ReadAllowance?
         /// Bytes of stored keys that one step may find: what their deletes add to a log entry.
         package var byteLimit = Limits.garbageBytesPerEntry
         /// Records that one step may look at, so that a step over data without garbage ends too.
@@ -65,6 +67,9 @@ package struct GarbageSearch {
         package var latest = WallTime(milliseconds: 0)
         /// Without `Scope.written`: the keys with versions above the safe point.
         package var later = WrittenGroups()
+        /// The rest of `Scope.allowance`, and the ranges for which it was not enough.
+        package var allowance: ReadAllowance?
+        package var postponed = GroupCover(capacity: .unbounded)
         /// Recorded outcomes or verdicts were seen.
         package var hasOutcomes = false
 
@@ -88,14 +93,18 @@ package struct GarbageSearch {
             range.start = start.key
             if let version = start.hiddenBy { try walk.resume(at: start.key, below: version, view) }
         }
-        let parts = scope.written?.ranges.map(range.intersection).filter { !$0.isEmpty } ?? [range]
-        for (index, part) in parts.enumerated() {
-            guard index == 0 || walk.seek(to: part.start, isWanted: isWanted) else { break }
-            let outcome = try view.scan(.raw, part, reverse: false, tier: .disk) { key, record in
+        var isFirst = true
+        for (index, whole) in (scope.written?.ranges ?? [range]).enumerated() {
+            let part = range.intersection(whole)
+            guard !part.isEmpty else { continue }
+            guard isFirst || walk.seek(to: part.start, isWanted: isWanted) else { break }
+            isFirst = false
+            walk.beginRange(index, isResumed: part.start == start.key && whole.start < start.key)
+            _ = try view.scan(.raw, part, reverse: false, tier: .disk) { key, record in
                 walk.step(key, record, isWanted: isWanted)
             }
             if let error = walk.error { throw .corrupt("a version: \(error)") }
-            guard outcome == .complete else { break }
+            guard walk.finding.next == nil else { break }
             walk.finish()
         }
         return walk.finding
@@ -114,6 +123,8 @@ private struct GarbageWalk {
     private(set) var finding = GarbageSearch.Finding()
     private(set) var error: DecodeError?
 
+    /// The place of the present range in `Scope.written`.
+    private var rangeIndex = 0
     private var bytes = 0
     private var bytesRead = 0
     private var isUnwanted = false
@@ -124,7 +135,17 @@ private struct GarbageWalk {
     /// That version, if it is a deletion or an expiry record: it goes after all older ones.
     private var hidden: (key: Key, expiresAt: WallTime?)?
 
-    init(_ search: GarbageSearch) { self.search = search }
+    init(_ search: GarbageSearch) {
+        self.search = search
+        finding.allowance = search.scope.allowance
+    }
+
+    /// - Parameter isResumed: whether an earlier step has taken its credit.
+    mutating func beginRange(_ index: Int, isResumed: Bool) {
+        rangeIndex = index
+        guard !isResumed, let credit = search.scope.written?.credit(ofRange: index) else { return }
+        finding.allowance?.beginRange(credit: credit.bytes)
+    }
 
     /// Continues within the versions of a key. Another leader may have deleted `version` meanwhile.
     mutating func resume(
@@ -152,15 +173,21 @@ private struct GarbageWalk {
                 finish()
                 prefix = Bytes(parts.prefix)
                 visible = nil
+                if finding.allowance?.isSpent == true, let written = search.scope.written {
+                    finding.postponed.insert(restOfRange: rangeIndex, of: written, from: prefix)
+                    return .stop
+                }
                 if isFull { return stop(at: Key(prefix)) }
             } else if isFull, visible != nil {
                 return stop(at: Key(Bytes(stored)))
             } else if isFull, parts.version > search.safePoint {
-                noteLater(parts.prefix, at: search.safePoint...parts.version)
+                noteLater(parts, record)
+                finding.later.extend(downTo: search.safePoint)
                 return stop(at: VersionedSpace.key(prefix, at: search.safePoint))
             }
             finding.visits += 1
             bytesRead += record.count
+            finding.allowance?.charge(stored.count + record.count)
             if finding.visits.isMultiple(of: Self.visitsPerLook), !isWanted() { isUnwanted = true }
             let content = try VersionRecord.decode(record)
             guard !content.isIntent else { return .more }
@@ -168,10 +195,11 @@ private struct GarbageWalk {
                 finding.latest, parts.version.wall, content.expiresAt ?? finding.latest)
             if visible != nil {
                 add(Key(Bytes(stored)), content.expiresAt)
+                finding.allowance?.reward(garbage: stored.count + record.count)
             } else if parts.version <= search.safePoint {
                 noteVisible(parts.version, content)
             } else {
-                noteLater(parts.prefix, at: parts.version...parts.version)
+                noteLater(parts, record)
             }
             return .more
         } catch {
@@ -201,10 +229,11 @@ private struct GarbageWalk {
         hidden = (VersionedSpace.key(prefix, at: version), content.expiresAt)
     }
 
-    private mutating func noteLater(
-        _ group: UnsafeRawBufferPointer, at versions: ClosedRange<Timestamp>
-    ) {
-        if search.scope.written == nil { finding.later.add(group, through: group, at: versions) }
+    private mutating func noteLater(_ key: VersionedSpace.Parts, _ record: UnsafeRawBufferPointer) {
+        guard search.scope.written == nil else { return }
+        var versions = WrittenGroups.Versions()
+        versions.add(key.version, record, keyBytes: key.prefix.count)
+        finding.later.add(key.prefix, through: key.prefix, versions)
     }
 
     private mutating func stop(at key: Key) -> ScanStep {

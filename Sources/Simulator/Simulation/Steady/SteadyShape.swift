@@ -85,6 +85,11 @@ struct SteadyShape: Sendable {
         cleanup.visitsPerStep = generator.pick([8, 64, 1_000])
         cleanup.bytesPerEntry = generator.pick([200, 2_000])
         cleanup.writtenKeys.byteCount = cleanup.bytesPerEntry
+        // A third of the worlds have large regions, in which sparse garbage waits.
+        let postpones = cleanup.holdsMax == 4
+        cleanup.unmeasuredRegionBytes = postpones ? 1 << 40 : 0
+        cleanup.postponedMax = postpones ? cleanup.roundPause * 3 : .zero
+        cleanup.bytesReadPerVersion = 0
         cleanup.expiriesPerEntry = generator.pick([2, 16])
         cleanup.expiryPause = .milliseconds(generator.pick(100...2_000))
         guard round < longestRoundPause else { return cleanup }
@@ -149,11 +154,12 @@ struct SteadyShape: Sendable {
     var readAgeMax: Duration { roundPause * 3 / 2 }
 
     /// A version is read at the greatest age, and its hold is merged with a later one. A new leader
-    /// holds it again. Then region 1 and the version's region need a few rounds each.
+    /// holds it again. Then region 1 and the version's region need a few rounds each. It may
+    /// wait for the end of its period, and then be postponed.
     var versionLifetime: Duration {
         let lateness = cleanup.holdTime * 2 / (cleanup.holdsMax - 1)
         return max(readAgeMax, cleanup.historyKept) + cleanup.holdTime * 2 + lateness
-            + cleanup.roundPause * 6
+            + cleanup.roundPause * 6 + cleanup.postponedMax * 2
     }
 
     /// The time of region 1 may be slow by a tenth, and a verdict waits for the safe point.

@@ -23,8 +23,9 @@ package struct Cleanup: Sendable {
         /// and lack keys.
         package var safePoint = Timestamp.zero
         package var progress = CleanupProgress()
-        /// Whether the leader before this one has left no garbage among the versions.
-        package var isClean = false
+        /// The term of this leader, and that of the one before it if the log still shows it.
+        package var term: UInt64 = 0
+        package var previousTerm: UInt64?
         /// Only region 1 has the last two.
         package var settings: ClusterSettings?
         package var holds: HoldRecord?
@@ -68,8 +69,14 @@ package struct Cleanup: Sendable {
         let pause = rules.pauseBeforeFirstRound(settings, hasVersions: hasVersions)
         rounds = GarbageRounds(
             safePoint: stored.safePoint, firstRound: now + pause, settings: settings, at: now)
-        passes = GarbagePasses(stored.progress, settings: settings, awaitsSearch: awaitsSearch)
-        if stored.isClean { passes.inheritMark(safePoint: stored.safePoint) }
+        let progress = stored.progress
+        passes = GarbagePasses(
+            progress, settings: settings, term: stored.term, awaitsSearch: awaitsSearch)
+        if progress.cleanTerm > 0, progress.cleanTerm == stored.previousTerm {
+            passes.inheritMark(safePoint: stored.safePoint)
+        } else if let debt = progress.debt, debt.term == stored.previousTerm {
+            passes.inherit(debt)
+        }
         holds = RecordedHolds(stored.holds ?? HoldRecord(floor: .zero), settings: settings)
         if stored.holds != nil, rules.inheritsHolds { holds.inherit(at: now) }
         historyKept = settings.historyKept
@@ -105,7 +112,7 @@ package struct Cleanup: Sendable {
 
     package mutating func note(regionBytes: Int) { passes.note(regionBytes: regionBytes) }
 
-    package mutating func takeMark(term: UInt64) -> CleanupProgress? { passes.takeMark(term: term) }
+    package mutating func takeMark() -> CleanupProgress? { passes.takeMark() }
     package mutating func noteOutcome() { passes.noteOutcome() }
     package mutating func noteGrant(_ time: WallTime) { rounds.noteGrant(time) }
     package mutating func noteSettings(in entry: UInt64) { settingsEntry = entry }
@@ -207,14 +214,17 @@ package struct Cleanup: Sendable {
     /// - Parameters:
     ///   - last: the last timestamp of the region.
     ///   - unlockedBelow: see `GarbageSearch.Scope`.
+    ///   - needsSpace: whether no garbage may be postponed. It is called once in a round.
     package mutating func nextSearch(
-        of keys: KeyRange, last: Timestamp, unlockedBelow: Timestamp = .zero, at now: Instant
+        of keys: KeyRange, last: Timestamp, unlockedBelow: Timestamp = .zero, at now: Instant,
+        needsSpace: () -> Bool = { false }
     ) -> EngineRead? {
         guard passes.isBetweenSteps else { return nil }
         if let time = rounds.takeRecordedRound() {
             let outcomes = rules.mayPassOverOutcomes(ledFor: now.since(rounds.ledAt), settings)
             passes.beginDue(
-                at: time, safePoint: safePoint, settledThrough: settledThrough, outcomes: outcomes)
+                at: time, safePoint: safePoint, settledThrough: settledThrough, outcomes: outcomes,
+                needsSpace: needsSpace())
         }
         guard let search = passes.nextSearch(of: keys, at: now) else { return nil }
         let limit = rules.removedBelow(rounds.recordedSafePoint, last: last)

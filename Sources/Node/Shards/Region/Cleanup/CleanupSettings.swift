@@ -29,6 +29,10 @@ package struct CleanupSettings: Hashable, Sendable {
     package var bytesPerEntry = Limits.garbageBytesPerEntry
     /// Memory for the keys that were written between two rounds.
     package var writtenKeys = Limits.writtenGroups
+    package var bytesReadPerVersion = Limits.bytesReadPerVersion
+    package var postponedMax = Limits.garbagePostponedMax
+    /// The size that a region is assumed to have until it is measured.
+    package var unmeasuredRegionBytes = 0
 
     package var expiryPause = Limits.expiryRoundPause
     package var expiriesPerEntry = Limits.expiriesPerEntry
@@ -50,6 +54,9 @@ extension Limits {
     /// The factor by which the log entries of a long pass grow at most, to 512 KiB. With entries of
     /// one size, clients that send large batches could write versions faster than they are deleted.
     static let garbageEntryGrowth = 16
+    /// How long garbage waits at most because it is not worth the reading. A full region then
+    /// costs 120 KiB of reads per second.
+    static let garbagePostponedMax = Duration.seconds(86_400)
 }
 
 extension WallTime {

@@ -6,10 +6,9 @@
 /// clock of this region is two days ahead, (2) the outcome of a payment seems to be old at once,
 /// (3) its repetition takes effect again.
 ///
-/// Only the first pass of a leader over versions reads all keys. The others read those that were
-/// written (`UncleanedWrites`). A region never gains keys: a merge makes a new one.
-/// Where that takes several steps, a leader marks its region as clean, which spares its successor
-/// the first pass.
+/// The `CleanupBacklog` chooses the keys of a pass over versions. A region never gains keys: a
+/// merge makes a new one. Where a pass over all keys takes several steps, a leader marks its region
+/// as clean or records its debt, which spares its successor that pass.
 package import Base
 package import Storage
 package import Transactions
@@ -38,6 +37,7 @@ package struct GarbagePasses: Sendable {
     }
 
     private let settings: CleanupSettings
+    private let term: UInt64
     private var progress: CleanupProgress
     private var phase = Phase.idle
     private var isTurnOfOutcomes = false
@@ -47,22 +47,26 @@ package struct GarbagePasses: Sendable {
     private var time = WallTime(milliseconds: 0)
     /// The safe point when the last pass over versions began; nil if another leader has begun it.
     private var passedUpTo: Timestamp?
-    private var writes: UncleanedWrites
-    /// The keys of the running pass over versions; nil for all.
-    private var written: GroupCover?
+    private var backlog: CleanupBacklog
     /// After this time nothing was written and nothing expires, as far as this leader has seen.
     private var latest = WallTime(milliseconds: 0)
     private var mayHaveOutcomes = true
     private var mark = Mark.absent
     private var isWorthMark = false
+    /// The debt that the log ends with, unless it has refused that entry.
+    private var recorded: (debt: CleanupProgress.Debt?, entry: UInt64?, isRefused: Bool)
 
     /// - Parameter awaitsSearch: whether a search of an earlier leadership has not returned yet.
-    package init(_ progress: CleanupProgress, settings: CleanupSettings, awaitsSearch: Bool = false)
-    {
+    package init(
+        _ progress: CleanupProgress, settings: CleanupSettings, term: UInt64 = 0,
+        awaitsSearch: Bool = false
+    ) {
         self.progress = progress
         self.progress.cleanTerm = 0
         self.settings = settings
-        writes = UncleanedWrites(settings: settings)
+        self.term = term
+        backlog = CleanupBacklog(settings: settings)
+        recorded = (progress.debt, nil, false)
         if awaitsSearch { phase = .abandoned }
     }
 
@@ -81,40 +85,71 @@ package struct GarbagePasses: Sendable {
     /// - Returns: a record with which the entry has to end.
     @discardableResult
     package mutating func note(_ batch: WriteBatch, entry: UInt64) -> CleanupProgress? {
-        writes.note(batch, entry: entry)
-        guard case .set = mark, !writes.isEmpty else { return nil }
-        mark = .resetting(entry: entry)
-        if case .writing(_, let next) = phase { return next } else { return progress }
+        backlog.note(batch, entry: entry)
+        let debt = backlog.debt(of: term, at: time)
+        if case .set = mark {
+            guard !backlog.isEmpty else { return nil }
+            mark = .resetting(entry: entry)
+        } else if isRecorded(debt) {
+            return nil
+        }
+        recorded = (debt, entry, false)
+        if case .writing(_, let next) = phase { return withDebt(next) }
+        return withDebt(progress)
     }
 
-    package mutating func note(regionBytes: Int) { writes.regionBytes = regionBytes }
+    /// Whether the recorded debt is near enough to this one.
+    private func isRecorded(_ debt: CleanupProgress.Debt?) -> Bool {
+        guard !recorded.isRefused else { return false }
+        guard let debt, let old = recorded.debt else { return debt == recorded.debt }
+        return debt.term == old.term
+            && abs(debt.bytes - old.bytes) < debt.regionBytes / Limits.debtSteps
+            && (debt.since == old.since
+                || debt.since.elapsed(since: old.since) * Limits.debtSteps < settings.postponedMax)
+    }
+
+    private func withDebt(_ progress: CleanupProgress) -> CleanupProgress {
+        var record = progress
+        record.debt = recorded.debt
+        return record
+    }
+
+    package mutating func note(regionBytes: Int) { backlog.regionBytes = regionBytes }
 
     /// The last leader has marked the region.
     package mutating func inheritMark(safePoint: Timestamp) {
         (passedUpTo, isWorthMark) = (safePoint, true)
+        backlog.inherit(.nothing)
+    }
+
+    /// The last leader has recorded this debt, which includes the pass that it was running.
+    package mutating func inherit(_ debt: CleanupProgress.Debt) {
+        progress.versions.next = nil
+        backlog.inherit(.debt(debt))
     }
 
     /// Returns the record that marks the region as clean, if that is news.
-    package mutating func takeMark(term: UInt64) -> CleanupProgress? {
+    package mutating func takeMark() -> CleanupProgress? {
         // Its own later passes would read nothing either.
-        let isClean = passedUpTo != nil && progress.versions.next == nil && writes.isEmpty
+        let isClean = progress.versions.next == nil && backlog.isEmpty
         guard isWorthMark, isBetweenSteps, isClean, mark != .set else { return nil }
         mark = .set
-        var record = progress
+        var record = withDebt(progress)
         record.cleanTerm = term
         return record
     }
 
-    /// The next entry has to reset the mark instead.
+    /// The next entry has to reset the mark or record the debt instead.
     package mutating func refused(_ entry: UInt64) {
         if mark == .resetting(entry: entry) { mark = .set }
+        if recorded.entry == entry { recorded.isRefused = true }
     }
 
     package mutating func noteOutcome() { mayHaveOutcomes = true }
 
     /// Whether no version can become garbage without another write.
     package var areVersionsSettled: Bool {
-        progress.versions.next == nil && writes.isEmpty
+        progress.versions.next == nil && backlog.isEmpty
             && passedUpTo.map { latest < $0.wall } ?? false
     }
 
@@ -147,18 +182,20 @@ package struct GarbagePasses: Sendable {
     /// - Parameters:
     ///   - safePoint: the one that the region's data contains.
     ///   - settled: every entry up to this one is applied or refused.
+    ///   - needsSpace: whether no garbage may be postponed.
     package mutating func beginDue(
         at time: WallTime, safePoint: Timestamp, settledThrough settled: UInt64 = .max,
-        outcomes: Bool = true
+        outcomes: Bool = true, needsSpace: Bool = false
     ) {
         invariant(isBetweenSteps, "passes begin between two steps")
         self.time = time
         // Half of the pause, because rounds follow another clock.
         let hasRested = time.elapsed(since: progress.versions.beganAt) >= settings.roundPause / 2
-        let isUseful = passedUpTo.map { safePoint > $0 } ?? true
+        let hasAdvanced = passedUpTo.map { safePoint > $0 } ?? true
+        let isUseful = hasAdvanced || backlog.isOverdue(at: time, needsSpace: needsSpace)
         if progress.versions.next == nil, hasRested, isUseful, !areVersionsSettled {
-            let due = writes.takeDue(at: safePoint, settledThrough: settled)
-            written = passedUpTo == nil ? nil : due
+            backlog.beginPass(
+                at: time, safePoint: safePoint, settledThrough: settled, needsSpace: needsSpace)
             passedUpTo = safePoint
             progress.versions.beganAt = time
             progress.versions.horizon = safePoint.wall
@@ -191,7 +228,7 @@ package struct GarbagePasses: Sendable {
         if isOfOutcomes {
             scope.outcomes = ages(after: pass.horizon)
         } else {
-            scope.written = written
+            backlog.narrow(&scope)
         }
         let search = Search(start: start, scope: scope)
         phase = .searching(search)
@@ -219,7 +256,7 @@ package struct GarbagePasses: Sendable {
     ) -> CleanupProgress? {
         guard case .searching(let search) = phase else { return nil }
         note(finding.latest)
-        writes.note(found: finding.later)
+        backlog.take(finding, at: time)
         if finding.hasOutcomes { noteOutcome() }
         var next = progress
         if search.scope.outcomes == nil {
@@ -232,7 +269,7 @@ package struct GarbagePasses: Sendable {
         guard isWholePass, finding.keys.isEmpty, !finding.hasOutcomes else {
             phase = .writing(entry: entry, next)
             if mark == .set { mark = .resetting(entry: entry) }
-            return next
+            return withDebt(next)
         }
         advance(to: next)
         return nil
@@ -257,6 +294,12 @@ package struct GarbagePasses: Sendable {
 
     private mutating func advance(to next: CleanupProgress) {
         (phase, progress) = (.idle, next)
-        if next.versions.next == nil { written = nil }
+        if next.versions.next == nil, backlog.endCover() { progress.versions.next = .start }
     }
+}
+
+extension Limits {
+    /// A debt is recorded again once it has changed by the inverse of this share of its limits, so
+    /// that hardly any entry contains it.
+    static let debtSteps = 8
 }

@@ -23,16 +23,15 @@ extension Region {
         hasVersions: Bool, on shard: borrowing ShardState
     ) throws(StorageError) -> Cleanup.Stored {
         var stored = Cleanup.Stored()
+        stored.term = status.term
         if isOracle || !range.keys.versioned.isEmpty {
             let records = group.records
             stored.safePoint =
                 try SafePoint.read(shard.readRecord(.raw, records.safePoint)) ?? .zero
             stored.progress = try CleanupProgress(shard.readRecord(.raw, records.cleanup))
             // Every leader has an entry in the log, also one of a program without marks.
-            let marked = stored.progress.cleanTerm
-            if let trail = replica?.raft.trail, marked > 0, trail.base.term < status.term {
-                stored.isClean =
-                    trail.last(through: .max, termAtMost: status.term - 1).term == marked
+            if let trail = replica?.raft.trail, trail.base.term < status.term {
+                stored.previousTerm = trail.last(through: .max, termAtMost: status.term - 1).term
             }
         }
         guard isOracle else { return stored }
@@ -129,12 +128,15 @@ extension Region {
         guard cleansUp else { return }
         let (keys, last) = (range.keys.versioned, time.last)
         let unlocked = shard.store.unlockedBelow
-        guard
-            let search = leadership?.cleanup.nextSearch(
-                of: keys, last: last, unlockedBelow: unlocked, at: now.instant)
-        else {
-            let term = status.term
-            guard let mark = leadership?.cleanup.takeMark(term: term) else { return }
+        let hasFullFollower = replica?.raft.hasFullFollower == true
+        let search = leadership?.cleanup.nextSearch(
+            of: keys, last: last, unlockedBelow: unlocked, at: now.instant
+        ) {
+            hasFullFollower || shard.disk?.isTight == true
+                || shard.exceeded?.refusal(toFill: keys, in: .versioned) != nil
+        }
+        guard let search else {
+            guard let mark = leadership?.cleanup.takeMark() else { return }
             return proposals.put(group.records.cleanup, mark.encoded)
         }
         readElsewhere(search, .collect(slot), at: now, on: &shard)

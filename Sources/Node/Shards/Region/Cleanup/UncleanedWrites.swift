@@ -4,8 +4,7 @@
 /// itself if it is a deletion. The keys are therefore kept in periods, each of which is due from
 /// its oldest version on, and forgotten by the first pass at or above its newest one.
 ///
-/// Nothing of this is stored. The first pass of a leader reads the whole region, and reports the
-/// keys that earlier leaders have written above the safe point.
+/// A pass over all keys adds those that earlier leaders have written above the safe point.
 package import Base
 package import Storage
 package import Transactions
@@ -33,45 +32,50 @@ package struct UncleanedWrites: Sendable {
     /// The first one has what passes over all keys have found, and the last one the latest writes.
     private var periods: [Period] = []
     private var hasFoundKeys = false
-    /// The memory of a period grows with it, so that the gaps between its keys do not.
-    var regionBytes = 0
 
     package init(settings: CleanupSettings) { self.settings = settings }
 
     package var isEmpty: Bool { periods.isEmpty }
-    package var byteCount: Int { periods.reduce(0) { $0 + $1.writes.keys.byteCount } }
+    package var byteCount: Int { periods.reduce(0) { $0 + $1.writes.byteCount } }
+    /// See `WrittenGroups.owedBytes`.
+    var owedBytes: Int { periods.indices.reduce(0) { $0 + periods[$1].writes.owedBytes } }
 
     /// The leader proposes this batch.
     // Hot path: every log entry.
     package mutating func note(_ batch: WriteBatch, entry: UInt64) {
         WrittenGroups.forEachRange(in: batch) { first, last, versions in
-            let time = versions.upperBound.wall
+            let time = versions.newest.wall
             if periods.isEmpty || periods[periods.count - 1].end <= time { beginPeriod(at: time) }
             let index = periods.count - 1
-            periods[index].writes.add(first, through: last, at: versions)
-            periods[index].dueAt = min(periods[index].dueAt, versions.lowerBound)
+            periods[index].writes.add(first, through: last, versions)
+            periods[index].dueAt = min(periods[index].dueAt, versions.oldest)
             periods[index].entry = entry
         }
     }
 
     /// A pass over all keys has found these versions above the safe point.
     package mutating func note(found: WrittenGroups) {
-        guard !found.keys.isEmpty else { return }
+        guard !found.isEmpty else { return }
         if !hasFoundKeys { periods.insert(emptyPeriod, at: 0) }
         hasFoundKeys = true
         periods[0].add(Period(writes: found, dueAt: found.oldest))
     }
 
     /// The keys for a pass that begins now, and will be completed.
-    /// - Parameter settled: the data contains every entry up to this one, unless it was refused.
-    package mutating func takeDue(at safePoint: Timestamp, settledThrough settled: UInt64)
-        -> GroupCover
-    {
+    /// - Parameters:
+    ///   - settled: the data contains every entry up to this one, unless it was refused.
+    ///   - isThrifty: a period waits until all of it is due, so that its credit is spent once.
+    ///     Only a very long history has periods that cannot wait for that.
+    package mutating func takeDue(
+        at safePoint: Timestamp, settledThrough settled: UInt64, isThrifty: Bool
+    ) -> WrittenGroups {
         // The periods bound it.
-        var due = GroupCover(capacity: GroupCover.Capacity(byteCount: .max))
+        var due = WrittenGroups(capacity: .unbounded)
         for index in periods.indices.reversed() where periods[index].dueAt <= safePoint {
             let writes = periods[index].writes
-            due.insert(contentsOf: writes.keys)
+            let length = writes.newest.wall.elapsed(since: writes.oldest.wall)
+            if isThrifty, writes.newest > safePoint, length < settings.postponedMax { continue }
+            due.add(writes)
             if writes.newest <= safePoint, periods[index].entry <= settled {
                 periods.remove(at: index)
                 if index == 0 { hasFoundKeys = false }
@@ -85,10 +89,9 @@ package struct UncleanedWrites: Sendable {
     }
 
     private var emptyPeriod: Period {
-        var capacity = settings.writtenKeys
-        let factor = min(regionBytes, Int(Limits.regionBytes)) / Int(Limits.regionBytesMin)
-        capacity.byteCount *= max(1, factor)
-        return Period(writes: WrittenGroups(capacity: capacity))
+        let credit = settings.bytesReadPerVersion
+        return Period(
+            writes: WrittenGroups(capacity: settings.writtenKeys, creditPerVersion: credit))
     }
 
     /// A long history has more rounds than periods, so the two shortest neighbours are joined.
@@ -113,8 +116,8 @@ package struct UncleanedWrites: Sendable {
 
 extension Limits {
     /// Number of periods in which a leader keeps written keys: one for each round of the default
-    /// history, and some for the delay of a round. With `writtenGroups` they take half a MiB
-    /// for each GiB of a region.
+    /// history, and some for the delay of a round. With `writtenGroups` they take at most
+    /// 1.5 MiB.
     package static let periodsOfWrites = 13
     /// Number of passes that look at a period while the safe point moves through it. This matters
     /// only for periods of many rounds, whose garbage is then late by that share of the period.

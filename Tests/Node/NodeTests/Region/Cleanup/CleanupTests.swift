@@ -84,6 +84,23 @@ import Transactions
         #expect(round() == Part.version(Self.hour - 60_000))
     }
 
+    /// The leader of term 4 may be a program that keeps no debt.
+    @Test(arguments: [3, 4] as [UInt64])
+    mutating func onlyTheDebtOfTheLastLeaderSparesThePassOverAllKeys(previousTerm: UInt64) {
+        var stored = Cleanup.Stored()
+        (stored.term, stored.previousTerm) = (5, previousTerm)
+        stored.progress.debt = CleanupProgress.Debt(
+            term: 3, bytes: 1, regionBytes: 1 << 30, since: Part.wall(Self.hour))
+        cleanup = Cleanup(
+            stored, hasVersions: true, awaitsSearch: false, settings: ShardSettings(), at: .origin)
+        _ = round()
+        cleanup.settled(through: 1)
+        let read = cleanup.nextSearch(of: .all, last: .newest, at: .origin)
+        var readsAll: Bool?
+        if case .garbage(_, _, let scope)? = read { readsAll = scope.written == nil }
+        #expect(readsAll == (previousTerm == 4))
+    }
+
     @Test mutating func aNewLeaderAwaitsTheSearchOfItsLastLeadership() {
         cleanup = Cleanup(
             Cleanup.Stored(), hasVersions: true, awaitsSearch: true, settings: ShardSettings(),

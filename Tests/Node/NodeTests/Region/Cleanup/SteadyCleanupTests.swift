@@ -3,6 +3,7 @@ import API
 import Base
 import Commands
 import Node
+import Placement
 import Replication
 import Storage
 import Testing
@@ -107,6 +108,43 @@ extension KeyValueEngine {
         let entries = rest()
         #expect((entries >= 80) == isWritten, "\(entries) entries")
         #expect(try host.engine.recordCount(in: Self.versions) == 400)
+    }
+
+    enum Shortage: CaseIterable { case disk, quota, quotaOfRawKeys }
+
+    @Test(arguments: Shortage.allCases)
+    func aDebtSurvivesRestartsUntilSpaceIsShort(shortage: Shortage) throws {
+        var settings = ShardSettings()
+        settings.cleanup = CleanupSettings(historyKept: .seconds(1), roundPause: .seconds(1))
+        var host = ShardHost(settings: settings)
+        func versionsAfterRest() throws -> Int {
+            for _ in 0..<5 {
+                Self.pass(seconds: 1, &host)
+                host.settle()
+            }
+            return try host.engine.recordCount(in: Self.versions)
+        }
+        _ = host.run(Self.put(["k"]))
+        host.step(.shard(.placement(.measured([.first: Limits.regionBytes]))))
+        #expect(try versionsAfterRest() == 1)
+        _ = host.run(Self.put(["k"]))
+        for _ in 0..<2 {
+            Self.restart(&host, settings)
+            #expect(try versionsAfterRest() == 2)
+        }
+        if shortage == .disk {
+            var disk = DiskGuard()
+            let needs = DiskGuard.Needs(flushBytes: 0, compactionBytes: 0, memtableBytes: 0)
+            disk.observe(freeBytes: 1 << 25, capacityBytes: 1 << 30, freeFiles: nil, needs: needs)
+            host.step(.shard(.diskSpace(disk)))
+        } else {
+            let space: KeySpace = shortage == .quota ? .versioned : .raw
+            let quota = Quota("q", space: space, prefix: Key(utf8: "k"), bytes: 1)
+            let body = Envelope.Body.placement(.exceeded(QuotaNotice(exceeded: [quota])))
+            let shard = ShardHost.shardAddress
+            host.step(.received(Envelope(from: shard, to: shard, body: body)))
+        }
+        #expect(try versionsAfterRest() == (shortage == .quotaOfRawKeys ? 2 : 1))
     }
 
     /// Only the last of 50 keys has garbage, and each leader has time for a few steps of one key.

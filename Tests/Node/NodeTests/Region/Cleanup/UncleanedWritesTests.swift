@@ -13,10 +13,16 @@ private struct Leader {
     private var progress = CleanupProgress()
     private var version = Timestamp(WallTime(milliseconds: 1 << 40))
     private let historyMinutes: UInt64
+    private let value: Bytes
     var keys = KeyRange.all
+    var needsSpace = false
 
     /// Begins with one old version of each key.
-    init(keyCount: Int, historyMinutes: UInt64 = 10, memory: Int? = nil) throws {
+    init(keyCount: Int, historyMinutes: UInt64 = 10, memory: Int? = nil, isLarge: Bool = false)
+        throws
+    {
+        value = Bytes(repeating: 1, count: isLarge ? 1_000 : 1)
+        if isLarge { settings.unmeasuredRegionBytes = Int(Limits.regionBytes) }
         if let memory { settings.writtenKeys.byteCount = memory }
         settings.visitsPerStep = 500
         passes = GarbagePasses(progress, settings: settings)
@@ -32,16 +38,23 @@ private struct Leader {
         throws
     {
         version.rawValue += 1
-        let record = deletes ? VersionRecord.deletion : VersionRecord.encode([1], expiresAt: nil)
+        let record = deletes ? VersionRecord.deletion : VersionRecord.encode(value, expiresAt: nil)
         var batch = WriteBatch()
         for number in numbers {
             batch.put(.raw, VersionedSpace.key(Self.key(number), at: version), record)
         }
-        if isNoted { passes.note(batch, entry: 1) }
+        if isNoted { progress = passes.note(batch, entry: 1) ?? progress }
         try engine.write(batch, sync: false)
     }
 
-    mutating func elect() { passes = GarbagePasses(progress, settings: settings) }
+    mutating func elect() {
+        passes = GarbagePasses(progress, settings: settings)
+        if let debt = progress.debt { passes.inherit(debt) }
+    }
+
+    mutating func skip(hours: UInt64) {
+        version = Timestamp(version.wall.adding(seconds: hours * 3_600))
+    }
 
     /// Returns the work of the round, in records.
     @discardableResult
@@ -50,7 +63,8 @@ private struct Leader {
         let safePoint = Timestamp(
             WallTime(milliseconds: version.wall.milliseconds - 60_000 * historyMinutes))
         passes.beginDue(
-            at: version.wall, safePoint: safePoint, settledThrough: settled, outcomes: false)
+            at: version.wall, safePoint: safePoint, settledThrough: settled, outcomes: false,
+            needsSpace: needsSpace)
         var visits = 0
         for _ in 0..<stepsMax {
             guard let next = passes.nextSearch(of: keys, at: .origin) else { break }
@@ -60,6 +74,7 @@ private struct Leader {
             for key in finding.keys { batch.delete(.raw, key) }
             try engine.write(batch, sync: false)
             progress = passes.take(finding, entry: 1) ?? progress
+            progress = passes.note(batch, entry: 1) ?? progress
             passes.applied()
             visits += finding.visits
         }
@@ -139,12 +154,13 @@ private struct Leader {
     }
 
     /// With little memory, large entries, unfinished passes and elections.
-    @Test(arguments: 0..<8 as Range<UInt64>)
-    func nothingIsLeftBehind(seed: UInt64) throws {
+    @Test(arguments: 0..<8 as Range<UInt64>, [false, true])
+    func nothingIsLeftBehind(seed: UInt64, isLarge: Bool) throws {
         var generator = SeededGenerator(seed: seed)
         func number(_ range: Range<Int>) -> Int { Int.random(in: range, using: &generator) }
         var leader = try Leader(
-            keyCount: 300, historyMinutes: seed % 2 == 0 ? 2 : 30, memory: seed < 4 ? 200 : nil)
+            keyCount: 300, historyMinutes: seed % 2 == 0 ? 2 : 30, memory: seed < 4 ? 200 : nil,
+            isLarge: isLarge)
         var live = Set(0..<300)
         for _ in 0..<60 {
             let first = number(0..<3_000)
@@ -161,7 +177,81 @@ private struct Leader {
             try leader.round(stepsMax: number(1..<6))
         }
         try leader.rest()
+        if isLarge {
+            leader.skip(hours: 24)
+            try leader.round()
+        }
         #expect(try leader.recordCount() == live.count)
         #expect(leader.passes.areVersionsSettled)
+    }
+}
+
+@Suite struct PostponedGarbageTests {
+    private var generator = SeededGenerator(seed: 1)
+
+    /// It keeps about ten keys exactly, and has made its first pass.
+    private static func leader(keyCount: Int) throws -> Leader {
+        var leader = try Leader(keyCount: keyCount, historyMinutes: 1, memory: 500, isLarge: true)
+        try leader.round()
+        return leader
+    }
+
+    private mutating func scattered(_ count: Int = 30, in range: Range<Int>) -> [Int] {
+        (0..<count).map { _ in Int.random(in: range, using: &generator) }
+    }
+
+    @Test(arguments: [false, true])
+    mutating func tenTimesTheDataCostsAtMostTwiceTheReads(hasElections: Bool) throws {
+        let writes = (0..<40).map { _ in scattered(in: 0..<2_000) }
+        let visits = try [1, 10].map { scale in
+            var leader = try Self.leader(keyCount: 2_000 * scale)
+            var sum = 0
+            for (minute, numbers) in writes.enumerated() {
+                try leader.commit(numbers.map { $0 * scale })
+                if hasElections, minute % 10 == 9 { leader.elect() }
+                sum += try leader.round()
+            }
+            return sum
+        }
+        #expect(visits[0] > 0 && visits[1] <= 2 * visits[0], "\(visits)")
+    }
+
+    @Test mutating func steadyWritesKeepTheGarbageInProportion() throws {
+        var leader = try Self.leader(keyCount: 1_000)
+        for _ in 0..<100 {
+            try leader.commit(scattered(in: 0..<1_000))
+            try leader.round()
+            #expect(try leader.recordCount() <= 1_300)
+        }
+    }
+
+    /// The credit of these deletions is less than the values between them.
+    @Test(arguments: [false, true])
+    mutating func deletedValuesDoNotWaitBesideScatteredWrites(hasElection: Bool) throws {
+        var leader = try Self.leader(keyCount: 5_000)
+        try leader.commit(scattered(in: 0..<5_000))
+        try leader.commit(stride(from: 2_000, to: 4_000, by: 5), deletes: true)
+        if hasElection { leader.elect() }
+        try leader.rest()
+        #expect(try leader.recordCount() <= 5_000 - 400 + 30)
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    mutating func theWaitEndsAfterADayOrWhenSpaceIsShort(needsSpace: Bool, hasElections: Bool)
+        throws
+    {
+        var leader = try Self.leader(keyCount: 5_000)
+        try leader.commit(scattered(in: 0..<5_000))
+        try leader.rest()
+        for _ in 0..<23 {
+            leader.skip(hours: 1)
+            if hasElections { leader.elect() }
+            try leader.commit([])
+            #expect(try leader.round() == 0)
+        }
+        #expect(try leader.recordCount() > 5_000 && !leader.passes.areVersionsSettled)
+        if needsSpace { leader.needsSpace = true } else { leader.skip(hours: 1) }
+        try leader.round()
+        #expect(try leader.recordCount() == 5_000 && leader.passes.areVersionsSettled)
     }
 }
