@@ -12,6 +12,7 @@
 // flushes select the families while no write is in progress. The compaction here never flushes.
 #include "Blocks.h"
 #include "CRocksExtras.h"
+#include "SinkingTables.h"
 #include "TableSample.h"
 
 #include <rocksdb/c.h>
@@ -143,7 +144,13 @@ bool crocks_set_family_options(rocksdb_options_t *options) {
 #endif
     object->sst_partitioner_factory = std::make_shared<CutsOfThread>();
     object->table_properties_collector_factories.push_back(martlet::make_sampler_factory());
+    object->table_properties_collector_factories.push_back(martlet::make_sinker_factory(
+        object->target_file_size_base, [] { return cuts_of_thread != nullptr; }));
     return true;
+}
+
+void crocks_sink_tables(rocksdb_t *database, rocksdb_column_family_handle_t *family, bool is_on) {
+    martlet::sink_tables(object_of(database), object_of(family), is_on);
 }
 
 void crocks_leave_tables_unchanged(rocksdb_ingestexternalfileoptions_t *options) {

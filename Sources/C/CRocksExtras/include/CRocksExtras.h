@@ -33,6 +33,10 @@ void crocks_flush(rocksdb_t *database, rocksdb_column_family_handle_t *const *fa
 /// false and changes nothing if the C++ object is not at the expected place.
 bool crocks_set_family_options(rocksdb_options_t *options);
 
+/// Lets the tables of ascending keys move down early (SinkingTables.cpp). Switch it off before the
+/// handle of the family is destroyed.
+void crocks_sink_tables(rocksdb_t *database, rocksdb_column_family_handle_t *family, bool is_on);
+
 /// Adds the groups of versions to the bloom filters of a family (VersionGroups.cpp). Every iterator
 /// that leaves a group then needs total_order_seek. Call it after crocks_set_family_options, which
 /// checks the place of the C++ object.

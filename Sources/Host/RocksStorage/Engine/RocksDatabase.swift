@@ -62,6 +62,7 @@ final class RocksDatabase: @unchecked Sendable {
                 "RocksDB cannot be used: \(String(cString: text)); install the version of "
                     + "librocksdb that this program was built with, or build it anew")
         }
+        crocks_sink_tables(pointer, raw, true)
         self.pointer = pointer
         self.tuning = tuning
         self.raw = raw
@@ -93,6 +94,7 @@ final class RocksDatabase: @unchecked Sendable {
         for options in [cachedRead, diskRead, cachedGroupRead, diskGroupRead] {
             rocksdb_readoptions_destroy(options)
         }
+        crocks_sink_tables(pointer, raw, false)
         for family in families { rocksdb_column_family_handle_destroy(family) }
         rocksdb_close(pointer)
     }
