@@ -167,9 +167,9 @@ package enum Limits {
     // MARK: What a node holds in memory
 
     /// Maximum size of the request bodies in memory, arriving or waiting for the disk. The cores
-    /// have equal shares of it, because more cores do not mean more memory.
+    /// borrow from it (`CoreShare`), because more cores do not mean more memory.
     package static let requestBytes = 256 << 20
-    /// Maximum size of the responses in memory, with equal shares for the cores.
+    /// Maximum size of the responses in memory, from which the cores borrow.
     package static let responseBytes = 256 << 20
     /// Size of a response from which on equal ones share a copy, which counts once. For smaller
     /// ones, the comparison costs more than the copy.
@@ -280,8 +280,8 @@ package enum Limits {
     /// Maximum number of messages of a replica that wait for a write of its log: many times what
     /// arrives during a slow sync, and a few megabytes.
     package static let messagesHeldForLog = 16_384
-    /// Maximum number of reads of a node that wait for a reader thread, in equal shares for the
-    /// cores. Beyond it, reads from disk are refused instead of queued without limit.
+    /// Maximum number of reads of a node that wait for a reader thread, for all cores
+    /// together. Beyond it, reads from disk are refused instead of queued without limit.
     package static let readsWaiting = 1_024
     /// Minimum share of a core. A request and a connection stay on one core, and neither may exceed
     /// the limit alone.
@@ -373,11 +373,6 @@ package enum Limits {
     package static let clockRateShare: UInt64 = 5
 
     // MARK: What an event loop does in one turn
-
-    /// Maximum cost of batches between two checks of an event loop's sockets and clocks, in point
-    /// reads. A scan counts as four, and 8 KiB of values as one more. In memory, this takes much
-    /// less than a millisecond.
-    package static let batchWeightPerTurn = 128
 
     /// Size of the values that conditions are compared with on the event loop in one turn. Further
     /// values are read on a reader thread first. Hashing 4 MiB takes 10 ms.
