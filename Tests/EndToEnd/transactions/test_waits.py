@@ -210,7 +210,9 @@ def test_a_lock_stays_if_the_step_of_its_unlock_fails_or_reads_it_again(cluster)
 def test_large_waiters_leave_memory_for_the_holder(cluster, is_step):
     node, value = cluster[0], "x" * (4 << 20)
     holder = Txn(cluster, lock("k"), node=node)
-    txns = [Txn(cluster, node=node) for _ in range(20)]
+    # Fewer than 18 fit into the node's budget, and each core admits one in any case.
+    count = 18 + int(node.metric("martlet_threads", "loops"))
+    txns = [Txn(cluster, node=node) for _ in range(count)]
     queries = [f"txn={txn.id}&wait_seconds=200" if is_step else "timeout_ms=200000" for txn in txns]
     puts = []
     for query in queries:
