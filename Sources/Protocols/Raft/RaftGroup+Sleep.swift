@@ -84,13 +84,16 @@ extension RaftGroup {
     }
 
     /// Only heartbeats find out what a follower lacks after its wait, so the group has to be awake.
+    /// The first one is not sent early: its probe could overtake the snapshot, and cause another.
     mutating func wakeIfAwaitingSnapshot(
         _ follower: ReplicaID, at now: Instant, into effects: inout RaftEffects
     ) {
         guard leadership?.asksSleep == true,
             leadership?.progress(of: follower)?.state == .awaitingSnapshot
         else { return }
+        let wasBroadcastDue = leadership!.isBroadcastDue
         wake(at: now, into: &effects)
+        leadership!.isBroadcastDue = wasBroadcastDue
     }
 
     /// Whether a sleeping follower leaves a pre-vote unanswered, and wakes its leader instead. The
