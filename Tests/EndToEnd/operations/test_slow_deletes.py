@@ -49,10 +49,16 @@ def test_a_slow_range_is_divided(node, proxy, shell, group, space, slow, parts):
         assert node.get(f"/v1/count?prefix=p/&at={before}")["count"] == KEYS
 
 
+def test_the_division_ends_at_one_key(proxy, shell):
+    proxy.slow = 100
+    failed = shell(f"martlet delete --prefix p/ --yes --timeout {patience(1)}s", 76)
+    assert "repeat the command" in failed.messages and len(proxy.writes) <= 6
+
+
 def test_a_lock_divides_nothing(node, proxy, shell):
     txn = node.succeed("POST", "/v1/txns", {"ttl_seconds": 60})["txn_id"]
     node.succeed("PUT", f"/v1/kv/p/500?txn={txn}", "2")
-    failed = shell(f"martlet kv delete --prefix p/ --yes --timeout {patience(1)}s", 75)
+    failed = shell(f"martlet kv delete --prefix p/ --yes --timeout {patience(1)}s", 76)
     assert "An open transaction" in failed.messages and len(proxy.writes) == 2
     assert node.get("/v1/count?prefix=p/")["count"] == KEYS
 

@@ -307,10 +307,12 @@ struct DeleteCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         }
         var deletion = PartedDeletion(KeyRange(prefix: Key(bytes)), at: server)
         let body =
-            if !dryRun, PartedDeletion.helps(after: response) {
+            if dryRun {
+                try server.success(response, changes: .key, json: json).body
+            } else if PartedDeletion.helps(after: response) {
                 try await deletion.run()
             } else {
-                try server.success(response, changes: .key, json: json).body
+                try server.success(ofDeletion: response, json: json).body
             }
         let answer = try AnswerObject(body, of: server.origin)
         let count = answer.number("count") ?? 0

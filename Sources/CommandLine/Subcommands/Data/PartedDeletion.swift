@@ -37,7 +37,7 @@ struct PartedDeletion {
     }
 
     /// A wait for a lock or for a token's limit ends with the same code, but parts would wait too.
-    private static func isTooSlow(_ response: ClientResponse) -> Bool {
+    fileprivate static func isTooSlow(_ response: ClientResponse) -> Bool {
         let problem = ServerProblem(response)
         return problem.code == ProblemCode.deadlineExceeded.rawValue
             && problem.detail?.hasPrefix("The request timeout passed before") == true
@@ -124,7 +124,7 @@ struct PartedDeletion {
             hasTooManyExpired = true
             return
         }
-        let response = try server.success(answer, changes: .key)
+        let response = try server.success(ofDeletion: answer)
         let deleted = try AnswerObject(response.body, of: server.origin)
         count += Int(deleted.number("count") ?? 0)
         version = deleted.text("version") ?? version
@@ -153,6 +153,19 @@ extension NodeClient {
             "POST", target("delete-range"),
             headers: [ClientHeader("content-type", "application/json")],
             body: Bytes(request.text.utf8), timeout: timeout)
+        if changes == .nothing { return try await send(request, changes: changes) }
         return try await exchangeUntilNodeGivesUp(request, changes: changes)
+    }
+
+    /// A deletion that outlasts `--timeout` has the exit status of any other write that does, on
+    /// which scripts rely. A long timeout lets the node end any write's wait for a lock first.
+    func success(
+        ofDeletion response: ClientResponse, json: Bool = false
+    ) throws(CommandFailure) -> ClientResponse {
+        let problem = ServerProblem(response)
+        guard problem.code == ProblemCode.deadlineExceeded.rawValue,
+            timeout < Limits.requestTimeoutDefault || PartedDeletion.isTooSlow(response)
+        else { return try success(response, changes: .key, json: json) }
+        throw problem.failure(of: self, changes: .key, json: json, status: .outcomeUnknown)
     }
 }
