@@ -1,9 +1,9 @@
 /// The events that wait for the units of a core, in the order in which a host steps them.
 ///
 /// A host stops stepping when its time is up, so the queue can outlast many turns. The Raft
-/// messages of other stores and the shard's deadline therefore go first. History otherwise: (1) a
-/// thousand costly transactions wait, (2) the heartbeats wait behind them, (3) a follower
-/// campaigns.
+/// messages of other stores, the reports of the disk and the shard's deadline therefore go first.
+/// History otherwise: (1) a thousand costly transactions wait, (2) the heartbeats wait behind them,
+/// (3) a follower campaigns.
 ///
 /// Nothing overtakes an urgent event. History otherwise: (1) a leader lets its region sleep and
 /// dies, (2) the loss of its connection wakes the follower, (3) the message puts it to sleep again.
@@ -27,18 +27,37 @@ package struct CoreQueue: Sendable {
     /// The last deadlines have left the queue when so many events of their kind are taken.
     private var shardDeadlineEnd = 0
     private var gatewayDeadlineEnd = 0
+    /// The same for the last snapshot.
+    private var snapshotEnd = 0
 
     package init() {}
 
     package var isEmpty: Bool { urgent.isEmpty && ordinary.isEmpty }
     package var hasUrgent: Bool { !urgent.isEmpty }
 
-    /// Adds an event from outside the core.
+    /// Adds an event of the disk, another core or another store.
     package mutating func receive(_ event: consuming Event) {
-        if case .received(let envelope) = event, envelope.isUrgent {
-            append(urgent: event)
-        } else {
-            ordinary.append(event)
+        let isUrgent =
+            switch event {
+            case .shard(.logged), .shard(.applied): true
+            case .received(let envelope): classify(envelope)
+            default: false
+            }
+        if isUrgent { append(urgent: event) } else { ordinary.append(event) }
+    }
+
+    /// Returns whether the envelope is urgent. A message that core 0 has passed on stays behind the
+    /// order that creates its replica, and a snapshot behind the host's reports on that replica.
+    private mutating func classify(_ envelope: Envelope) -> Bool {
+        guard envelope.from.store != nil, case .raft(let peer) = envelope.body else { return false }
+        switch peer.message.body {
+        case .snapshot:
+            snapshotEnd = end.ordinary + 1
+            return false
+        // A probe before its snapshot would be refused, and the leader would send another.
+        case .append(let append) where ordinaryTaken < snapshotEnd && append.entries.isEmpty:
+            return false
+        default: return envelope.to.core == 0 || envelope.to.skipsDirectory
         }
     }
 
@@ -82,16 +101,5 @@ package struct CoreQueue: Sendable {
 
     package func hasReached(_ position: Position) -> Bool {
         urgentTaken >= position.urgent && ordinaryTaken >= position.ordinary
-    }
-}
-
-extension Envelope {
-    /// A message that core 0 has passed on must stay behind the order that creates its replica, and
-    /// a snapshot behind the host's reports on that replica.
-    fileprivate var isUrgent: Bool {
-        guard from.store != nil, to.core == 0 || to.skipsDirectory, case .raft(let peer) = body
-        else { return false }
-        if case .snapshot = peer.message.body { return false }
-        return true
     }
 }

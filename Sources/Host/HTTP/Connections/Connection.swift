@@ -44,6 +44,7 @@ final class Connection: ChannelDuplexHandler {
     /// Bytes of the socket that wait for their turn: a small read and those of one more poll. They
     /// share their memory with NIO's buffers of this connection.
     @exclusivity(unchecked) var unparsed: Deque<ByteBuffer> = []
+    var isEndUnparsed = false
     /// Where those bytes continue if they are encrypted.
     var ciphertextGate: ChannelHandlerContext?
     /// Input that is not read yet because too many HTTP/1.1 requests wait for responses.
@@ -136,21 +137,7 @@ final class Connection: ChannelDuplexHandler {
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case ChannelEvent.inputClosed? = event as? ChannelEvent {
-            if !isEncrypted { parseAll() }
-            inputEnded = true
-            switch mode {
-            case .http1(let session):
-                if waiting == nil { session.inputEnded() }
-                flush()
-            case .sniffing, .http2, .ending:
-                // The client may still read the responses that are ready.
-                if isDirty || awaitedWork != 0 {
-                    serveAll()
-                    send(as: .smallOutput, isLast: true)
-                }
-                close(.byClient)
-            }
-            return
+            return isEncrypted ? endInput() : endArrives()
         }
         if let agreed = event as? TLSHandshakeCompleted {
             isNameProven = agreed.provesName
@@ -159,6 +146,19 @@ final class Connection: ChannelDuplexHandler {
             if case .rejected(let reason) = certificate { front.state.log.writeRejected(reason) }
         }
         context.fireUserInboundEventTriggered(event)
+    }
+
+    func endInput() {
+        inputEnded = true
+        switch mode {
+        case .http1(let session):
+            if waiting == nil { session.inputEnded() }
+            flush()
+        case .sniffing, .http2, .ending:
+            // The client may still read the responses that are ready.
+            if isDirty || awaitedWork != 0 { sendLast() }
+            close(.byClient)
+        }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {

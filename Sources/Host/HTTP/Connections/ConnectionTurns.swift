@@ -30,12 +30,16 @@ extension Connection {
     func parseNext() {
         guard let bytes = unparsed.popFirst() else { return }
         parse(bytes)
-        if unparsed.isEmpty { resumeReading() } else { front.backlog.add(self, for: .input) }
+        guard unparsed.isEmpty else { return front.backlog.add(self, for: .input) }
+        if isEndUnparsed { endArrives() } else { resumeReading() }
     }
 
-    /// The end of the input must not overtake its last bytes.
-    func parseAll() {
-        while let bytes = unparsed.popFirst() { parse(bytes) }
+    /// The end of the socket's input waits behind its last bytes.
+    func endArrives() {
+        isEndUnparsed = !unparsed.isEmpty
+        guard unparsed.isEmpty else { return }
+        guard let ciphertextGate else { return endInput() }
+        ciphertextGate.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
     }
 
     private func parse(_ bytes: ByteBuffer) {
@@ -77,9 +81,13 @@ extension Connection {
 
     // MARK: Responses
 
-    /// A response without room does not wait here, because it is postponed or refused.
+    /// A small body costs little, and one that equals the last has its result already. A response
+    /// without room does not wait here either, because it is postponed or refused.
     func compressInTurn(_ response: Response, on stream: Int32) {
-        if !front.state.responses.admits(response.body) || front.admits(self, to: .largeOutput) {
+        let (state, body) = (front.state, response.body)
+        if body.count <= Self.smallBytes || body == state.lastCoding.plain {
+            place(response, on: stream)
+        } else if !state.responses.admits(body) || front.admits(self, to: .largeOutput) {
             place(response, on: stream)
             front.slice.charge(.largeOutput)
         } else {
@@ -89,13 +97,23 @@ extension Connection {
     }
 
     func sendLargeInTurn() {
-        if let (stream, response) = uncoded.popFirst() {
-            front.state.responses.release(response.body)
-            place(response, on: stream)
-            front.slice.charge(.largeOutput)
-            if !uncoded.isEmpty { front.backlog.add(self, for: .largeOutput) }
-        }
+        compressNext()
+        if !uncoded.isEmpty { front.backlog.add(self, for: .largeOutput) }
         send(as: .largeOutput)
+    }
+
+    /// Sends the responses that are ready, because the connection gets no further turn.
+    func sendLast() {
+        serveAll()
+        while !uncoded.isEmpty { compressNext() }
+        send(as: .smallOutput, isLast: true)
+    }
+
+    private func compressNext() {
+        guard let (stream, response) = uncoded.popFirst() else { return }
+        front.state.responses.release(response.body)
+        place(response, on: stream)
+        front.slice.charge(.largeOutput)
     }
 
     func dropUncoded() {
@@ -131,7 +149,9 @@ final class CiphertextGate: ChannelInboundHandler {
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if case ChannelEvent.inputClosed? = event as? ChannelEvent { connection.parseAll() }
+        if case ChannelEvent.inputClosed? = event as? ChannelEvent {
+            return connection.endArrives()
+        }
         context.fireUserInboundEventTriggered(event)
     }
 }

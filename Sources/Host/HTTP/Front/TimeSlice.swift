@@ -16,7 +16,7 @@ package final class TimeSlice {
         case smallOutput
         /// Compressing, and sending what exceeds `Connection.smallBytes`.
         case largeOutput
-        /// The steps for Raft messages and for the shard's deadlines.
+        /// The steps for Raft messages, the reports of the disk, and the shard's deadlines.
         case urgentEvents
         /// All other steps, and the end of a turn.
         case events

@@ -221,7 +221,7 @@ final class Core: Serving, @unchecked Sendable {
 
     func writeApplies() {
         applies.write(core: index, atOnce: services.applyAtOnce) {
-            queue.append(.shard($0))
+            queue.receive(.shard($0))
         }
     }
 

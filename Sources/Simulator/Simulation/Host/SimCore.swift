@@ -197,7 +197,7 @@ final class SimCore {
         case .refusedForSpace: break  // `World` decides when a simulated disk has room again
         case .append(let append):
             output.logged.append(.append(core: index, append))
-            rules.awaitSync(of: append) { queue.append(.shard($0)) }
+            rules.awaitSync(of: append) { queue.receive(.shard($0)) }
         case .compact(let group, let base): output.logged.append(.compact(group, base))
         case .apply(let apply):
             output.applied.append(.apply(core: index, apply))

@@ -74,8 +74,12 @@ import Testing
     @Test func responsesThatWaitForCompressionCountAsMemory() throws {
         let clients = try (0..<3).map { _ in try ask("/hold", "Accept-Encoding: gzip\r\n") }
         poll(times: 10)
-        for exchange in harness.core.held { harness.front.respond(exchange, Self.text) }
-        #expect(harness.front.counters.responseBytesHeld >= Self.text.body.count)
+        for (number, exchange) in harness.core.held.enumerated() {
+            var response = Self.text
+            response.body[0] += UInt8(number)
+            harness.front.respond(exchange, response)
+        }
+        #expect(harness.front.counters.responseBytesHeld >= 2 * Self.text.body.count)
         try clients[2].vanish()
         poll(times: 10)
         for client in clients[..<2] {
