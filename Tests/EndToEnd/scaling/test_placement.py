@@ -28,7 +28,7 @@ def test_a_move_reports_the_bytes_that_it_has_sent(new_cluster):
     (target,) = cluster.add(1)
     cluster.until(lambda: cluster.region_of("0")["region_id"] != "1", "placement")
     for number in range(16):
-        cluster[0].succeed("PUT", f"/v1/raw/{number}", bytes(1 << 20))
+        cluster[0].succeed("PUT", f"/v1/raw/kv/{number}", bytes(1 << 20))
     cluster.configure(move_bytes_per_second=256 << 10)
     path = f"/v1/regions/{cluster.region_of('0')['region_id']}/move"
     stores = {"from_store_id": cluster[0].id, "to_store_id": target.id}

@@ -70,7 +70,7 @@ import Transactions
 
     @Test func largeReadsSplitTheirRegion() throws {
         for number in 0..<5 {
-            try cluster.put("\(number)", String(repeating: "x", count: 900 << 10))
+            try cluster.put("\(number)", String(repeating: "x", count: 3 << 20))
         }
         #expect(try splits { .get("\($0)") })
     }

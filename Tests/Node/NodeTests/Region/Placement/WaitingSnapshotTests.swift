@@ -6,7 +6,7 @@ import Replication
 import Testing
 
 @Suite struct WaitingSnapshotTests {
-    /// Store 4 has joined, and waits for all five regions of store 1.
+    /// Store 4 has joined, and waits for four of the five regions of store 1.
     private func joining(isCrowded: Bool = false) throws -> RegionCluster {
         let cluster = try RegionCluster(3, splitAt: ["b", "c", "d", "e"]) {
             $0.leaderTenure = .seconds(5)
@@ -17,8 +17,14 @@ import Testing
         cluster.holdsSnapshots = true
         try cluster.addStore()
         cluster[1].ask(.add(StoreID(4)))
+        // The new store asks for no other region before it has region 1.
+        try cluster.pass(.seconds(1)) { !cluster[1].outgoing.isEmpty }
+        for (message, batch) in exchange(&cluster[1].outgoing, with: []) {
+            let index = cluster.deliver(message, batch)
+            cluster[1].post(.snapshotEnded(message.group, to: message.message.to, at: index), to: 0)
+        }
         try cluster.pass(.seconds(7))
-        try #require(cluster[1].outgoing.count == 5)
+        try #require(cluster[1].outgoing.count == 4)
         return cluster
     }
 
@@ -35,10 +41,10 @@ import Testing
             if $0.group != .first { messages += 1 }
             return false
         }
-        try cluster.pass(.seconds(20))
+        try cluster.pass(.seconds(10))
         #expect(messages == 0 && cluster[1].leaderCount == 5)
         // Each sweep visits region 1.
-        #expect(cluster[1].shard.counters.regionVisits - visits < 2 * 20)
+        #expect(cluster[1].shard.counters.regionVisits - visits < 2 * 10)
         try cluster.put("a", "1")
     }
 
