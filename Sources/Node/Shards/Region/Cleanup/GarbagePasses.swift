@@ -94,8 +94,8 @@ package struct GarbagePasses: Sendable {
             return nil
         }
         recorded = (debt, entry, false)
-        if case .writing(_, let next) = phase { return withDebt(next) }
-        return withDebt(progress)
+        if case .writing(_, let next) = phase { return forLog(next) }
+        return forLog(progress)
     }
 
     /// Whether the recorded debt is near enough to this one.
@@ -108,9 +108,15 @@ package struct GarbagePasses: Sendable {
                 || debt.since.elapsed(since: old.since) * Limits.debtSteps < settings.postponedMax)
     }
 
-    private func withDebt(_ progress: CleanupProgress) -> CleanupProgress {
+    private func forLog(_ progress: CleanupProgress) -> CleanupProgress {
         var record = progress
         record.debt = recorded.debt
+        // The next leader need not rest after a pass of one step. History otherwise: (1) a small
+        // region gets a new leader, (2) a load fills it before the second round, (3) the first
+        // pass reads all that, although this leader has seen every write of it.
+        if passedUpTo != nil, !isWorthMark, progress.versions.next == nil {
+            record.versions.beganAt = WallTime(milliseconds: 0)
+        }
         return record
     }
 
@@ -125,6 +131,7 @@ package struct GarbagePasses: Sendable {
     /// The last leader has recorded this debt, which includes the pass that it was running.
     package mutating func inherit(_ debt: CleanupProgress.Debt) {
         progress.versions.next = nil
+        isWorthMark = true
         backlog.inherit(.debt(debt))
     }
 
@@ -134,7 +141,7 @@ package struct GarbagePasses: Sendable {
         let isClean = progress.versions.next == nil && backlog.isEmpty
         guard isWorthMark, isBetweenSteps, isClean, mark != .set else { return nil }
         mark = .set
-        var record = withDebt(progress)
+        var record = forLog(progress)
         record.cleanTerm = term
         return record
     }
@@ -269,7 +276,7 @@ package struct GarbagePasses: Sendable {
         guard isWholePass, finding.keys.isEmpty, !finding.hasOutcomes else {
             phase = .writing(entry: entry, next)
             if mark == .set { mark = .resetting(entry: entry) }
-            return withDebt(next)
+            return forLog(next)
         }
         advance(to: next)
         return nil

@@ -56,6 +56,24 @@ import Transactions
         #expect(record == nil && next.areVersionsSettled)
     }
 
+    @Test(arguments: [false, true])
+    func theNextLeaderRestsOnlyAfterAPassOfSeveralSteps(isLong: Bool) throws {
+        var first = Self.begun()
+        if isLong {
+            _ = try Self.stopInTheMiddle(&first)
+            first.applied()
+        }
+        _ = Self.search(&first)
+        var finding = GarbageSearch.Finding()
+        finding.keys = [Self.middle.key]
+        let record = first.take(finding, entry: 2)
+        var next = GarbagePasses(try #require(record), settings: Self.settings)
+        let time = Self.time(hours: 100)
+        next.beginDue(at: time, safePoint: Timestamp(time), outcomes: false)
+        let rests = Self.search(&next) == nil
+        #expect(rests == isLong)
+    }
+
     @Test func aSearchOfAnEarlierLeadershipIsAwaitedAndNotUsed() throws {
         var first = Self.begun()
         let progress = try Self.stopInTheMiddle(&first)
