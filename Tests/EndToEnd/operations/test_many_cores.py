@@ -27,7 +27,7 @@ def test_the_waiting_writes_of_a_connection_may_exceed_the_share_of_its_core(new
     command = ["h2load", "-n50", "-m50", "-d", value, "-H", ":method: PUT", f"{node.url}/v1/kv/a"]
 
     def waiters():
-        return sum(each["waiter_count"] for each in node.get("/v1/locks")["transactions"])
+        return sum(each["waiter_count"] for each in node.get("/v1/locks")["open_transactions"])
 
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as puts:
         until(lambda: waiters() == 50, "all puts to wait")
