@@ -1,6 +1,6 @@
 /// The current values of many metrics, as a unit reports them.
 ///
-/// The gateway merges the scrapes of all units and writes the result once. Values with the same
+/// The scrapes of all units are merged, and the gateway writes the result. Values with the same
 /// metric and labels are added, so a unit does not need to know the others.
 private import Base
 
@@ -18,10 +18,22 @@ package struct Scrape: Hashable, Sendable {
         package var value: Value
     }
 
+    private struct Series: Hashable {
+        var name: String
+        var labels: [String]
+    }
+
     /// The samples in the order in which they were added. A series may occur several times.
     package private(set) var samples: [Sample] = []
 
     package init() {}
+
+    /// The sum has each series once, so the cost of writing it does not grow with the parts.
+    package init(sumOf parts: [Scrape]) {
+        self.init()
+        for part in parts { merge(part) }
+        samples = merged()
+    }
 
     package mutating func add(_ metric: Metric, _ value: UInt64, _ labels: [String] = []) {
         append(metric, labels, .whole(value))
@@ -48,15 +60,18 @@ package struct Scrape: Hashable, Sendable {
     /// on the order in which the units reported.
     package func merged() -> [Sample] {
         var result: [Sample] = []
-        result.reserveCapacity(samples.count)
-        for sample in samples.sorted(by: Scrape.inOrder) {
-            if let last = result.last, last.metric == sample.metric, last.labels == sample.labels {
-                result[result.count - 1].value.add(sample.value, isTime: sample.metric.isTime)
+        // Adding precedes sorting, because 63 cores report most series 63 times.
+        var places: [Series: Int] = [:]
+        for sample in samples {
+            let series = Series(name: sample.metric.name, labels: sample.labels)
+            if let place = places[series] {
+                result[place].value.add(sample.value, isTime: sample.metric.isTime)
             } else {
+                places[series] = result.count
                 result.append(sample)
             }
         }
-        return result
+        return result.sorted(by: Scrape.inOrder)
     }
 
     private mutating func append(_ metric: Metric, _ labels: [String], _ value: Value) {

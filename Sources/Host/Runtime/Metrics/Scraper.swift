@@ -48,30 +48,30 @@ struct Scraper: Sendable {
         }
     }
 
-    /// Visits the cores one after the other.
+    /// Visits the cores one after the other. Their values are added on the queue, because that work
+    /// grows with their number.
     func collect(
-        from index: Int = 0, _ soFar: Scrape = Scrape(),
+        from index: Int = 0, _ parts: [Scrape] = [],
         answer: @escaping @Sendable (Scrape) -> Void
     ) {
         let cores = switchboard.all
         guard index < cores.count else {
             let isTaken = queue.submit {
-                if failpoints.reached(.metricsCollect) == .lost { return answer(soFar) }
-                var scrape = soFar
+                var scrape = Scrape(sumOf: parts)
+                if failpoints.reached(.metricsCollect) == .lost { return answer(scrape) }
                 measureHost(into: &scrape)
                 measureEngine(into: &scrape)
                 answer(scrape)
             }
             // If the collection hangs, the missing series show it.
-            if !isTaken { answer(soFar) }
+            if !isTaken { answer(Scrape(sumOf: parts)) }
             return
         }
         let core = cores[index]
         core.loop.execute {
-            var scrape = soFar
-            scrape.merge(core.measure())
+            var scrape = core.measure()
             ThreadStatistics.measureLoop(ofCore: index, into: &scrape)
-            collect(from: index + 1, scrape, answer: answer)
+            collect(from: index + 1, parts + [scrape], answer: answer)
         }
     }
 
