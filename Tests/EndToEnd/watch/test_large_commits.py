@@ -57,6 +57,8 @@ def test_clients_of_every_protocol_get_the_whole_commit(large, programs):
     assert large.metric("martlet_watches_open") == 0
 
 
+# A node drops slow clients only while responses take a quarter of its memory for them.
+@pytest.mark.parametrize("large", [12, 14], indirect=True)
 def test_a_slow_client_is_dropped_and_a_slow_archive_is_not(large):
     with unread_response(large, "backup/changes") as archive:
         with unread_response(large, "changes") as client:
