@@ -24,14 +24,17 @@ def test_a_fourth_store_takes_its_share_and_replaces_a_dead_one(cluster, start_l
 
 def test_a_move_reports_the_bytes_that_it_has_sent(new_cluster):
     cluster = new_cluster(1, replicas=1, options=OPTIONS)
-    cluster.configure(balance=False)
-    (target,) = cluster.add(1)
+    cluster.configure(balance=False, move_bytes_per_second=256 << 10)
+    cluster.add(1)
     cluster.until(lambda: cluster.region_of("0")["region_id"] != "1", "placement")
+    # The first store that joins gets every region, until placement removes the surplus.
+    cluster.until(lambda: len(cluster.region_of("0")["replicas"]) == 1, "a single replica")
+    source = cluster.region_of("0")["replicas"][0]["store_id"]
+    (target,) = {node.id for node in cluster.nodes} - {source}
     for number in range(16):
         cluster[0].succeed("PUT", f"/v1/raw/kv/{number}", bytes(1 << 20))
-    cluster.configure(move_bytes_per_second=256 << 10)
     path = f"/v1/regions/{cluster.region_of('0')['region_id']}/move"
-    stores = {"from_store_id": cluster[0].id, "to_store_id": target.id}
+    stores = {"from_store_id": source, "to_store_id": target}
     assert cluster[0].send("POST", path, stores, {"Request-Timeout": "1"}).status == 504
 
     def has_sent():
@@ -39,4 +42,4 @@ def test_a_move_reports_the_bytes_that_it_has_sent(new_cluster):
 
     cluster.until(has_sent, "the progress of the copy")
     cluster.configure(move_bytes_per_second=128 << 20)
-    cluster.move("0", cluster[0].id, target.id)
+    cluster.move("0", source, target)
