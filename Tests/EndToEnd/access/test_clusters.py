@@ -118,8 +118,11 @@ def test_a_rate_limit_concerns_only_its_token(node, admin):
     admin.send("PUT /v1/kv/a/k", b"1")
     secret = admin.create("slow", right("kv", "a/"), requests_per_second=1)
     batch = {"ops": [{"op": "get", "key": "a/k"}] * 100}
-    assert send(node, secret, "POST /v1/batch", batch).status == 200
-    refused = send(node, secret, READ)
+    # One connection stays on its core. The others learn of the batch up to 100 ms later.
+    with node.connect() as client:
+        client.secret = secret
+        assert client.send("POST", "/v1/batch", batch).status == 200
+        refused = client.send(*READ.split())
     assert (refused.status, refused.code) == (429, "rate_limited")
     assert int(refused.headers["Retry-After"]) >= 1 and admin.send(READ).text == "1"
 
