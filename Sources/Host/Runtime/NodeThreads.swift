@@ -31,11 +31,14 @@ struct NodeThreads: Sendable {
     let files = startPool(.files)
     /// Parses large transactions. It has one thread, because parsing needs two copies of a body.
     let parser = startPool(.parser)
+    /// Parse bodies of medium size, whose rate has to grow with the cores.
+    let mediumParsers: NIOThreadPool
 
     init(cores: Int) {
         snapshots = SnapshotThreads(cores: cores)
         readers = startPool(.readers, threads: ReaderPool.threadCount(cores: cores))
         queries = startPool(.queries, threads: readers.numberOfThreads / 2)
+        mediumParsers = startPool(.parser, threads: cores)
         for pool in [log, data] {
             pool.submit { _ in EngineStatistics.countNothingOnThisThread() }
         }
@@ -45,7 +48,7 @@ struct NodeThreads: Sendable {
     /// is repeated at the next start.
     func shutDown() async throws {
         for pool in [sizes, files, queries] + snapshots.all { try await pool.shutdownGracefully() }
-        for pool in [parser, upkeep, garbage, catchUp, regions, log, data, readers] {
+        for pool in [parser, mediumParsers, upkeep, garbage, catchUp, regions, log, data, readers] {
             try await pool.shutdownGracefully()
         }
     }

@@ -32,8 +32,9 @@ package struct CoreQueue: Sendable {
 
     package init() {}
 
-    package var isEmpty: Bool { urgent.isEmpty && ordinary.isEmpty }
-    package var hasUrgent: Bool { !urgent.isEmpty }
+    // Hot path: these are stored, because the compiler copies the queue for the call of a getter.
+    package private(set) var isEmpty = true
+    package private(set) var hasUrgent = false
 
     /// Adds an event of the disk, another core or another store.
     package mutating func receive(_ event: consuming Event) {
@@ -43,7 +44,7 @@ package struct CoreQueue: Sendable {
             case .received(let envelope): classify(envelope)
             default: false
             }
-        if isUrgent { append(urgent: event) } else { ordinary.append(event) }
+        if isUrgent { append(urgent: event) } else { append(event) }
     }
 
     /// Returns whether the envelope is urgent. A message that core 0 has passed on stays behind the
@@ -62,7 +63,10 @@ package struct CoreQueue: Sendable {
     }
 
     /// Adds an event behind all others.
-    package mutating func append(_ event: consuming Event) { ordinary.append(event) }
+    package mutating func append(_ event: consuming Event) {
+        ordinary.append(event)
+        isEmpty = false
+    }
 
     /// Tells each unit that a deadline has passed, unless that news already waits. A gateway's is
     /// not urgent, because it continues the work of clients.
@@ -72,7 +76,7 @@ package struct CoreQueue: Sendable {
             shardDeadlineEnd = end.urgent
         }
         if ordinaryTaken >= gatewayDeadlineEnd {
-            ordinary.append(.gateway(.deadlineReached))
+            append(.gateway(.deadlineReached))
             gatewayDeadlineEnd = end.ordinary
         }
     }
@@ -80,11 +84,13 @@ package struct CoreQueue: Sendable {
     private mutating func append(urgent event: consuming Event) {
         urgent.append(event)
         ordinaryBefore.append(end.ordinary)
+        (isEmpty, hasUrgent) = (false, true)
     }
 
     /// - Parameter prefersUrgent: false when urgent events have had their time. All events then
     ///   leave in the order of their arrival, so that a flood of appends starves no other work.
     package mutating func next(prefersUrgent: Bool) -> Event? {
+        defer { (isEmpty, hasUrgent) = (urgent.isEmpty && ordinary.isEmpty, !urgent.isEmpty) }
         if let before = ordinaryBefore.first, prefersUrgent || ordinaryTaken >= before {
             ordinaryBefore.removeFirst()
             urgentTaken += 1

@@ -74,9 +74,9 @@ extension Limits {
     /// How long after a request's timeout its coordinator waits for the rollback of an async
     /// commit, before it reports an unknown outcome. It covers one log entry.
     package static let rollbackWait = Duration.milliseconds(100)
-    /// Maximum size of a transaction's body that an event loop parses itself, which takes up to
-    /// about three milliseconds.
-    package static let transactionBytesParsedInline = 1 << 20
+    /// Maximum size of a transaction's body that an event loop parses itself. With the smallest
+    /// operations, parsing and planning it take about 15 ms.
+    package static let transactionBytesParsedInline = 128 << 10
     /// How long the primary lock of a transaction lives without a heartbeat. With an election
     /// before it, the keys of a dead coordinator are free within five seconds.
     package static let lockTimeToLive = Duration.seconds(2)

@@ -54,6 +54,10 @@ extension Front {
         takeTurns(at: .requests) { $0.serveInTurn() }
         takeTurns(at: .smallOutput) { $0.send(as: .smallOutput) }
         takeTurns(at: .largeOutput) { $0.sendLargeInTurn() }
+        takeTurns(at: .timeouts) {
+            if $0.context != nil { $0.advance() }
+            slice.charge(.timeouts)
+        }
     }
 
     private func takeTurns(at work: TimeSlice.Work, _ body: (Connection) -> Void) {

@@ -283,7 +283,12 @@ package final class Front {
 
     private func passSecond(_ due: NIODeadline) {
         state.advanceTick()
-        for index in slots.indices { slots[index].connection?.advance() }
+        for index in slots.indices {
+            if let connection = slots[index].connection, admits(connection, to: .timeouts) {
+                connection.advance()
+                slice.charge(.timeouts)
+            }
+        }
         if state.responses.exceeds(partOfLimit: 8) {
             dropSlowReaders(among: slots.compactMap(\.connection), delay: loop.now - due)
         }

@@ -16,6 +16,10 @@ package final class TimeSlice {
         case smallOutput
         /// Compressing, and sending what exceeds `Connection.smallBytes`.
         case largeOutput
+        /// Encoding large messages for other stores.
+        case largeMessages
+        /// The check of each connection once per second, which may close it.
+        case timeouts
         /// The steps for Raft messages, the reports of the disk, and the shard's deadlines.
         case urgentEvents
         /// All other steps, and the end of a turn.

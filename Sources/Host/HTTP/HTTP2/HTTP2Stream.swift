@@ -1,6 +1,7 @@
 /// The state of one HTTP/2 stream, in a slot of its session's slab.
 internal import API
 internal import Base
+internal import DequeModule
 
 struct HTTP2Stream {
     enum Phase: UInt8 {
@@ -53,6 +54,9 @@ struct HTTP2Stream {
 
     var answer: Bytes = []
     var answerSent = 0
+    /// On a peer stream, the parts behind `answer`, and their bytes.
+    var laterParts: Deque<Bytes>?
+    var laterBytes = 0
     /// The response on a peer stream has started, and more parts can follow.
     var answerIsOpen = false
     /// No more parts follow.

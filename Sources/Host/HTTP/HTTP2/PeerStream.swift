@@ -6,6 +6,7 @@
 internal import API
 package import Base
 internal import CNghttp2
+internal import DequeModule
 
 package enum PeerStream {
     package static let path = "/v1/peers/stream"
@@ -72,20 +73,25 @@ extension HTTP2Session {
     /// - Returns: false if the limit is exceeded, and then nothing is sent.
     package func answer(_ id: Int32, _ bytes: Bytes, limit: Int) -> Bool {
         guard let index = index(of: id), slab[index].phase == .streaming else { return true }
-        let waiting = slab[index].answer.count - slab[index].answerSent
+        let waiting = slab[index].answer.count - slab[index].answerSent + slab[index].laterBytes
         guard waiting == 0 || waiting + bytes.count <= limit else { return false }
         take(bytes, index)
         return true
     }
 
     private func take(_ bytes: Bytes, _ index: Int) {
-        // Removes sent bytes only when they are at least half of the buffer, so that each byte is
-        // moved at most once or twice.
-        if slab[index].answerSent * 2 >= slab[index].answer.count {
-            slab[index].answer.removeFirst(slab[index].answerSent)
-            slab[index].answerSent = 0
+        // Large parts stay apart, because growing one buffer would copy all that waits.
+        if slab[index].answerSent == slab[index].answer.count {
+            (slab[index].answer, slab[index].answerSent) = (bytes, 0)
+        } else if slab[index].laterBytes == 0,
+            slab[index].answer.count + bytes.count <= Limits.outputBatchBytes
+        {
+            slab[index].answer += bytes
+        } else if !bytes.isEmpty {
+            if slab[index].laterParts == nil { slab[index].laterParts = [] }
+            slab[index].laterParts?.append(bytes)
+            slab[index].laterBytes += bytes.count
         }
-        slab[index].answer.append(contentsOf: bytes)
         guard slab[index].answerIsOpen else {
             slab[index].answerIsOpen = true
             return beginAnswer(index)
@@ -124,8 +130,13 @@ extension HTTP2Session {
             if let base = bytes.baseAddress { target.update(from: base + start, count: count) }
         }
         slab[index].answerSent = start + count
+        if slab[index].answerSent == slab[index].answer.count {
+            let next = slab[index].laterParts?.popFirst() ?? []
+            (slab[index].answer, slab[index].answerSent) = (next, 0)
+            slab[index].laterBytes -= next.count
+        }
         windowUpdatesPaid += 2
-        if ends, slab[index].answerSent == slab[index].answer.count {
+        if ends, slab[index].answer.isEmpty {
             flags.pointee |= NGHTTP2_DATA_FLAG_EOF.rawValue
         }
         return count

@@ -95,10 +95,11 @@ extension Core {
     /// Called directly before a poll. Returns whether `continueWork` has to follow it.
     func endSlice() -> Bool {
         slice.renew()
-        return hasWork || isInboxLeft || isDeadlineDue || front.hasBacklog
+        return hasWork || isInboxLeft || isDeadlineDue || front.hasBacklog || port.hasBacklog
     }
 
     func continueWork() {
+        port.continueBacklog()
         front.continueBacklog()
         takeInbox()
         if isDeadlineDue { addDeadlines() }

@@ -22,6 +22,7 @@ extension Core {
         var refusedForSpace: @Sendable (_ awaitedBytes: Int) -> Void
         var readers: ReaderPool
         var parserThread: NIOThreadPool
+        var mediumParsers: NIOThreadPool
         var coreCount: Int
         var clock: CompactionClock
         var failpoints: FailpointRegistry

@@ -81,8 +81,7 @@ final class Core: Serving, @unchecked Sendable {
         (self.front, slice) = (front, front.slice)
         units = Units(gateway: gateway, shard: shard)
         (self.services, self.accessHost) = (services, accessHost)
-        parser = TransactionParser(
-            loop: loop, thread: services.parserThread, failpoints: services.failpoints)
+        parser = TransactionParser(loop: loop, services: services)
         port = PeerPort(
             core: index, of: services.coreCount, loop: loop, front: front, hub: services.peers)
         outbox = services.makeOutbox(port)

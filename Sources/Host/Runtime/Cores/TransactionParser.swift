@@ -15,18 +15,21 @@ internal import Node
 final class TransactionParser: @unchecked Sendable {
     typealias Completion = (LargeTransaction.Parsed) -> Void
 
+    /// Bytes of a body that all cores may have parsed at once, each with ten times that memory.
+    private static let mediumBytesMax = 1 << 20
+
     private let loop: any EventLoop
-    private let thread: NIOThreadPool
+    private let threads: (medium: NIOThreadPool, large: NIOThreadPool)
     private let failpoints: FailpointRegistry
     private var waiting: Deque<(exchange: ExchangeID, transaction: LargeTransaction)> = []
     /// Has an entry for each request that waits or is being parsed, unless it was cancelled.
     private var completions: [ExchangeID: Completion] = [:]
     private var isBusy = false
 
-    init(loop: any EventLoop, thread: NIOThreadPool, failpoints: FailpointRegistry) {
+    init(loop: any EventLoop, services: Core.Services) {
         self.loop = loop
-        self.thread = thread
-        self.failpoints = failpoints
+        threads = (services.mediumParsers, services.parserThread)
+        failpoints = services.failpoints
     }
 
     /// - Parameter completion: called in a later task of the event loop.
@@ -50,6 +53,7 @@ final class TransactionParser: @unchecked Sendable {
     private func parseNext() {
         guard !isBusy, let (exchange, transaction) = waiting.popFirst() else { return }
         isBusy = true
+        let thread = transaction.byteCount <= Self.mediumBytesMax ? threads.medium : threads.large
         thread.submit { [self] state in
             // The node is stopping. It closes the connections, which cancels their requests.
             guard state == .active else { return }

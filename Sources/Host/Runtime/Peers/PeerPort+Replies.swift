@@ -27,7 +27,7 @@ struct PeerReplies: Sendable {
 
     fileprivate mutating func add(_ reply: RegionReply, _ core: Int, _ record: Bytes) {
         replies.append((core, reply))
-        bytes += record
+        if bytes.isEmpty, areLarge { bytes = record } else { bytes += record }
     }
 
     fileprivate func withoutBytes(at now: Instant) -> Bytes {

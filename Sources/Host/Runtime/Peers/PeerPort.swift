@@ -36,6 +36,7 @@ final class PeerPort: @unchecked Sendable {
     /// What has been read and not passed on yet, by core.
     private var arrivals: [[Event]]
     private var runs = Runs()
+    private var unwritten = UnwrittenEnvelopes()
 
     init(core: Int, of coreCount: Int, loop: any EventLoop, front: Front, hub: PeerHub) {
         (self.core, self.coreCount, self.loop) = (core, coreCount, loop)
@@ -80,7 +81,7 @@ final class PeerPort: @unchecked Sendable {
     /// Sends the envelopes of this core's turn.
     func send(_ envelopes: [Envelope]) {
         loop.assertInEventLoop()
-        guard coreCount > 1 else { return write(envelopes) }
+        guard coreCount > 1 else { return writeInTurn(envelopes) }
         var parts = [[Envelope]](repeating: [], count: coreCount)
         for envelope in envelopes {
             if case .reply = envelope.body {
@@ -90,7 +91,23 @@ final class PeerPort: @unchecked Sendable {
             }
         }
         for (core, part) in zip(hub.switchboard.all, parts) where !part.isEmpty {
-            core.port.onLoop { $0.write(part) }
+            core.port.onLoop { $0.writeInTurn(part) }
+        }
+    }
+
+    /// A stopping node keeps nothing back, because its loop may have no further slice.
+    private func writeInTurn(_ envelopes: [Envelope]) {
+        write(unwritten.admit(envelopes))
+        while hasBacklog, unwritten.isOverfull || front.isDraining { write(unwritten.next()) }
+    }
+
+    var hasBacklog: Bool { !unwritten.isEmpty }
+
+    /// The core calls it once in each slice.
+    func continueBacklog() {
+        while hasBacklog, front.slice.allows(.largeMessages) || front.isDraining {
+            write(unwritten.next())
+            front.slice.charge(.largeMessages)
         }
     }
 

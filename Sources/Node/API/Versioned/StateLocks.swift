@@ -98,12 +98,15 @@ extension Router {
         .put(key, value, timeToLive: nil, returnPrevious: false)
     }
 
+    /// Bytes of the description of a lock. Real ones have a few hundred.
+    private static let lockBodyBytesMax = 1 << 20
+
     private static func lockID(in body: Bytes) throws(Problem) -> Bytes {
         let invalid = Problem.mistake(
             .invalidArgument, at: Place.body.pointer(to: FieldName.stateLockID.text),
             "Required: a string of 1 to \(StateLockStep.idBytesMax) bytes, in a JSON object of at "
-                + "most \(Limits.transactionBytesParsedInline) bytes.")
-        guard body.count <= Limits.transactionBytesParsedInline else { throw invalid }
+                + "most \(lockBodyBytesMax) bytes.")
+        guard body.count <= lockBodyBytesMax else { throw invalid }
         return try JSONValue.read(body) { (object) throws(Problem) in
             guard object.kind == .object else { throw invalid }
             var id = Bytes()

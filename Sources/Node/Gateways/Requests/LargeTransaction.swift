@@ -26,6 +26,8 @@ package struct LargeTransaction: Sendable {
     let regions: RegionMap
     let arrival: Now
 
+    package var byteCount: Int { request.body?.count ?? 0 }
+
     /// Can be called on any thread.
     package func parse() -> Parsed {
         let routed = router.route(request, generatedID: generatedID)

@@ -92,7 +92,12 @@ package struct PeerEnvelope: Sendable {
     package func encode(into bytes: inout Bytes, at now: Instant) {
         bytes.appendField(1, varint: PeerHello.version)
         bytes.appendField(3, varint: UInt64(core))
+        let largeBytes = largeByteCount
+        // Growing would copy the values again. Pages that stay unwritten cost nothing.
+        if let largeBytes { bytes.reserveCapacity(bytes.count + 2 * largeBytes) }
         switch body {
+        case .raft(let message) where largeBytes != nil:
+            bytes.appendMessage(4) { message.encode(into: &$0) }
         case .raft(let message):
             let encoded = message.encoded
             bytes.appendHeader(4, byteCount: encoded.count)

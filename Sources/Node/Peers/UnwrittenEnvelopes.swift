@@ -1,0 +1,105 @@
+/// Large envelopes for other stores that wait to be encoded, and all later ones, in their order.
+///
+/// Encoding copies their values. History without the wait: (1) one turn builds an entry of many
+/// megabytes, (2) it encodes that for each follower, (3) the reads of other cores add their large
+/// replies, (4) no socket is read until all of them are done.
+internal import Base
+internal import Commands
+internal import DequeModule
+package import Messages
+internal import Raw
+internal import Replication
+internal import Transactions
+
+package struct UnwrittenEnvelopes: Sendable {
+    /// Bytes of values above which an envelope is large. They are copied in under a millisecond.
+    package static let smallBytesMax = 256 << 10
+    /// Bytes above which the host writes without a wait, so that the limits of its streams apply.
+    package static let bytesMax = 64 << 20
+    /// Bytes that an envelope counts beside its values.
+    private static let bytesPerEnvelope = 256
+
+    private var waiting: Deque<(envelope: Envelope, byteCount: Int)> = []
+    private var byteCount = 0
+
+    package init() {}
+
+    package var isEmpty: Bool { waiting.isEmpty }
+    package var isOverfull: Bool { byteCount > Self.bytesMax }
+
+    /// Returns the envelopes that may be written at once.
+    package mutating func admit(_ envelopes: [Envelope]) -> [Envelope] {
+        let first = isEmpty ? envelopes.firstIndex { $0.valueBytes > Self.smallBytesMax } : 0
+        guard let first else { return envelopes }
+        for envelope in envelopes[first...] {
+            let count = envelope.valueBytes + Self.bytesPerEnvelope
+            waiting.append((envelope, count))
+            byteCount += count
+        }
+        return Array(envelopes[..<first])
+    }
+
+    /// Removes one large envelope, or as many small ones as fit into `smallBytesMax`.
+    package mutating func next() -> [Envelope] {
+        var (taken, room) = ([Envelope](), Self.smallBytesMax)
+        while let count = waiting.first?.byteCount, taken.isEmpty || count <= room {
+            taken.append(waiting.removeFirst().envelope)
+            (room, byteCount) = (room - count, byteCount - count)
+        }
+        return taken
+    }
+}
+
+extension PeerEnvelope {
+    /// About the size of its record; nil if it is small.
+    var largeByteCount: Int? {
+        let count =
+            switch body {
+            case .raft(let message): message.valueBytes
+            case .request(let request): request.valueBytes
+            case .reply(let reply): reply.valueBytes
+            default: 0
+            }
+        return count > UnwrittenEnvelopes.smallBytesMax ? count : nil
+    }
+}
+
+extension Envelope {
+    fileprivate var valueBytes: Int {
+        switch body {
+        case .raft(let message): message.valueBytes
+        case .request(let request): request.valueBytes
+        case .reply(let reply): reply.valueBytes
+        default: 0
+        }
+    }
+}
+
+extension PeerMessage {
+    fileprivate var valueBytes: Int { entries.reduce(0) { $0 + $1.count } }
+}
+
+extension RegionReply {
+    fileprivate var valueBytes: Int { outcomes.reduce(0) { $0 + $1.byteCount } }
+}
+
+extension RegionRequest {
+    fileprivate var valueBytes: Int {
+        var count = 0
+        for command in commands {
+            switch command {
+            case .raw(.put(let put)): count += put.value.count
+            case .transaction(let work): count += work.operationBytes
+            case .commitStep(.prewrite(let part)): count += part.work.operationBytes
+            default: count += command.call?.work.operationBytes ?? 0
+            }
+        }
+        return count
+    }
+}
+
+extension Transaction {
+    fileprivate var operationBytes: Int {
+        then.reduce(0) { $0 + $1.byteCount } + otherwise.reduce(0) { $0 + $1.byteCount }
+    }
+}
