@@ -77,7 +77,7 @@ import Transactions
         #expect(host.released.contains(exchange) == isLeft && isIdle)
     }
 
-    @Test func aThreadEncodesTheChangesThatExceedATurn() throws {
+    @Test func aThreadEncodesTheChangesThatExceedAStep() throws {
         var host = NodeHost()
         host.heldTasks = []
         let key = "abcdef"
@@ -86,10 +86,12 @@ import Transactions
         _ = host.run(.put, "/v1/kv/\(key)", String(repeating: "v", count: 3 << 20))
         host.pass(.milliseconds(100))
         let answered = polls.count { host.responses[$0] != nil }
-        #expect(answered == 3)
-        let task = try #require(host.heldTasks?.first)
-        host.handle(.gateway(.computed(task.run())))
-        host.pass(.milliseconds(100))
+        #expect(answered == 0)
+        for number in polls.indices {
+            let task = try #require(host.heldTasks?.dropFirst(number).first)
+            host.handle(.gateway(.computed(task.run())))
+            host.pass(.milliseconds(100))
+        }
         let sizes = polls.map { host.responses[$0]?.map { $0.body.count >> 20 } }
         #expect(sizes == polls.map { _ in [3] })
     }
