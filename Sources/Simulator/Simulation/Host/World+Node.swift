@@ -54,6 +54,8 @@ extension World {
         }
         settings.cleanup = CleanupSettings(
             historyKept: shape.historyKept, roundPause: shape.cleanupPause)
+        // The sizes of regions are scaled up, so their garbage may wait. This stands for its day.
+        settings.cleanup.postponedMax = shape.historyKept * 2
         if let kept = shape.placement?.outcomeKept {
             (settings.cleanup.outcomeKept, settings.cleanup.outcomePause) = (kept, kept)
         }

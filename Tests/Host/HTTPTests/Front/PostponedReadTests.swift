@@ -58,7 +58,7 @@ import Testing
         let client = try harness.connect()
         client.record = nil
         try client.send("GET /hold HTTP/1.1\r\nHost: localhost\r\n\r\n")
-        try respond(byteCount: Limits.heldBytesPerCoreMin + 1)
+        try respond(byteCount: Limits.responseBytes + 1)
         #expect(try status(client) == 413)
         #expect(harness.front.counters.requestsInFlight == 0)
     }
