@@ -31,7 +31,8 @@ struct NodeThreads: Sendable {
     let files = startPool(.files)
     /// Parses large transactions. It has one thread, because parsing needs two copies of a body.
     let parser = startPool(.parser)
-    /// Parse bodies of medium size, whose rate has to grow with the cores.
+    /// Parse bodies of medium size, whose rate has to grow with the cores. They also encode and
+    /// decode the largest replies between stores.
     let mediumParsers: NIOThreadPool
 
     init(cores: Int) {

@@ -6,6 +6,9 @@
 package import Base
 
 package struct RecordReader: Sendable {
+    /// Bytes from which a record gets a buffer of its own, so that it is not copied as it grows.
+    private static let largeBytes = 1 << 20
+
     /// Maximum size of a record.
     package var limit: Int
     private var bytes: Bytes = []
@@ -22,8 +25,8 @@ package struct RecordReader: Sendable {
         }
     }
 
-    /// The next record, without copying it; nil until it is complete. The caller has to release it
-    /// before the next `append`, which would otherwise copy the buffer.
+    /// The next record, without copying it; nil until it is complete. The caller has to release a
+    /// small one before the next `append`, which would otherwise copy the buffer.
     package mutating func next() throws(DecodeError) -> WireReader? {
         guard bytes.count - start >= 4 else { return nil }
         let length = (0..<4).reduce(0) { $0 | Int(bytes[start + $1]) << (8 * $1) }
@@ -32,9 +35,11 @@ package struct RecordReader: Sendable {
         }
         guard bytes.count - start - 4 >= length else {
             drop()
+            if bytes.count >= Self.largeBytes { bytes.reserveCapacity(length + Self.largeBytes) }
             return nil
         }
         start += 4 + length
+        defer { if length >= Self.largeBytes { (bytes, start) = (Bytes(bytes[start...]), 0) } }
         return WireReader(bytes, in: start - length..<start)
     }
 

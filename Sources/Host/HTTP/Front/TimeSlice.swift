@@ -37,9 +37,9 @@ package final class TimeSlice {
 
     package init(clock: @escaping () -> Instant) { self.clock = clock }
 
-    package func allows(_ work: Work) -> Bool {
+    package func allows(_ work: Work, times factor: UInt64 = 1) -> Bool {
         if last == nil { last = clock() }
-        return spent[work.rawValue] < Self.nanosecondsPerKind
+        return spent[work.rawValue] < factor * Self.nanosecondsPerKind
     }
 
     /// Counts the time since the last reading for this work, and returns the present.

@@ -46,6 +46,8 @@ final class Core: Serving, @unchecked Sendable {
     @exclusivity(unchecked) var jobs: Deque<(position: CoreQueue.Position, job: Job)> = []
     /// The buffer that is exchanged with that of the inbox.
     @exclusivity(unchecked) var arrivals: Deque<Event> = []
+    /// The ordinary steps of this slice.
+    var stepCount = 0
     var isRunning = false
     var isTurnOpen = false
     var isInboxLeft = false
@@ -82,8 +84,7 @@ final class Core: Serving, @unchecked Sendable {
         units = Units(gateway: gateway, shard: shard)
         (self.services, self.accessHost) = (services, accessHost)
         parser = TransactionParser(loop: loop, services: services)
-        port = PeerPort(
-            core: index, of: services.coreCount, loop: loop, front: front, hub: services.peers)
+        port = PeerPort(core: index, loop: loop, front: front, services: services)
         outbox = services.makeOutbox(port)
         outgoing = Array(repeating: [], count: services.coreCount)
         serving = loop.makePromise()

@@ -254,10 +254,14 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
             }
             port.postArrivals()
         } catch {
-            let reason = "it sent invalid data: \(error)"
-            tell { $0.complain(reason) }
-            end(because: reason)
+            end(after: error)
         }
+    }
+
+    private func end(after error: DecodeError) {
+        let reason = "it sent invalid data: \(error)"
+        tell { $0.complain(reason) }
+        end(because: reason)
     }
 
     private func take(_ record: WireReader, _ lane: Int, of stream: Int, at now: Instant)
@@ -283,8 +287,28 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
     }
 
     private func take(reply record: WireReader, at now: Instant) throws(DecodeError) {
-        port.hub.totals.count(received: record.end - record.offset)
-        let envelope = try PeerEnvelope(decoding: record, at: now)
+        let byteCount = record.end - record.offset
+        port.hub.totals.count(received: byteCount)
+        if byteCount > PeerPort.replyBytesInline, decodesOnThread(record, at: now) { return }
+        try take(PeerEnvelope(decoding: record, at: now))
+    }
+
+    private func decodesOnThread(_ record: WireReader, at now: Instant) -> Bool {
+        port.runsOnThread(byteCount: record.end - record.offset) {
+            Result { () throws(DecodeError) in try PeerEnvelope(decoding: record, at: now) }
+        } finish: { [self] port, decoded in
+            // No reply may follow the news of a broken connection.
+            guard !isOver else { return }
+            do throws(DecodeError) {
+                try take(decoded.get())
+                port.postArrivals()
+            } catch {
+                end(after: error)
+            }
+        }
+    }
+
+    private func take(_ envelope: PeerEnvelope) throws(DecodeError) {
         switch envelope.body {
         case .farewell(let sentence):
             withdraw()

@@ -62,17 +62,41 @@ extension PeerPort {
         let byteCount = reply.outcomes.reduce(0) { $0 + $1.byteCount }
         if byteCount > Limits.peerRecordBytes / 4 { reply = reply.withoutBytes }
         let envelope = PeerEnvelope(core: to.core, body: .reply(reply))
+        if byteCount > Self.replyBytesInline, encodesOnThread(reply, to, byteCount, at: now) {
+            return
+        }
         replyBytes.removeAll(keepingCapacity: replyBytes.count < Limits.peerUrgentBytes)
         replyBytes.appendRecord { envelope.encode(into: &$0, at: now) }
-        let lane = envelope.lane(byteCount: replyBytes.count)
+        add(replyBytes, of: reply, to, on: envelope.lane(byteCount: replyBytes.count), &answers)
+    }
+
+    private func encodesOnThread(
+        _ reply: RegionReply, _ to: UnitAddress, _ byteCount: Int, at now: Instant
+    ) -> Bool {
+        runsOnThread(byteCount: byteCount) { () -> Bytes in
+            var record = Bytes()
+            let envelope = PeerEnvelope(core: to.core, body: .reply(reply))
+            record.appendRecord { envelope.encode(into: &$0, at: now) }
+            return record
+        } finish: { port, record in
+            var answers = TurnReplies()
+            port.add(record, of: reply, to, on: .bulk, &answers)
+            for replies in answers.all { port.answer(replies) }
+        }
+    }
+
+    private func add(
+        _ record: Bytes, of reply: RegionReply, _ to: UnitAddress, on lane: PeerLane,
+        _ answers: inout TurnReplies
+    ) {
         guard hub.settings.failpoints.reached(.forwardReply) == nil,
             let index = place(
                 of: to.connection, lane,
-                areLarge: replyBytes.count >= Limits.peerLargeReplyBytes, in: &answers)
+                areLarge: record.count >= Limits.peerLargeReplyBytes, in: &answers)
         else {
             return hub.onLoop { $0.counters.repliesLost[.gone, default: 0] += 1 }
         }
-        answers.all[index].add(reply, to.core, replyBytes)
+        answers.all[index].add(reply, to.core, record)
     }
 
     /// Replaces outcomes that the requester's program does not know, because they would end its

@@ -12,6 +12,7 @@ internal import Failpoints
 internal import HTTP
 internal import Injection
 internal import NIOCore
+internal import NIOPosix
 internal import Node
 internal import Peers
 internal import Replication
@@ -25,6 +26,8 @@ final class PeerPort: @unchecked Sendable {
     let loop: any EventLoop
     let front: Front
     let hub: PeerHub
+    let threads: NIOThreadPool
+    var bytesOnThreads = 0
     var inbound: InboundLines
     var windows = InboundPace<ExchangeID>()
     /// The buffer for the last encoded reply, which is reused.
@@ -38,9 +41,10 @@ final class PeerPort: @unchecked Sendable {
     private var runs = Runs()
     private var unwritten = UnwrittenEnvelopes()
 
-    init(core: Int, of coreCount: Int, loop: any EventLoop, front: Front, hub: PeerHub) {
+    init(core: Int, loop: any EventLoop, front: Front, services: Core.Services) {
+        let coreCount = services.coreCount
         (self.core, self.coreCount, self.loop) = (core, coreCount, loop)
-        (self.front, self.hub) = (front, hub)
+        (self.front, hub, threads) = (front, services.peers, services.mediumParsers)
         inbound = InboundLines(core: core, of: coreCount)
         arrivals = Array(repeating: [], count: coreCount)
     }
