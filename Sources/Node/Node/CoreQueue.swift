@@ -7,6 +7,8 @@
 ///
 /// Nothing overtakes an urgent event. History otherwise: (1) a leader lets its region sleep and
 /// dies, (2) the loss of its connection wakes the follower, (3) the message puts it to sleep again.
+internal import Base
+internal import Commands
 internal import DequeModule
 internal import Raft
 internal import Replication
@@ -17,6 +19,9 @@ package struct CoreQueue: Sendable {
         fileprivate let urgent: Int
         fileprivate let ordinary: Int
     }
+
+    /// The number of ordinary events from which large results pass them.
+    private static let longCount = 64
 
     private var urgent: Deque<Event> = []
     /// For each urgent event, the number of ordinary ones that came before it.
@@ -62,8 +67,12 @@ package struct CoreQueue: Sendable {
         }
     }
 
-    /// Adds an event behind all others.
+    /// Adds an event behind all others, unless it would keep large values in a long queue. History
+    /// otherwise: (1) a thousand reads wait, (2) each adds its reply of 4 MiB behind the others.
     package mutating func append(_ event: consuming Event) {
+        if ordinary.count >= Self.longCount, event.resultBytes >= Limits.sharedAnswerBytes {
+            return append(urgent: event)
+        }
         ordinary.append(event)
         isEmpty = false
     }
@@ -107,5 +116,17 @@ package struct CoreQueue: Sendable {
 
     package func hasReached(_ position: Position) -> Bool {
         urgentTaken >= position.urgent && ordinaryTaken >= position.ordinary
+    }
+}
+
+extension Event {
+    fileprivate var resultBytes: Int {
+        switch self {
+        case .shard(.readFinished(_, .success(let outcome), _)): return outcome.byteCount
+        case .received(let envelope):
+            guard case .reply(let reply) = envelope.body else { return 0 }
+            return reply.outcomes.reduce(0) { $0 + $1.byteCount }
+        default: return 0
+        }
     }
 }

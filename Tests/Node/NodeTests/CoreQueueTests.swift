@@ -1,7 +1,9 @@
 // The order in which a core steps its events.
 import Base
+import Commands
 import Node
 import Raft
+import Raw
 import Replication
 import Testing
 
@@ -52,6 +54,16 @@ import Testing
         for event in [Self.loss, Self.raft(term: 1, toCore: 3)] { queue.receive(event) }
         let order = take()
         #expect(order == ["loss", "1"])
+    }
+
+    @Test mutating func onlyALargeResultPassesALongQueue() {
+        for _ in 0..<100 { queue.receive(Self.loss) }
+        for size in [1, Limits.sharedAnswerBytes] {
+            let found = Outcome.raw(.found(RawValue(value: Bytes(repeating: 1, count: size))))
+            queue.receive(.shard(.readFinished(1, .success(found))))
+        }
+        let order = take(2)
+        #expect(order == ["shard", "loss"])
     }
 
     @Test mutating func deadlinesDoNotPileUpBehindABacklog() {

@@ -28,18 +28,27 @@ package final class TimeSlice {
 
     /// Nanoseconds for each kind: hundreds of small steps, and far below the period of heartbeats.
     package static let nanosecondsPerKind: UInt64 = 2_000_000
+    /// Requests, and events, that share a turn even if they are costly or the processor is slow.
+    /// Otherwise each would pay for a log entry, a sync and a poll when the core has least time.
+    private static let stepsMin: UInt32 = 32
+    /// Nanoseconds to which their time grows for that at most.
+    package static let nanosecondsMax: UInt64 = 10_000_000
 
     private let clock: () -> Instant
     // Hot path: these are read several times for each request, and no access overlaps another.
     @exclusivity(unchecked) private var spent = SIMD8<UInt64>.zero
+    @exclusivity(unchecked) private var steps = SIMD8<UInt32>.zero
     /// The last reading of the clock; nil if there was none since the poll.
     @exclusivity(unchecked) private var last: Instant?
 
     package init(clock: @escaping () -> Instant) { self.clock = clock }
 
-    package func allows(_ work: Work, times factor: UInt64 = 1) -> Bool {
+    package func allows(_ work: Work) -> Bool {
         if last == nil { last = clock() }
-        return spent[work.rawValue] < factor * Self.nanosecondsPerKind
+        let time = spent[work.rawValue]
+        guard time >= Self.nanosecondsPerKind else { return true }
+        return (work == .requests || work == .events) && steps[work.rawValue] < Self.stepsMin
+            && time < Self.nanosecondsMax
     }
 
     /// Counts the time since the last reading for this work, and returns the present.
@@ -47,10 +56,11 @@ package final class TimeSlice {
     package func charge(_ work: Work) -> Instant {
         let now = clock()
         spent[work.rawValue] += now.nanoseconds - min(last ?? now, now).nanoseconds
+        steps[work.rawValue] &+= 1
         last = now
         return now
     }
 
     /// Must be called only when the loop's next action is a poll.
-    package func renew() { (spent, last) = (.zero, nil) }
+    package func renew() { (spent, steps, last) = (.zero, .zero, nil) }
 }

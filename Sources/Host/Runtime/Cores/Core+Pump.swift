@@ -18,12 +18,6 @@ extension Core {
     /// Work of the host that has a place among the events.
     typealias Job = (Core, Now) -> Void
 
-    /// Steps that share a turn even if they are costly, or the processor is slow. Otherwise each
-    /// would pay for a log entry, a sync and a poll just when the core has least time.
-    private static let stepsPerSliceMin = 32
-    /// The factor by which the time for events grows for that at most, to 10 ms.
-    private static let stretchMax: UInt64 = 5
-
     // MARK: Ways in
 
     /// A request passes the queue, so that a cached read is answered beside any backlog.
@@ -71,7 +65,7 @@ extension Core {
         guard inbox.add(events) else { return }
         loop.execute { [self] in
             // Other threads schedule no task for an inbox with events, so the loop gets to poll.
-            guard hasTimeForEvents else { return isInboxLeft = true }
+            guard slice.allows(.events) else { return isInboxLeft = true }
             takeInbox()
             pump()
         }
@@ -101,28 +95,24 @@ extension Core {
     /// Called directly before a poll. Returns whether `continueWork` has to follow it.
     func endSlice() -> Bool {
         slice.renew()
-        stepCount = 0
         return hasWork || isInboxLeft || isDeadlineDue || front.hasBacklog || port.hasBacklog
     }
 
     func continueWork() {
         port.continueBacklog()
-        front.continueBacklog()
         takeInbox()
         if isDeadlineDue { addDeadlines() }
+        // Work that has begun comes before new requests.
         pump()
+        front.continueBacklog()
     }
 
     private var hasWork: Bool { !queue.isEmpty || !jobs.isEmpty }
 
-    private var hasTimeForEvents: Bool {
-        slice.allows(.events, times: stepCount < Self.stepsPerSliceMin ? Self.stretchMax : 1)
-    }
-
     /// The kind of the next step; nil if there is none, or no time for it.
     private var nextWork: TimeSlice.Work? {
         if queue.hasUrgent, slice.allows(.urgentEvents) { return .urgentEvents }
-        return hasWork && hasTimeForEvents ? .events : nil
+        return hasWork && slice.allows(.events) ? .events : nil
     }
 
     private func pump() {
@@ -142,7 +132,6 @@ extension Core {
             } else if let event = queue.next(prefersUrgent: work == .urgentEvents) {
                 units.step(event, at: now) { execute($0) }
             }
-            if work == .events { stepCount += 1 }
             if queue.isEmpty { writeApplies() }
             now.instant = slice.charge(work)
         }

@@ -46,8 +46,6 @@ final class Core: Serving, @unchecked Sendable {
     @exclusivity(unchecked) var jobs: Deque<(position: CoreQueue.Position, job: Job)> = []
     /// The buffer that is exchanged with that of the inbox.
     @exclusivity(unchecked) var arrivals: Deque<Event> = []
-    /// The ordinary steps of this slice.
-    var stepCount = 0
     var isRunning = false
     var isTurnOpen = false
     var isInboxLeft = false

@@ -69,7 +69,9 @@ extension Gateway {
 
     /// Sends deferred responses in order, within this turn's budget.
     mutating func answerDeferred(at now: Now, into effects: inout Effects) {
-        while let handle = turn.nextAnswer(at: now.instant) {
+        var isFirst = true
+        while let handle = turn.nextAnswer(at: now.instant, isFirst: isFirst) {
+            isFirst = false
             // A cancelled exchange stays in the queue; `finish` releases it.
             guard let exchange = requests.remove(handle) else {
                 invariant(false, "a deferred response keeps its exchange")

@@ -62,8 +62,13 @@ package struct TurnBudget: Sendable {
     }
 
     /// The request whose response has waited longest; nil if there is none, or no budget.
-    package mutating func nextAnswer(at now: Instant) -> CommandExchange.Handle? {
-        guard answerBytes < Limits.answerBytesPerTurn, let next = answers.popFirst() else {
+    /// - Parameter isFirst: one response leaves in any case. History otherwise: (1) the queue is
+    ///   full, (2) a refused read uses up each turn, and is repeated, (3) the queue never moves.
+    package mutating func nextAnswer(at now: Instant, isFirst: Bool = false)
+        -> CommandExchange.Handle?
+    {
+        guard isFirst || answerBytes < Limits.answerBytesPerTurn, let next = answers.popFirst()
+        else {
             if !answers.isEmpty { deferredAt = now }
             return nil
         }

@@ -14,7 +14,7 @@ import Testing
         var now = Instant.origin
         harness = FrontHarness(
             slice: TimeSlice {
-                now.nanoseconds += TimeSlice.nanosecondsPerKind
+                now.nanoseconds += TimeSlice.nanosecondsMax
                 return now
             })
     }

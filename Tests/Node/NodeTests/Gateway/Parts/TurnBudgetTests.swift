@@ -9,6 +9,13 @@ import Testing
     private let first = Fixture.handle(1)
     private let second = Fixture.handle(2)
 
+    @Test mutating func newRequestsCannotStarveTheDeferredAnswers() {
+        for handle in [first, second] { turn.deferAnswer(of: handle, byteCount: 1, at: now) }
+        turn.spend(answerBytes: Limits.answerBytesPerTurn)
+        let sent = [turn.nextAnswer(at: now, isFirst: true), turn.nextAnswer(at: now)]
+        #expect(sent == [first, nil])
+    }
+
     @Test mutating func aLargeAnswerDoesNotOvertakeADeferredOne() {
         #expect(turn.canSendLargeAnswer)
         turn.spend(answerBytes: Limits.answerBytesPerTurn)
