@@ -1,11 +1,9 @@
 """A node behind the recording proxy tap.py. Each of its responses must match openapi.yaml."""
 
 import contextlib
-import functools
 import subprocess
 
 import pytest
-from generated import generate
 from harness import WAIT_SECONDS
 from tools import DESCRIPTION, script, succeed
 
@@ -31,16 +29,3 @@ def recorded(start):
         succeed(*script("check_exchanges.py", DESCRIPTION, exchanges, *flags))
 
     return record
-
-
-@pytest.fixture(scope="session")
-def generated(tmp_path_factory):
-    """A function that returns the folder of a language's client, which it generates once."""
-
-    @functools.cache
-    def client_in(language):
-        client = tmp_path_factory.mktemp(language) / "client"
-        generate(language, client)
-        return client
-
-    return client_in

@@ -1,9 +1,8 @@
 """Clients that are generated with the settings in codegen/ call a real node."""
 
 import pytest
-from generated import generate, run_go, run_java, run_typescript
+from generated import HERE, generate, run_go, run_java, run_python, run_typescript
 from harness.tracked import tracked
-from tools import HERE, script, succeed
 
 
 def test_every_language_of_the_settings_is_tested_here():
@@ -24,8 +23,7 @@ def test_every_operation_with_hostile_keys(recorded, start, generated):
     with recorded("--enable-failpoints", every_operation=True) as url:
 
         def last_line(name):
-            said = succeed(*script(name, client, url), PYTHONPATH=HERE.parent).stdout
-            return said.splitlines()[-1]
+            return run_python(client, name, url).splitlines()[-1]
 
         assert last_line("client.py").endswith("service")
         assert last_line("client_versioned.py").endswith("undo")

@@ -7,9 +7,8 @@ import json
 from decimal import Decimal
 
 import pytest
-from generated import run_go, run_java, run_typescript
+from generated import HERE, run_go, run_java, run_python, run_typescript
 from harness.proxy import Proxy
-from tools import HERE, script, succeed
 
 DOCUMENT = """{"price": 19.99, "none": null, "text": "é鍵🪶<\\"1e99", "digits": "9007199254740993",
   "long": [9007199254740993, 123456789012345678901234567890, {"n": -0.10000000000000000001}],
@@ -27,7 +26,7 @@ lost delete: unknown
 def run(language, client, proxy):
     url = proxy.url
     if language == "python":
-        return succeed(*script("client_values.py", client, url)).stdout
+        return run_python(client, "client_values.py", url)
     if language == "go":
         return run_go(client, HERE / "go/values.go", url)
     if language == "java":
@@ -66,4 +65,4 @@ def test_values_and_arguments_keep_their_meaning(language, node, generated):
 
 @pytest.mark.tools
 def test_python_repeats_only_the_requests_for_which_that_is_safe(node, generated):
-    succeed(*script("client_retries.py", generated("python"), node.url), PYTHONPATH=HERE.parent)
+    run_python(generated("python"), "client_retries.py", node.url)

@@ -2,9 +2,11 @@
 
 import importlib.resources
 import shutil
+from pathlib import Path
 
-from tools import DESCRIPTION, HERE, installed, succeed, system
+from tools import DESCRIPTION, installed, script, succeed, system
 
+HERE = Path(__file__).parent
 FILES = "apis,models,supportingFiles,apiTests=false,modelTests=false,apiDocs=false,modelDocs=false"
 
 
@@ -12,6 +14,10 @@ def generate(language, client, *options):
     command = [installed("openapi-generator-cli"), "generate", "--input-spec", DESCRIPTION]
     command += ["--config", f"codegen/{language}.yaml", "--output", client]
     return succeed(*command, *(options or ["--global-property", FILES])).stdout
+
+
+def run_python(client, file, url):
+    return succeed(*script(HERE / file, client, url), PYTHONPATH=HERE.parents[1]).stdout
 
 
 def run_go(client, file, url):
