@@ -1,6 +1,8 @@
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.http.HttpClient;
+import java.net.http.HttpResponse;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -53,6 +55,26 @@ public class Values {
         transactions.commitTxn(APICommitTxnRequest.newBuilder().txnId(txn).build());
     }
 
+    /** A program may override these two methods of the generator's own APIs. */
+    static void overrideHelpers(ApiClient client) throws Exception {
+        KvApi own = new KvApi(client) {
+            @Override
+            protected ApiException getApiException(String name, HttpResponse<InputStream> response)
+                    throws IOException {
+                return new ApiException(-super.getApiException(name, response).getCode(), name);
+            }
+
+            @Override
+            public File downloadFileFromResponse(HttpResponse<InputStream> response, InputStream in)
+                    throws ApiException {
+                return new File(super.downloadFileFromResponse(response, in).length() + " bytes");
+            }
+        };
+        var read = APIGetValueRequest.newBuilder();
+        Transfer.same(own.getValue(read.key("in/bytes").build()).getName(), "256 bytes");
+        Transfer.same(outcome(() -> own.getValue(read.key("none").build())), -404);
+    }
+
     public static void main(String[] arguments) throws Exception {
         ApiClient client = new ApiClient();
         client.updateBaseUri(arguments[0]);
@@ -67,6 +89,7 @@ public class Values {
         put("out/entry", entry.getValueJson());
         copyFile("empty");
         File file = copyFile("bytes");
+        overrideHelpers(client);
         takeSteps(new TransactionsApi(client));
 
         var feed = APIListChangesRequest.newBuilder().orPrefix(List.of()).since(entry.getVersion());
