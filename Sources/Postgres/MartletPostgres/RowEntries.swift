@@ -59,6 +59,15 @@ func addFilter(
     }
 }
 
+@_cdecl("martlet_scan_note_equality")
+func noteEquality(_ reference: MartletRef, _ column: Int32, _ value: UnsafePointer<MartletCell>)
+    -> Bool
+{
+    succeeds { backend throws(SQLError) in
+        try backend.scan(reference).1.rows.noteEquality(of: Int(column), to: SQLCell(value.pointee))
+    }
+}
+
 @_cdecl("martlet_scan_aggregate")
 func aggregateRows(
     _ reference: MartletRef, _ outputs: UnsafePointer<MartletAggregate>, _ count: Int32,

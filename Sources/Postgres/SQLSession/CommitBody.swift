@@ -189,17 +189,19 @@ extension SQLTransaction {
     ) throws(SQLError) -> Reply? {
         guard let carrier, !plan.isProbe, let anchor = plan.writes.first?.key ?? plan.clears.first
         else { return nil }
+        try locks?.regainStrictLocks()
         let reply = try carrier.commit(
             near: anchor, beside: surplusParents, mirrors: locks?.mirrors
         ) {
             () throws(SQLError) -> Bytes? in
-            guard locks?.hasLostStrictLocks != true else { throw .lostLock }
+            try locks?.requireStrictLocks()
             guard try carrier.stage(parents: unlockedParents, mirrors: locks?.mirrors) else {
                 return nil
             }
             return try prepare(carrier)
         }
-        if reply == nil, locks?.hasLostStrictLocks == true { throw .lostLock }
+        if reply == nil { try locks?.requireStrictLocks() }
+        if let reply, carrier === locks?.remote { locks?.noteAttempt(reply) }
         return reply
     }
 

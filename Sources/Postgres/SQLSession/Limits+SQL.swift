@@ -21,6 +21,11 @@ extension Limits {
     static let sqlSurplusParentBytes = 12 << 20
     /// Bytes that the cluster counts for a lock beside its key.
     static let sqlBytesPerLock = 192
+    /// Bytes of the reads that a transaction can repeat after it has released strict locks: more
+    /// than twice those of its most locks.
+    static let sqlLockedReadBytes = 4 << 20
+    /// Rows that it reads for that, at both versions together. This takes a few seconds.
+    static let sqlRepeatedRows = 1_000_000
     /// How often a child follows a unique value to another row before it gives up.
     static let sqlParentMoves = 100
     /// Locks that the steps of a large commit leave for its waits.

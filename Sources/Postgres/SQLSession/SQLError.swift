@@ -68,9 +68,19 @@ package struct SQLError: Error, Sendable {
     static var lostLock: SQLError {
         SQLError(
             .serializationFailure, "the transaction has lost the lock of a selected row",
-            detail: "Martlet ends locks after a failure, after ten minutes, and when a commit has "
-                + "to begin again.",
+            detail: "Martlet ends locks after a failure, and after ten minutes.",
             hint: "Repeat the transaction.")
+    }
+
+    /// - Parameter key: nil if the transaction has read too much to find out.
+    static func releasedLock(changing key: Key?) -> SQLError {
+        SQLError(
+            .serializationFailure,
+            "the transaction had to release a selected row, and its reads may be outdated",
+            detail: conflict(on: key).detail,
+            hint: "Repeat the transaction. It keeps its locks if it waits for no table lock of "
+                + "another server, and if the columns of its foreign keys have indexes.",
+            showing: key)
     }
 
     static var guardChange: SQLError {

@@ -171,12 +171,6 @@ extension SQLTransaction {
         throw .overtaken(table)
     }
 
-    /// The holder of a lease may need the locked rows, and no search for deadlocks sees this wait.
-    private func releaseRowsForLease() {
-        carrier?.rollBack()
-        carrier?.outer?.rollBack()
-    }
-
     /// A commit at a version would not notice a lease that is older, so it reads its guards first.
     /// - Returns: whether the guards are unchanged since the version.
     private func waitForLeases(
@@ -208,13 +202,16 @@ extension SQLTransaction {
         if !references.hasRemovals, reads.isEmpty, direct.fitsComparisons {
             return try commitByComparison(direct, guards)
         }
-        // Strict locks allow one attempt. Its open transaction checks the parents that it holds.
+        // A failed attempt releases strict locks. So the first one avoids needless conflicts, and
+        // lets its open transaction check the parents that it holds.
         let holder = locks?.isStrict == true && carrier === locks?.remote ? carrier : nil
         let triesSnapshot =
             holder == nil && canCommitAtSnapshot && !references.hasRemovals
             && references.parents.count <= Limits.sqlReferencesPerCommit
         var failure = SQLError.conflict(on: nil)
         for attempt in 0..<Limits.sqlReferenceAttempts {
+            // The commit would do this too, but each request after the version invites a conflict.
+            try locks?.regainStrictLocks()
             var (checked, version) = (plan, UInt64?.none)
             if attempt > 0 || !triesSnapshot {
                 let view = ReadView()

@@ -16,6 +16,8 @@ package final class ReadView {
 
     package init() {}
 
+    init(at version: UInt64) { self.version = version }
+
     package var hasVersion: Bool { version != nil }
 }
 
@@ -35,7 +37,7 @@ package final class SQLTransaction {
     /// nil until the transaction locks a table or changes a schema.
     var begunMigration: Migration?
     private(set) lazy var writtenTables = WrittenTables(on: cluster) { [locks] in
-        locks?.remote.rollBack()
+        locks?.releaseForLease()
     }
     var unlockedReads = UnlockedReads()
     /// The new keys of a `COPY` whose duplicates the commit reports.
@@ -152,7 +154,8 @@ package final class SQLTransaction {
         _ keys: [Key], of table: Table, in view: ReadView, before command: UInt32
     ) throws(SQLError) -> [StoredRow?] {
         var (rows, open) = buffered(keys, before: command)
-        for position in open { noteRead(.get(keys[position]), of: table) }
+        let stored = open
+        for position in stored { noteRead(.get(keys[position]), of: table) }
         if view.version == nil, let first = open.popLast() {
             rows[first] = try StoredRow(result: try begin(view, with: .get(keys[first]), of: table))
         }
@@ -164,6 +167,9 @@ package final class SQLTransaction {
             for (position, reply) in zip(part, replies) where !Self.isMissing(reply) {
                 rows[position] = try StoredRow(entry: try Cluster.body(of: reply))
             }
+        }
+        if let record = lockedReads(of: table) {
+            for position in stored { record.note(rows[position], at: keys[position]) }
         }
         return rows
     }

@@ -13,6 +13,7 @@ struct RangeScan {
     private var limit: Int
     /// Lets the nodes leave out rows and columns, until they refuse it once.
     var query: RowQuery?
+    var equalities: [LockedReads.Equality] = []
 
     /// - Parameter prefix: the rows or the index that contain the range.
     init(
@@ -46,7 +47,10 @@ struct RangeScan {
                 }
                 (covered, rest) = Self.split(covered, after: last, isReverse: isReverse)
             }
-            if let table { transaction.noteRead(.count(covered), of: table) }
+            if let table {
+                try transaction.noteRead(
+                    covered, of: table, in: view, query: query, equalities: equalities)
+            }
             limit = min(limit * 4, Limits.entriesPerPage)
         }
         let own = transaction.buffer.changes(in: covered, before: command)
@@ -125,6 +129,7 @@ package final class RowScan {
     private var ranges: [KeyRange] = []
     private var isStarted = false
     private var query: RowQuery
+    private var equalities: [LockedReads.Equality] = []
     private var current: RangeScan?
     private var sorted: TextOrderScan?
     /// Entries whose rows have not been read, and rows that have not been returned.
@@ -174,6 +179,11 @@ package final class RowScan {
     /// Names columns on which the result of the statement depends.
     package func noteUse(of columns: [Int]) { record?.columns.formUnion(columns) }
 
+    /// Notes that the caller ignores the rows with another value in a column.
+    package func noteEquality(of column: Int, to value: SQLCell) {
+        if !isIndex { equalities.append((column, value)) }
+    }
+
     /// Lets the nodes skip rows. Others that fail the filter may still be returned. Call it after
     /// `select`.
     /// - Parameter columns: all that is needed of a row, or nil for its whole value and version.
@@ -190,7 +200,9 @@ package final class RowScan {
             !transaction.buffer.isCleared(path.prefix, before: command),
             transaction.buffer.changes(in: ranges[0], before: command).isEmpty
         else { return nil }
-        transaction.noteRead(.count(ranges[0]), of: table)
+        let inputs = RowQuery(
+            table: table, filters: query.filters, columns: outputs.compactMap(\.column))
+        try transaction.noteRead(ranges[0], of: table, in: view, query: inputs)
         noteUse(of: outputs.compactMap(\.column))
         record?.add(selectedRanges)
         return try query.groups(outputs, of: ranges[0], in: transaction, view: view)
@@ -209,10 +221,14 @@ package final class RowScan {
             transaction.canReadLatest(key, of: table)
         {
             (keys, isStarted) = ([], true)
-            if case .writeOfItsRows(let mode) = company {
-                return try transaction.latest(key, of: table, for: mode)
-            }
-            return try transaction.latest(key, of: table, isWritten: false)
+            let row =
+                if case .writeOfItsRows(let mode) = company {
+                    try transaction.latest(key, of: table, for: mode)
+                } else {
+                    try transaction.latest(key, of: table, isWritten: false)
+                }
+            transaction.lockedReads(of: table)?.note(row, at: key)
+            return row
         }
         start()
         while rows.isEmpty {
@@ -235,8 +251,8 @@ package final class RowScan {
         if !isIndex, !buffer.isCleared(path.prefix, before: command) {
             let stored = Set(ranges.filter { buffer.changes(in: $0, before: command).isEmpty })
             for range in ranges where stored.contains(range) {
-                transaction.noteRead(.count(range), of: table)
                 total &+= try transaction.count(range, of: table, in: view)
+                try transaction.noteRead(range, of: table, in: view, query: RowQuery(table: table))
             }
             ranges.removeAll(where: stored.contains)
         }
@@ -277,9 +293,11 @@ package final class RowScan {
     }
 
     private func open(_ range: KeyRange, isReverse: Bool, firstPage: Int) -> RangeScan {
-        RangeScan(
+        var scan = RangeScan(
             range, under: path.prefix, of: table, in: transaction, view: view, before: command,
             isReverse: isReverse, firstPage: firstPage)
+        scan.equalities = equalities
+        return scan
     }
 
     /// An entry that a write through HTTP has made obsolete is skipped.

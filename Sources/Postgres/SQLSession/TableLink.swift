@@ -126,6 +126,7 @@ extension SQLTransaction {
         let exists = isUnknownParent(key) ? try lockParent(key, in: link) : nil
         if exists == true { try buffer.append(.parent(link, key), at: stamp) }
         if exists != false, try holdParent(key, in: link, at: stamp) { return true }
+        if isUnknownParent(key) { lockedReads(of: link.parent)?.note(key, is: .absent) }
         if links.written[link.key.id]?.revision != buffer.revision {
             var parents = Set<Key>()
             let rows = buffer.changes(in: KeyRange(prefix: link.child.rowPrefix), before: .max)
@@ -215,6 +216,7 @@ extension SQLTransaction {
         else { return true }
         // The action has not seen this child, and will change it if the transaction is repeated.
         if check == .afterAction, row.version ?? 0 > since { throw .conflict(on: row.key) }
+        lockedReads(of: link.child)?.note(row, at: row.key)
         return false
     }
 

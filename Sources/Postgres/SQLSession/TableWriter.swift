@@ -128,6 +128,7 @@ package final class TableWriter {
             }
             guard !transaction.isHidden(row) else { throw .conflict(on: row.key) }
             transaction.noteRead(.get(row.key), of: table)
+            transaction.lockedReads(of: table)?.note(row, at: row.key)
             return row
         }
         return nil
@@ -202,6 +203,7 @@ package final class TableWriter {
             }
             transaction.noteRead(.get(key), of: table)
         }
+        transaction.lockedReads(of: table)?.note(key, is: .present)
         throw unchecked[failure].duplicate
     }
 
@@ -267,15 +269,18 @@ package final class TableWriter {
     package func hold(_ row: StoredRow, as mode: RowLocks.Mode, subtransaction: UInt32)
         throws(SQLError)
     {
-        let isStrict = mode.isExplicit ? try transaction.locks?.insist(on: row.key) == true : false
+        let isStrict =
+            mode.isExplicit ? try transaction.locks?.insist(on: row.key, for: mode) == true : false
         guard let version = row.version else { return }
         let stamp = try stamp(subtransaction)
         guard mode != .forKeyShare else {
             for key in try uniqueKeys(of: row) {
                 try transaction.buffer.append(.expect(key, .present), at: stamp)
+                transaction.lockedReads(of: table)?.note(key, is: .present)
             }
             return
         }
+        transaction.lockedReads(of: table)?.note(row, at: row.key)
         try transaction.buffer.append(
             .expect(row.key, mode == .forShare ? .value(row.value) : .version(version)), at: stamp)
         if mode == .forShare, isStrict, transaction.cluster.mayHaveLockModes { return }

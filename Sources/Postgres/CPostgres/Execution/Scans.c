@@ -164,6 +164,7 @@ static void open_scan(ForeignScanState *node, TableScan *state) {
         require(martlet_scan_select(state->scan, cells, count, lower, upper));
     else if (list)
         select_each(state, list, cells, list_position, count, lower, upper);
+    send_equalities(node, state->scan, state->values);
     if (planned_filters(plan) == NIL) return;
     send_filters(node, state->scan, state->values,
                  planned(plan, PLAN_KIND) == SCAN_OF_ROWS &&

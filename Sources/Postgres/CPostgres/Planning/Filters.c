@@ -184,6 +184,44 @@ void send_filters(ForeignScanState *node, MartletRef scan, List *values, bool ne
     }
 }
 
+// Any other expression might fail, although no row would have needed its value.
+static bool is_given(Expr *value) {
+    while (IsA(value, RelabelType)) value = ((RelabelType *)value)->arg;
+    return IsA(value, Const) || (IsA(value, Param) && ((Param *)value)->paramkind == PARAM_EXTERN);
+}
+
+// Equalities filter nothing. They tell LockedReads which rows cannot have mattered, also in a small
+// table and for types that the nodes do not compare.
+List *find_equalities(PlannerInfo *root, RelOptInfo *rel, List *clauses, List **values) {
+    Table *table = rel->fdw_private;
+    List *columns = NIL;
+    ListCell *cell;
+    foreach (cell, clauses)
+        for (int i = 0; i < table->description.column_count; i++) {
+            const Column *column = &table->columns[i];
+            Condition found;
+            if (column->encoding == AS_JSON || column->encoding == AS_OTHER ||
+                !is_comparison(root, rel, lfirst(cell), column, &found) || found.is_list ||
+                found.strategy != BTEqualStrategyNumber || !is_given(found.value))
+                continue;
+            columns = lappend_int(columns, i);
+            *values = lappend(*values, found.value);
+        }
+    return columns;
+}
+
+void send_equalities(ForeignScanState *node, MartletRef scan, List *values) {
+    List *columns = planned_equalities((ForeignScan *)node->ss.ps.plan);
+    if (columns == NIL || !martlet_has_strict_row_lock()) return;
+    for (int i = 0; i < list_length(columns); i++) {
+        ExprState *expression = list_nth(values, list_length(values) - list_length(columns) + i);
+        bool is_null;
+        Datum value = ExecEvalExpr(expression, node->ss.ps.ps_ExprContext, &is_null);
+        MartletCell cell = condition_cell(exprType((Node *)expression->expr), value, is_null);
+        require(martlet_scan_note_equality(scan, list_nth_int(columns, i), &cell));
+    }
+}
+
 // A parameter can only be named with the plan's ancestors, which the callback for EXPLAIN lacks.
 const char *value_for_explain(Node *value) {
     return IsA(value, Const) ? deparse_expression(value, NIL, false, false) : "?";

@@ -357,8 +357,11 @@ static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED,
     if (access.lower) values = lappend(values, access.lower);
     if (access.upper) values = lappend(values, access.upper);
     values = list_concat(values, access.filter_values);
+    bool skips_rows = access.kind == SCAN_OF_ROWS && access.path == 0 && !exact;
+    List *equalities = skips_rows ? find_equalities(root, rel, clauses, &values) : NIL;
     return make_foreignscan(targets, conditions, access.kind == SCAN_OF_ROWS ? rel->relid : 0,
-                            copyObject(values), list_make3(numbers, access.filters, outputs),
+                            copyObject(values),
+                            list_make4(numbers, access.filters, outputs, equalities),
                             add_to_flat_tlist(NIL, copyObject(access.results)), NIL, outer);
 }
 

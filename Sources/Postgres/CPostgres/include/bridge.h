@@ -118,6 +118,7 @@ bool martlet_scan_select(MartletRef scan, const MartletCell *values, int count, 
                          MartletBound upper);
 bool martlet_scan_filter(MartletRef scan, int column, const char *operation,
                          const MartletCell *values, int count, bool needs_whole_rows);
+bool martlet_scan_note_equality(MartletRef scan, int column, const MartletCell *value);
 bool martlet_scan_aggregate(MartletRef scan, const MartletAggregate *outputs, int count,
                             MartletGroups *groups);
 bool martlet_scan_next(MartletRef scan, MartletRow *row);

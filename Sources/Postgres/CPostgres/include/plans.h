@@ -9,10 +9,11 @@
 
 #pragma GCC visibility push(hidden)
 
-// A ForeignScan's fdw_private has three lists of integers: the members below, a column and a Test
-// for each filter, and the outputs. These are the numbers of the needed attributes, or for an
-// aggregation a column and a Function for each result. Its fdw_exprs are the values of the first
-// columns of the path, the bounds of the next one, and a value for each filter.
+// A ForeignScan's fdw_private has four lists of integers: the members below, a column and a Test
+// for each filter, the outputs, and a column for each equality. The outputs are the numbers of the
+// needed attributes, or for an aggregation a column and a Function for each result. Its fdw_exprs
+// are the values of the first columns of the path, the bounds of the next one, and a value for each
+// filter and each equality.
 enum {
     PLAN_RELATION,
     PLAN_KIND,
@@ -36,9 +37,13 @@ static inline int planned(const ForeignScan *plan, int member) {
 }
 static inline List *planned_filters(const ForeignScan *plan) { return lsecond(plan->fdw_private); }
 static inline List *planned_outputs(const ForeignScan *plan) { return lthird(plan->fdw_private); }
+static inline List *planned_equalities(const ForeignScan *plan) {
+    return lfourth(plan->fdw_private);
+}
 // How many of the expressions belong to the path.
 static inline int path_value_count(const ForeignScan *plan) {
-    return list_length(plan->fdw_exprs) - list_length(planned_filters(plan)) / 2;
+    return list_length(plan->fdw_exprs) - list_length(planned_filters(plan)) / 2 -
+           list_length(planned_equalities(plan));
 }
 
 // The first five are the strategies of a B-tree.
@@ -110,6 +115,9 @@ int position_of(Node *node, RelOptInfo *rel);
 Selectivity add_filters(PlannerInfo *root, RelOptInfo *rel, Access *access);
 bool needs_whole_rows(const Table *table, List *attributes);
 void send_filters(ForeignScanState *node, MartletRef scan, List *values, bool needs_whole_rows);
+// Returns the columns that the clauses compare with one value, and appends these values.
+List *find_equalities(PlannerInfo *root, RelOptInfo *rel, List *clauses, List **values);
+void send_equalities(ForeignScanState *node, MartletRef scan, List *values);
 void explain_filters(const ForeignScan *plan, const Table *table, ExplainState *es);
 const char *value_for_explain(Node *value);
 

@@ -204,6 +204,12 @@ final class ClusterTransaction {
         return cluster.keepsTransactions
     }
 
+    /// Asks the cluster once. Without a response the transaction counts as ended.
+    func isOpen() -> Bool {
+        guard let id else { return false }
+        return cluster.attempt(HTTPCall.post("/v1/txns/\(id)/keepalive") { _ in })?.status == 200
+    }
+
     /// Releases all locks. Without a response, the end of the connection or of the idle time does.
     func rollBack() {
         guard let id else { return }

@@ -49,8 +49,9 @@ package final class RowLocks {
     var parentRows: [Key: Key] = [:]
     /// The same for the keys beyond the limit of locks (`SurplusParents`).
     var surplusRows: [Key: Key] = [:]
-    /// Where the first strict lock was taken. All later ones end no sooner.
-    private var strict: (subtransaction: UInt32, generation: Int)?
+    var strict = StrictLocks()
+    /// The first strict lock begins this record.
+    var reads: LockedReads?
     /// The first lock after each change of the subtransaction.
     private var savepoints: [(subtransaction: UInt32, mark: Mark)] = []
 
@@ -200,32 +201,9 @@ package final class RowLocks {
         return true
     }
 
-    // MARK: Strict locks
-
-    package var isStrict: Bool { strict != nil }
-
-    /// Makes the commit depend on the lock of a key. Returns false if the cluster has none.
-    func insist(on key: Key) throws(SQLError) -> Bool {
-        guard remote.holds(key), try remote.hasSurvived() else { return false }
-        strict = strict ?? (mirrors.table.subtransaction, remote.generation)
-        return true
-    }
-
-    /// History: (1) A locks a folder, and sees no files; (2) A loses it, and B commits a file;
-    /// (3) A finds the folder unchanged, and deletes both.
-    var hasLostStrictLocks: Bool { strict.map { $0.generation != remote.generation } ?? false }
-
-    /// Ends a transaction without writes. Only a commit finds out whether a lock was interrupted.
-    func confirmStrictLocks() throws(SQLError) {
-        guard isStrict else { return }
-        do throws(SQLError) {
-            guard !hasLostStrictLocks, try remote.commitLocks() else { throw .lostLock }
-        } catch  where error.state == .transactionResolutionUnknown { throw .lostLock }
-    }
-
-    func noteCommit() { (strict, parentRows, surplusRows) = (nil, [:], [:]) }
-
     // MARK: Releases
+
+    func noteCommit() { (strict, reads, parentRows, surplusRows) = (StrictLocks(), nil, [:], [:]) }
 
     func release(since mark: Mark) throws(SQLError) {
         mirrors.keep(first: mark.mirrors)
@@ -248,7 +226,7 @@ package final class RowLocks {
 
     /// Releases the locks of a subtransaction and of those inside it, or after a failure all locks.
     package func rollBack(subtransaction: UInt32) throws(SQLError) {
-        if let since = strict?.subtransaction, since >= subtransaction { strict = nil }
+        strict.rollBack(subtransaction: subtransaction)
         var first: Mark?
         while let last = savepoints.last, last.subtransaction >= subtransaction {
             first = savepoints.removeLast().mark

@@ -17,11 +17,15 @@ extension SQLTransaction {
         while try !migration.locks.take(
             stored, isStrict: isStrict, subtransaction: stamp.subtransaction)
         {
-            // The holder may wait for a row of this transaction, and no detector sees that cycle.
             try cluster.waitForLease(on: stored, at: stored.guardKey(0), waits: waits) {
-                carrier?.rollBack()
+                releaseRowsForLease()
             }
         }
+    }
+
+    func releaseRowsForLease() {
+        locks?.releaseForLease()
+        carrier?.rollBack()
     }
 
     /// Call this before a statement that writes a table has read anything.

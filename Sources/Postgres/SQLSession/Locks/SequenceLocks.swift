@@ -72,7 +72,7 @@ extension SQLTransaction {
         let start = cluster.transport.milliseconds
         while try cluster.newest([sequence.lockKey])[0] != nil {
             try cluster.pause(forLockOn: "sequence \(quoted(sequence.name))", since: start) {
-                carrier?.rollBack()
+                releaseRowsForLease()
             }
         }
     }
