@@ -28,8 +28,7 @@ static bool depends_on_moment(Oid function, void *context UNUSED) {
 }
 
 static bool has_dependent_call(Node *node, void *context) {
-    // Queries.c leaves the arbiters of ON CONFLICT in the query as a list of numbers.
-    if (!node || IsA(node, IntList)) return false;
+    if (!node) return false;
     if (IsA(node, Query)) return query_tree_walker((Query *)node, has_dependent_call, context, 0);
     return check_functions_in_node(node, depends_on_moment, context) ||
            expression_tree_walker(node, has_dependent_call, context);

@@ -275,7 +275,10 @@ static List *plan_modify(PlannerInfo *root, ModifyTable *plan, Index index UNUSE
     List *numbers = list_make1_int(may_notice_late_wait(root));
     if (plan->operation != CMD_INSERT) return lappend_int(numbers, has_volatile_function(root));
     const OnConflictExpr *clause = root->parse->onConflict;
-    return list_concat(numbers, clause ? (List *)clause->arbiterWhere : NIL);
+    ListCell *cell;
+    foreach (cell, clause ? (List *)clause->arbiterWhere : NIL)
+        numbers = lappend_int(numbers, DatumGetInt32(lfirst_node(Const, cell)->constvalue));
+    return numbers;
 }
 
 static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *numbers,

@@ -108,6 +108,7 @@ static bool has_elements(const Table *table, const MartletPath *path, List *elem
 
 // PostgreSQL would look for the conflict target among the local indexes, and a foreign table has
 // none. So the target is removed, and the numbers of its paths take the place of its predicate.
+// They are constants, because the query around a write in WITH walks this tree again.
 static void resolve_conflict_target(OnConflictExpr *clause, Oid oid, Index entry) {
     Relation relation = table_open(oid, NoLock);
     Table *table = open_table(relation);
@@ -125,7 +126,8 @@ static void resolve_conflict_target(OnConflictExpr *clause, Oid oid, Index entry
         if (name ? strcmp(name, path->name) == 0
                  : clause->arbiterElems == NIL ||
                        has_elements(table, path, clause->arbiterElems, entry))
-            arbiters = lappend_int(arbiters, number);
+            arbiters = lappend(arbiters, makeConst(INT4OID, -1, InvalidOid, sizeof(int32),
+                                                   Int32GetDatum(number), false, true));
     }
     if (arbiters == NIL && (clause->arbiterElems != NIL || OidIsValid(clause->constraint)))
         ereport(ERROR, errcode(ERRCODE_INVALID_COLUMN_REFERENCE),

@@ -10,6 +10,7 @@ TABLE = """CREATE TABLE t (
     a int, b bigint, small smallint CHECK (small <> 13), price numeric(8,2), name varchar(8),
     code char(3), day date, moment timestamptz, flag bool NOT NULL DEFAULT false,
     ratio float8, data bytea, document jsonb, tag text UNIQUE, PRIMARY KEY (a, b))"""
+TALLY = "CREATE TABLE tally (a int PRIMARY KEY, n bigint)"
 COMMON = {
     "a": "-2 -1 0 1 2 3 2147483647",
     "b": "-9223372036854775807 -10 -9 0 1 2 9 10 11 100 9223372036854775807",
@@ -124,6 +125,22 @@ class Statements:
         )
         return f"{statement} RETURNING *"
 
+    def write_in_with(self):
+        """Each table has one write, because the order of two is not defined."""
+        upsert = "INSERT INTO tally SELECT a, count(*) FROM w GROUP BY a ON CONFLICT"
+        second = self.pick(
+            f"{upsert} DO NOTHING",
+            f"{upsert} (a) DO UPDATE SET n = tally.n + excluded.n",
+            "UPDATE tally SET n = n + 1 WHERE a IN (SELECT a FROM w)",
+            "UPDATE tally SET n = n + 1",
+            "DELETE FROM tally USING w WHERE tally.a = w.a",
+        )
+        return f"WITH w AS ({self.write()})" + self.pick(
+            *[f" {second} RETURNING tally.*"] * 2,
+            f", v AS ({second} RETURNING n) SELECT n, (SELECT count(*) FROM t) FROM v",
+            " SELECT * FROM w LEFT JOIN t USING (a, b)",
+        )
+
     def control(self):
         index = f"i{self.pick(1, 2, 3)}"
         columns = ", ".join(self.random.sample(INDEXABLE, self.pick(1, 2)))
@@ -135,7 +152,8 @@ class Statements:
         )
 
     def next(self):
-        return self.random.choices([self.query, self.write, self.control], [6, 3, 1])[0]()
+        kinds = [self.query, self.write, self.write_in_with, self.control]
+        return self.random.choices(kinds, [6, 2, 2, 1])[0]()
 
 
 @verdict()
@@ -150,7 +168,7 @@ def compare(sql, schema, seed, count, after_filling=lambda: None):
     statements, answered = Statements(seed), 0
     with Session() as local:
         local.run(f"CREATE SCHEMA local_{schema}; SET search_path = local_{schema}")
-        both(TABLE)
+        both(f"{TABLE}; {TALLY}")
         rows = ", ".join(statements.row() for _ in range(80))
         assert both(f"INSERT INTO t VALUES {rows} ON CONFLICT DO NOTHING") == []
         after_filling()
@@ -162,6 +180,7 @@ def compare(sql, schema, seed, count, after_filling=lambda: None):
                 answered += bool(outcome)
         both("COMMIT")
         both("TABLE t")
+        both("TABLE tally")
     assert sql.run("SELECT martlet.check('t')") == []
     assert answered > count / 4
 
