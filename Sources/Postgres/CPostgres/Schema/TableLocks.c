@@ -2,6 +2,7 @@
 // locks of other statements. The modes that exclude writers also hold on other servers.
 #include "extension.h"
 
+#include "catalog/pg_trigger.h"
 #include "rewrite/rewriteHandler.h"
 #include "storage/lmgr.h"
 
@@ -106,6 +107,14 @@ void handle_lock(const Command *command, const LockStmt *statement) {
 }
 
 bool handle_create_trigger(const Command *command, CreateTrigStmt *statement) {
+    // The state is that of PostgreSQL's own refusal, which gives no advice.
+    if (PG_MAJORVERSION_NUM < 17 && TRIGGER_FOR_TRUNCATE(statement->events) &&
+        is_martlet_table(RangeVarGetRelid(statement->relation, NoLock, true)))
+        ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+                errmsg("PostgreSQL %d allows no TRUNCATE trigger on a table in Martlet",
+                       PG_MAJORVERSION_NUM),
+                errhint("Use PostgreSQL 17 or later. Or omit TRUNCATE from the trigger, and empty "
+                        "the table with DELETE."));
     run_locally(command, statement);
     lock_on_all_servers(RangeVarGetRelid(statement->relation, NoLock, true));
     return true;
