@@ -154,3 +154,43 @@ Datum martlet_constraint_definition(PG_FUNCTION_ARGS) {
     appendStringInfoChar(text, ')');
     PG_RETURN_TEXT_P(cstring_to_text(text->data));
 }
+
+// The views of information_schema call the remaining functions, mostly for what PostgreSQL would
+// find in an index. They have no lock, so the table may have been dropped.
+static bool is_present(Oid relation) {
+    return SearchSysCacheExists1(FOREIGNTABLEREL, ObjectIdGetDatum(relation)) &&
+           is_martlet_table(relation);
+}
+
+static Table *table_if_present(Oid relation) {
+    return is_present(relation) ? read_table(relation) : NULL;
+}
+
+PG_FUNCTION_INFO_V1(martlet_is_table);
+Datum martlet_is_table(PG_FUNCTION_ARGS) { PG_RETURN_BOOL(is_present(PG_GETARG_OID(0))); }
+
+PG_FUNCTION_INFO_V1(martlet_has_equal_nulls);
+Datum martlet_has_equal_nulls(PG_FUNCTION_ARGS) {
+    Table *table = table_if_present(PG_GETARG_OID(0));
+    const MartletPath *path = table ? path_named(table, NameStr(*PG_GETARG_NAME(1))) : NULL;
+    PG_RETURN_BOOL(path && path->clauses.has_equal_nulls);
+}
+
+PG_FUNCTION_INFO_V1(martlet_referenced_key);
+Datum martlet_referenced_key(PG_FUNCTION_ARGS) {
+    Table *child = table_if_present(PG_GETARG_OID(0));
+    MartletForeignKey *key = child ? foreign_key_named(child, NameStr(*PG_GETARG_NAME(1))) : NULL;
+    if (!key) PG_RETURN_NULL();
+    return DirectFunctionCall1(namein, CStringGetDatum(key->parent_key));
+}
+
+PG_FUNCTION_INFO_V1(martlet_key_position);
+Datum martlet_key_position(PG_FUNCTION_ARGS) {
+    Table *table = table_if_present(PG_GETARG_OID(0));
+    const MartletPath *path = table ? path_named(table, NameStr(*PG_GETARG_NAME(1))) : NULL;
+    for (int i = 0; path && i < path->column_count; i++) {
+        const char *column = table->description.columns[path->columns[i]].name;
+        if (get_attnum(table->oid, column) == PG_GETARG_INT16(2)) PG_RETURN_INT32(i + 1);
+    }
+    PG_RETURN_NULL();
+}

@@ -70,7 +70,9 @@ static PlannedStmt *plan_query(Query *query, const char *text, int options,
     // cost stands for requests and for guessed sizes, and compiling saves neither.
     ListCell *cell;
     foreach (cell, plan->relationOids)
-        if (plan->jitFlags != PGJIT_NONE && is_martlet_table(lfirst_oid(cell)))
+        if (plan->jitFlags != PGJIT_NONE &&
+            (is_martlet_table(lfirst_oid(cell)) ||
+             get_rel_namespace(lfirst_oid(cell)) == get_namespace_oid("martlet", true)))
             plan->jitFlags = PGJIT_NONE;
     return plan;
 }

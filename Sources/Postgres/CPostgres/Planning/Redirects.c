@@ -1,7 +1,7 @@
 // Replaces calls of PostgreSQL's own functions that would not know about Martlet: those for
-// sequences (Sequences.c), and the one that prints a constraint (Constraints.c). It also adds the
-// tables and indexes in Martlet to pg_tables and pg_indexes.
-#include "extension.h"
+// sequences (Sequences.c), the one that prints a constraint (Constraints.c), and to_regclass. The
+// same pass completes the catalogs (CatalogViews.c).
+#include "plans.h"
 
 #include "access/htup_details.h"
 #include "catalog/pg_language.h"
@@ -52,37 +52,6 @@ void require_version_1_3(void) {
     require_version(OidIsValid(own_function("refresh_schema", (Oid[]){TEXTOID, BOOLOID}, 2)));
 }
 
-// The name of a view of PostgreSQL that omits foreign tables, if the entry is one, or NULL.
-static const char *incomplete_view(const RangeTblEntry *entry) {
-    if (entry->rtekind != RTE_SUBQUERY) return NULL;
-#if PG_MAJORVERSION_NUM >= 17
-    Oid view = entry->relid;
-#else
-    // The rewriter leaves the view as the first entry of its own query. In a query that only reads
-    // the view, that entry is a subquery, which may have kept the view's id too.
-    RangeTblEntry *first = entry->subquery->rtable ? linitial(entry->subquery->rtable) : NULL;
-    Oid view = first && first->rtekind == RTE_RELATION ? first->relid : InvalidOid;
-#endif
-    if (!OidIsValid(view) || view >= FirstNormalObjectId) return NULL;
-    const char *name = get_rel_name(view);
-    bool is_incomplete = strcmp(name, "pg_tables") == 0 || strcmp(name, "pg_indexes") == 0;
-    return is_incomplete && has_version_1_2() ? name : NULL;
-}
-
-// The new query reads the view again, and so checks its privileges.
-static Query *complete_views(Query *query) {
-    ListCell *cell;
-    foreach (cell, query->rtable) {
-        RangeTblEntry *entry = lfirst(cell);
-        const char *name = incomplete_view(entry);
-        if (!name) continue;
-        char *text = psprintf("TABLE pg_catalog.%s UNION ALL TABLE martlet.%s", name, name);
-        RawStmt *raw = linitial(pg_parse_query(text));
-        entry->subquery = linitial(pg_analyze_and_rewrite_fixedparams(raw, text, NULL, 0, NULL));
-    }
-    return query;
-}
-
 static bool is_sequence_entry(const RangeTblEntry *entry) {
     return entry->rtekind == RTE_RELATION && entry->relkind == RELKIND_SEQUENCE &&
            is_martlet_sequence(entry->relid);
@@ -126,6 +95,7 @@ static Oid replacement_of(Node *node) {
     case F_PG_GET_CONSTRAINTDEF_OID: return own_function("pg_get_constraintdef", constraint, 1);
     case F_PG_GET_CONSTRAINTDEF_OID_BOOL:
         return own_function("pg_get_constraintdef", constraint, 2);
+    case F_TO_REGCLASS: return own_to_regclass();
     default: return InvalidOid;
     }
 }
@@ -145,7 +115,8 @@ static Node *with_default_arguments(Node *node) {
 static bool has_replacement(Node *node, void *context) {
     if (!node) return false;
     if (IsA(node, RangeTblEntry))
-        return is_sequence_entry((RangeTblEntry *)node) || incomplete_view((RangeTblEntry *)node);
+        return is_sequence_entry((RangeTblEntry *)node) ||
+               is_incomplete_catalog((RangeTblEntry *)node);
     if (IsA(node, Query))
         return query_tree_walker((Query *)node, has_replacement, context, QTW_EXAMINE_RTES_BEFORE);
     return OidIsValid(replacement_of(node)) ||
@@ -156,7 +127,7 @@ static Node *redirect(Node *node, void *context) {
     if (!node) return NULL;
     if (IsA(node, Query))
         return (Node *)redirect_sequence_scans(
-            complete_views(query_tree_mutator((Query *)node, redirect, context, 0)));
+            complete_catalogs(query_tree_mutator((Query *)node, redirect, context, 0)));
     node = expression_tree_mutator(with_default_arguments(node), redirect, context);
     Oid function = replacement_of(node);
     if (!OidIsValid(function)) return node;
@@ -204,7 +175,7 @@ static bool prevents_inlining(Oid function) {
     for (size_t i = 0; i < lengthof(sequence_functions); i++)
         if (strcasestr(source, sequence_functions[i])) return true;
     return strcasestr(source, "last_value") || strcasestr(source, "pg_get_sequence_data") ||
-           strcasestr(source, "pg_get_constraintdef");
+           strcasestr(source, "pg_get_constraintdef") || may_name_catalog(source);
 }
 
 void install_inlining_hook(void) {

@@ -121,6 +121,14 @@ void send_equalities(ForeignScanState *node, MartletRef scan, List *values);
 void explain_filters(const ForeignScan *plan, const Table *table, ExplainState *es);
 const char *value_for_explain(Node *value);
 
+// CatalogViews.c
+bool is_incomplete_catalog(const RangeTblEntry *entry);
+bool may_name_catalog(const char *source);
+// Changes the query in place, after its calls of functions have been redirected.
+Query *complete_catalogs(Query *query);
+// InvalidOid before version 1.4.
+Oid own_to_regclass(void);
+
 // Aggregates.c
 void add_aggregate_path(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
                         RelOptInfo *output, void *extra);

@@ -22,6 +22,7 @@
 
 #define LockHeldByMe(tag, mode) LockHeldByMe(tag, mode, false)
 #define pg_namespace_ownercheck(schema, role) object_ownercheck(NamespaceRelationId, schema, role)
+#define pg_namespace_aclcheck(...) object_aclcheck(NamespaceRelationId, __VA_ARGS__)
 #define build_expression_pathkey(root, expression, nullable, ...) \
     build_expression_pathkey(root, expression, __VA_ARGS__)
 #define create_foreignscan_path(root, rel, target, rows, startup, total, keys, outer, local, own) \
@@ -34,6 +35,8 @@
 #define file_number_of(relation) ((relation)->rd_locator.relNumber)
 #define selected_columns(estate, entry) \
     (getRTEPermissionInfo((estate)->es_rteperminfos, entry)->selectedCols)
+#define queried_columns(query, entry) \
+    (getRTEPermissionInfo((query)->rteperminfos, entry)->selectedCols)
 #define Anum_pg_database_daticulocale Anum_pg_database_datlocale
 // GROUP BY without the columns that the planner has found redundant.
 #define grouping_of(root) ((root)->processed_groupClause)
@@ -41,6 +44,7 @@
 #define estimate_list_length(root, array) estimate_array_length(array)
 #define file_number_of(relation) ((relation)->rd_node.relNode)
 #define selected_columns(estate, entry) ((entry)->selectedCols)
+#define queried_columns(query, entry) ((entry)->selectedCols)
 #define grouping_of(root) ((root)->parse->groupClause)
 #define TransactionTimeoutPending false
 #endif
