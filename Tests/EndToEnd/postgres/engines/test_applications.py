@@ -43,8 +43,8 @@ def run(script, turn, session, schema, folder):
 @pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: path.stem)
 def test_same_results_as_on_local_tables(sql, other, schema, tmp_path, script):
     sql.run(f"CREATE SCHEMA local_{schema}")
-    # The functions and triggers of procrastinate stay on the server that has created them.
-    second = sql if script.stem == "run_procrastinate" else other
+    # The functions and triggers of these two stay on the server that has created them.
+    second = sql if script.stem in ("run_procrastinate", "run_dbos") else other
     for turn, session in [("first", sql), ("second", second)]:
         expected = run(script, turn, sql, f"local_{schema}", tmp_path)
         assert run(script, turn, session, schema, tmp_path) == expected
