@@ -1,7 +1,7 @@
 /// How many files and connections fit under the process's limit of file descriptors (getrlimit(2)).
 ///
-/// A low limit reduces both. The node refuses to start below the minimum of the storage engine,
-/// because a later flush would fail and stop it.
+/// A low limit reduces both, and then the event loops. The node refuses to start below the minimum
+/// of the storage engine, because a later flush would fail and stop it.
 internal import Base
 internal import Glibc
 internal import RocksStorage
@@ -11,7 +11,7 @@ struct DescriptorBudget {
     let before: Int
     /// The soft limit now, raised as far as the hard one allows.
     let limit: Int
-    let loops: Int
+    let loopsWanted: Int
 
     /// Standard streams, listeners, logs, locks, and the first `loopsReserved` event loops.
     private static let reserved = 64
@@ -19,15 +19,16 @@ struct DescriptorBudget {
     /// The epoll instance, eventfd and timerfd of an event loop, and both ends of its core's pipe.
     private static let perLoop = 5
     private static let connectionsMin = 16
+    /// The lowest limit with which a node starts.
+    static let least = reserved + RocksOptions.storeOpenFiles(under: 0) + connectionsMin
+
+    /// The tables take half of each increase of the limit. Further loops leave a fifth of the rest
+    /// to connections.
+    var loops: Int {
+        min(loopsWanted, Self.loopsReserved + max(0, limit - Self.least) / 5 * 2 / Self.perLoop)
+    }
 
     private var ofFurtherLoops: Int { max(0, loops - Self.loopsReserved) * Self.perLoop }
-
-    /// The lowest limit with which a node starts. Further loops count twice, because the tables
-    /// take half of each increase.
-    var least: Int {
-        Self.reserved + 2 * ofFurtherLoops + RocksOptions.storeOpenFiles(under: 0)
-            + Self.connectionsMin
-    }
 
     /// The descriptors for table files: half of the limit for the data, and a few for the log.
     var tables: Int { RocksOptions.storeOpenFiles(under: limit) }
@@ -44,7 +45,7 @@ struct DescriptorBudget {
         let loops = cores ?? MachineResources.measured().eventLoops
         var limit = rlimit()
         guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else {
-            return DescriptorBudget(before: 1024, limit: 1024, loops: loops)
+            return DescriptorBudget(before: 1024, limit: 1024, loopsWanted: loops)
         }
         let before = limit.rlim_cur
         if before < limit.rlim_max {
@@ -54,13 +55,14 @@ struct DescriptorBudget {
             }
         }
         return DescriptorBudget(
-            before: Int(clamping: before), limit: Int(clamping: limit.rlim_cur), loops: loops)
+            before: Int(clamping: before), limit: Int(clamping: limit.rlim_cur), loopsWanted: loops)
     }
 
     var fact: String {
         let raised = before < limit ? " (it was \(before), and this raised it)" : ""
         let all = connections < Limits.connections ? " of \(Limits.connections)" : ""
-        return "the limit of open files is \(limit)\(raised); "
+        let fewer = loops < loopsWanted ? "\(loops) of \(loopsWanted) event loops, " : ""
+        return "the limit of open files is \(limit)\(raised); \(fewer)"
             + "\(connections)\(all) connections and \(tables) table files fit"
     }
 

@@ -192,15 +192,16 @@ struct NodeStart {
     }
 
     private func nodeSettings(_ log: StandardErrorLog) -> NodeSettings {
-        NodeSettings(
+        let descriptors = DescriptorBudget.raised(cores: settings.cores)
+        return NodeSettings(
             dataDirectory: settings.dataDirectory,
             listen: settings.listen.map {
                 NodeSettings.Endpoint(host: $0.host, port: Int($0.port))
             },
-            cores: settings.cores ?? MachineResources.measured().eventLoops,
+            cores: descriptors.loops,
             tls: settings.tls, takesClearFromAnywhere: settings.insecure,
             cacheBytes: settings.cacheBytes, regionBytes: settings.regionBytes,
-            connections: DescriptorBudget.raised(cores: settings.cores).connections,
+            connections: descriptors.connections,
             allowedHosts: settings.allowedHosts, allowedOrigins: settings.allowedOrigins,
             build: BuildInfo(
                 version: Build.version, revision: Build.revision, swift: Build.swift),

@@ -193,9 +193,9 @@ struct StartChecks {
 
     private func descriptors() throws(StartError) -> Assessment {
         let budget = DescriptorBudget.raised(cores: settings.cores)
-        guard budget.limit >= budget.least else {
+        guard budget.limit >= DescriptorBudget.least else {
             throw .tooFewDescriptors(
-                limit: budget.limit, needed: budget.least, advice: budget.advice)
+                limit: budget.limit, needed: DescriptorBudget.least, advice: budget.advice)
         }
         guard let advice = budget.advice else { return .fine(budget.fact) }
         return .warning(

@@ -228,8 +228,9 @@ import Testing
     }
 
     /// Fewer than its databases need would end it in the middle of a flush.
-    @Test(arguments: [(2, 176), (63, 786)])
-    func tooFewFileDescriptorsRefuseTheStart(cores: Int, least: Int) throws {
+    @Test(arguments: [2, 63])
+    func tooFewFileDescriptorsRefuseTheStart(cores: Int) throws {
+        let least = 176
         try withFolder { folder in
             for (limit, starts) in [(least - 1, false), (least, true)] {
                 var program = Program(
@@ -241,6 +242,7 @@ import Testing
                 #expect(outcome.status == (starts ? 0 : 1), "\(outcome.text)")
                 let refusal = "the limit of open files is \(limit), a node needs \(least)"
                 #expect(outcome.text.contains(refusal) == !starts, "\(outcome.text)")
+                #expect(outcome.text.contains("2 of 63 event loops") == (starts && cores == 63))
             }
         }
     }
