@@ -40,6 +40,7 @@ import Transactions
         #expect(whole.encoded.count > LockHandover.bytesMax)
         var short = whole
         short.leaveOutLargest()
+        #expect(whole.encodedIfItFits == nil && short.encodedIfItFits == short.encoded)
         #expect(short.lines == [.init(whole.lines[0].key, waiters: [waiter]), whole.lines[4_200]])
     }
 

@@ -88,9 +88,18 @@ package struct LockHandover: Hashable, Sendable {
             ? SystemSpace.key("key-locks") : RegionDescriptor.ownKey("key-locks", of: group)
     }
 
+    private var keyBytes: Int { lines.reduce(0) { $0 + $1.key.bytes.count } }
+
+    /// Nil above `bytesMax`. The keys alone usually show that, which saves copying them.
+    package var encodedIfItFits: Bytes? {
+        guard keyBytes <= Self.bytesMax else { return nil }
+        let record = encoded
+        return record.count <= Self.bytesMax ? record : nil
+    }
+
     /// Each id is written once, before its first use, and then named by its position from 1.
     package var encoded: Bytes {
-        var bytes = Bytes()
+        var bytes = Bytes(capacity: keyBytes + lines.count * Self.framingBytes)
         RecordVersion.append(to: &bytes)
         var numbers: [OpenID: UInt64] = [:]
         let waiters = lines.flatMap { $0.waiters.map(\.id) }

@@ -36,13 +36,13 @@ extension Region {
         var handover = rules.handedOver(
             admission.keyLocks.handover(of: keys, at: now.instant, on: shard.work))
         guard !handover.isEmpty || child == nil && state != .absent else { return nil }
-        var record = handover.encoded
+        var record = handover.encodedIfItFits
         // A refusal would lose all locks with the process.
-        if record.count > LockHandover.bytesMax, child == nil, shard.store.demands.isStopping {
+        if record == nil, child == nil, shard.store.demands.isStopping {
             handover.leaveOutLargest()
-            record = handover.encoded
+            record = handover.encodedIfItFits
         }
-        guard record.count <= LockHandover.bytesMax else {
+        guard let record else {
             let reason =
                 "open transactions have locked more than \(LockHandover.bytesMax) bytes of keys; "
                 + "wait for them, or roll some back (martlet txn list)"
