@@ -13,6 +13,9 @@ extension Limits {
     /// How long a range is swept after its quota has cleared. That happens as soon as one replica
     /// is just below the limit, with most of the garbage still there.
     package static let quotaSweepGrace = Duration.seconds(300)
+    /// The bytes of an exceeded range in memory that cause a flush. The estimate for a table can
+    /// err by about as much.
+    package static let quotaFlushBytesMin: UInt64 = 64 << 10
 }
 
 package struct QuotaSweep: Sendable {
@@ -66,7 +69,7 @@ package struct QuotaSweep: Sendable {
         passes.append(pass)
     }
 
-    /// Whether a flush may precede this compaction. Otherwise one does so in the next pass.
+    /// Whether a flush is allowed now. Otherwise one follows in the next pass.
     package mutating func takeFlush(at now: Instant) -> Bool {
         guard flushAt <= now else { return false }
         flushAt = now + Limits.quotaSweepPause

@@ -54,6 +54,15 @@ def test_above_a_quota_a_tenant_reads_and_deletes(start, space):
     assert put(node, "s/new", space).status == 200
 
 
+def test_rows_in_memory_do_not_keep_a_quota_exceeded(start):
+    node = start()
+    for number in range(20):
+        assert put(node, f"s/{number}", value=b"a repeated text " * 10_000).status == 200
+    node.succeed("PUT", "/v1/quotas/shop", {"space": "kv", "prefix": "s/", "bytes": 10**6})
+    until(lambda: "quota_cleared" in node.log.read_text(), "the rows are compressed")
+    until(lambda: put(node, "s/new").status == 200, "the tenant writes again")
+
+
 def test_the_records_of_sql_have_a_bounded_reserve(start):
     node, value = start(), bytes(3 << 20)
     node.succeed("POST", "/v1/txn", puts("s/a"))

@@ -33,6 +33,12 @@ extension RocksEngine {
         return try approximateBytes(of: range) > 0
     }
 
+    /// Whether a flush could lower `bytes(ofStored:)` notably, because it compresses the rows.
+    package func isWorthFlushing(_ range: KeyRange) throws(StorageError) -> Bool {
+        try !mayNotCompact && bytesByPlace(of: range).unflushed >= Limits.quotaFlushBytesMin
+            && hasSpareRoom(for: spaceNeeds().flushBytes)
+    }
+
     /// Returns false if a step failed or found no space beside RocksDB's own next compaction.
     package func removeGarbage(in range: KeyRange, flushing: Bool) throws(StorageError) -> Bool {
         if flushing {

@@ -97,8 +97,8 @@ final class GarbageWatch: Sendable {
     }
 
     private func sweepQuotas(_ work: inout Work) throws(StorageError) {
-        let (start, engine) = (Clocks.monotonic(), store.engine)
-        work.sweep.follow(exceeded: quotas.exceeded, at: start)
+        let (start, engine, exceeded) = (Clocks.monotonic(), store.engine, quotas.exceeded)
+        work.sweep.follow(exceeded: exceeded, at: start)
         guard work.maySweepAt <= start else { return }
         work.maySweepAt = start + Self.restAfterFailure
         var now = start
@@ -106,11 +106,17 @@ final class GarbageWatch: Sendable {
             let piece = work.sweep.beginPiece(among: engine.tableFiles(of: .raw), at: now)
         {
             let hasGarbage = try engine.hasGarbage(in: piece, expired: clock.expired)
+            // A refused tenant writes nothing more, so its rows could stay in memory for good.
+            let isUncompressed =
+                try !hasGarbage && exceeded.contains { $0.overlaps(piece) }
+                && engine.isWorthFlushing(piece)
             let readAt = Clocks.monotonic()
             work.sweep.end(piece, readIn: readAt.since(now), at: readAt)
             if hasGarbage {
                 let flushes = work.sweep.takeFlush(at: readAt)
                 guard try engine.removeGarbage(in: piece, flushing: flushes) else { return }
+            } else if isUncompressed, work.sweep.takeFlush(at: readAt) {
+                try engine.flush()
             }
             now = Clocks.monotonic()
         }
