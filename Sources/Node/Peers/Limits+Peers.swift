@@ -5,6 +5,9 @@ extension Limits {
     /// How long envelopes wait for the first attempt to connect: several round trips with TLS
     /// between continents, and a small part of a request's time.
     package static let peerFirstWait = Duration.milliseconds(500)
+    /// How long refused connections to a store that was never reached are no problem. A new store
+    /// is admitted before it opens its databases and listens.
+    package static let peerStartTime = Duration.seconds(5)
     /// The envelopes that wait for it, to one store. A leader of many regions sends one for each.
     package static let peerEnvelopesHeld = 1_024
     /// The time after its last use at which a connection closes, unless the stores share a region.

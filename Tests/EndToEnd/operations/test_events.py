@@ -33,6 +33,13 @@ def bundle(cluster, path):
         return {each.name: json.load(archive.extractfile(each)) for each in archive}
 
 
+def test_a_join_is_no_problem_but_a_dead_store_is(new_cluster):
+    first, _, third = new_cluster(3)
+    assert not events(first, "peer_unreachable")
+    third.kill()
+    until(lambda: events(first, "peer_unreachable", store=1), "the event")
+
+
 def test_an_outage_is_found_after_all_nodes_were_killed_and_without_a_majority(
     new_cluster, tmp_path
 ):

@@ -23,7 +23,9 @@ final class PeerClient {
     private(set) var attempt: PeerAttempt?
     private var timer: (at: Instant, task: Scheduled<Void>)?
     /// The last logged reason why the store cannot be reached. Repetitions are not logged.
-    private var complaint: String?
+    private var complaint: (reason: String, isExpected: Bool)?
+    /// The store may still be starting until this time.
+    private var startsUntil = Clocks.monotonic() + Limits.peerStartTime
     private var isSought = false
     /// Whether the other store has accepted this one on probation.
     private var hasAccepted = false
@@ -158,7 +160,7 @@ final class PeerClient {
         case .connect: connect()
         case .greet: attempt?.greet(PeerLane.standing.compactMap { hub.hello(to: store, $0) })
         case .opened:
-            complaint = nil
+            (complaint, startsUntil) = (nil, .origin)
             (isSought, sentMark) = (false, nil)
             if hub.tokens?.guardsPeers == false { hub.prove(on: self) }
             hub.opened(store, level)
@@ -226,7 +228,8 @@ final class PeerClient {
         if case .certificateRejected = error {
             hub.counters.refused[PeerFault.unauthenticated("").label, default: 0] += 1
         }
-        ended(error.sentenceAboutStore)
+        let isRefused = if case .connectionRefused = error { true } else { false }
+        ended(error.sentenceAboutStore, isExpected: isRefused && attemptedAt < startsUntil)
     }
 
     private func schedule() {
@@ -304,23 +307,25 @@ final class PeerClient {
         step(event)
     }
 
-    func ended(_ reason: String) {
+    func ended(_ reason: String, isExpected: Bool = false) {
         use(until: usedUntil)
         attempt = nil
         if !link.isOpen {
             hub.counters.connectionsFailed += 1
-            complain(reason)
+            complain(reason, isExpected: isExpected)
         }
         step(.lost)
         if isSought { want() }
     }
 
-    func complain(_ reason: String) {
-        guard complaint != reason else { return }
-        complaint = reason
+    func complain(_ reason: String, isExpected: Bool = false) {
+        if let complaint, complaint == (reason, isExpected) { return }
+        complaint = (reason, isExpected)
         var metadata = metadata("peer_unreachable")
         metadata["reason"] = "\(reason)"
-        hub.logger.warning("another store cannot be reached", metadata: metadata)
+        hub.logger.log(
+            level: isExpected ? .info : .warning, "another store cannot be reached",
+            metadata: metadata)
     }
 }
 
