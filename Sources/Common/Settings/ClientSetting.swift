@@ -14,6 +14,11 @@ package enum ClientSetting: String, CaseIterable, Hashable, Sendable {
     case s3CA = "s3_ca"
     case s3Insecure = "s3_insecure"
     case s3CredentialsFile = "s3_credentials_file"
+    case s3Profile = "s3_profile"
+    case s3CredentialProcess = "s3_credential_process"
+    case s3Proxy = "s3_proxy"
+    case s3SSE = "s3_sse"
+    case s3SSEKMSKeyID = "s3_sse_kms_key_id"
 
     package var variable: String { SettingName.variablePrefix + rawValue.uppercased() }
 
