@@ -51,6 +51,8 @@ struct JSONPointer: Hashable, Sendable {
 
     var count: Int { starts.count }
 
+    var endsWithDash: Bool { names.last == UInt8(ascii: "-") && starts.last == names.count - 1 }
+
     subscript(level: Int) -> ArraySlice<UInt8> {
         names[starts[level]..<(level + 1 < count ? starts[level + 1] : names.count)]
     }

@@ -35,6 +35,17 @@ package struct Patch: Hashable, Sendable {
         steps = kind == .merge ? [] : try text.lend(PatchStep.all)
     }
 
+    /// Whether a step that creates its parents has a path that ends with `/-`. Only the steps of
+    /// RFC 6902 read that as the end of an array, so this one can succeed only with a member `-`.
+    package var namesDashMember: Bool {
+        steps.contains { step in
+            switch step.operation {
+            case .append, .increment, .min, .max: step.path.endsWithDash
+            case .add, .remove, .replace, .test, .move, .copy: false
+            }
+        }
+    }
+
     /// Returns the patched value as compact JSON.
     /// - Parameter isWanted: hears of work before it is done, and may end it.
     package func applied(

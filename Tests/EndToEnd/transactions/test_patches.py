@@ -211,6 +211,14 @@ def test_a_merge_of_other_data_replaces_the_value(cluster, value):
     assert json.loads(stored(cluster)["k"]) == value
 
 
+def test_append_with_the_path_of_add_gets_a_hint(cluster):
+    store(cluster, k="{}")
+    steps = [{"op": "append", "path": "/tags/-", "value": "a"}]
+    assert "such as /tags" in ok(cluster[0].send("PATCH", "/v1/kv/k", steps)).json()["hint"]
+    # The result must not depend on the release of the leader.
+    assert stored(cluster) == {"k": '{"tags":{"-":["a"]}}'}
+
+
 def test_a_patch_that_may_surprise_gets_a_hint(cluster):
     send = cluster[0].send
     merge = {"Content-Type": "application/merge-patch+json"}

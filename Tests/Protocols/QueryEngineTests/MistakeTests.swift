@@ -21,6 +21,15 @@ import Testing
         #expect(try Patch(.steps, Bytes("[\(step)]".utf8)).shape == .ordinary)
     }
 
+    @Test(arguments: [
+        ("append", "/tags/-", true), ("increment", "/-", true), ("add", "/tags/-", false),
+        ("append", "/tags-", false), ("append", "/-/", false), ("append", "", false),
+    ])
+    func aDashThatIsNoEndOfAnArray(operation: String, path: String, isMember: Bool) throws {
+        let text = #"[{"op":"\#(operation)","path":"\#(path)","value":1}]"#
+        #expect(try Patch(.steps, Bytes(text.utf8)).namesDashMember == isMember)
+    }
+
     @Test func aSpaceAfterACommaIsAPartOfTheNameOnlyInRowsThatHaveIt() throws {
         let values = [#"{"a":1,"b":2,"c":{"d":3}}"#, #"{"b":4," b":5}"#, #"{"b":6," b":null}"#]
         let expected = [

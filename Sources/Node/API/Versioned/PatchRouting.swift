@@ -126,6 +126,9 @@ extension Transaction.Operation {
         case .singleStep, .flawedStep:
             return "The merge patch has the form of a step, and sets members with its names. Send "
                 + "steps in [ ], as a JSON Patch."
+        case .ordinary where write.patch.namesDashMember:
+            return "A path that ends with /- names a member \"-\" in append, increment, min and "
+                + "max. To add an element, give append the path of the array itself, such as /tags."
         case .ordinary:
             guard write.timeToLive != nil, !write.creates else { return nil }
             return "ttl_seconds has no effect without create. A patch keeps the expiry of its "
