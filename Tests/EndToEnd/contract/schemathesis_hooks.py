@@ -144,7 +144,7 @@ def judge_range(op, fields):
         raise Wrong("a prefix, or start and end")
     if fields.get("end") and fields.get("start", b"") > fields["end"]:
         raise Wrong("the start lies before the end")
-    if "cursor" in fields:
+    if fields.get("cursor", "") != "":
         raise Wrong("a cursor is the node's own, and its bounds too")
     if fields.get("stream") is True and "limit" in fields:
         raise Wrong("a stream has the whole range")

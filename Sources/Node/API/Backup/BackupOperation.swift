@@ -41,7 +41,7 @@ package struct BackupRequest: Hashable, Sendable {
     package init() {}
 
     fileprivate init(_ fields: Fields) throws(Problem) {
-        if let text = try fields.text(.cursor, { Bytes($0) }) {
+        if let text = try fields.cursorText() {
             if let other = fields.names.subtracting(FieldNames(.cursor)).names.first {
                 throw fields.mistake(.cursorMismatch, other, "The cursor alone is enough.")
             }

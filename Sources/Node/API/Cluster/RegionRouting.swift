@@ -66,7 +66,7 @@ extension Router {
     }
 
     private static func position(_ fields: Fields) throws(Problem) -> Key? {
-        guard let text = try fields.text(.cursor, { Bytes($0) }), !text.isEmpty else { return nil }
+        guard let text = try fields.cursorText() else { return nil }
         let invalid = fields.mistake(
             .cursorInvalid, .cursor, "Must be the next_cursor of a page of regions, unchanged.")
         let bytes: Bytes

@@ -181,6 +181,12 @@ extension Fields {
         return (cursor.scan(limit: limit.map { Int($0) } ?? Limits.entriesPerPageDefault), cursor)
     }
 
+    /// Returns nil for the first page. A loop in Go or a shell begins with an empty cursor.
+    func cursorText() throws(Problem) -> Bytes? {
+        guard let given = try text(.cursor, { Bytes($0) }), !given.isEmpty else { return nil }
+        return given
+    }
+
     func scanCursor(ofVersions: Bool) throws(Problem) -> ScanCursor {
         let bounds = try bounds()
         let reverse = try flag(.reverse)
@@ -191,7 +197,7 @@ extension Fields {
                 .invalidArgument, given(.delimiter),
                 "A delimiter has 1 to \(Limits.keyBytes) bytes, such as /.")
         }
-        guard let text = try text(.cursor, { Bytes($0) }) else {
+        guard let text = try cursorText() else {
             return ScanCursor(
                 origin: bounds?.range ?? .all, prefixCount: bounds?.prefixCount ?? 0,
                 isReverse: reverse ?? false, isKeysOnly: keysOnly ?? false, delimiter: delimiter)

@@ -204,7 +204,7 @@ extension Fields {
     /// plain scan, so a scan can continue a query and the reverse.
     fileprivate func queryCursor(hasPages: Bool) throws(Problem) -> ScanCursor {
         var cursor = try scanCursor(ofVersions: true)
-        if names.contains(.cursor), !hasPages || cursor.isReverse || cursor.delimiter != nil {
+        if !hasPages || cursor.isReverse || cursor.delimiter != nil, try cursorText() != nil {
             throw mistake(
                 .cursorMismatch, .cursor,
                 "Only a query of unsorted rows has pages. Send next_cursor with the same query.")
