@@ -105,8 +105,7 @@ extension OpenCall {
 
     fileprivate mutating func readOperations(_ body: JSONValue, _ fields: Fields) throws(Problem) {
         var element = Fields(.body)
-        let allowed = VersionedOperation.allNames.union(
-            FieldNames(.lock, .lockMode, .keep, .mustBeAbsent))
+        let allowed = VersionedOperation.allNames.union(VersionedOperation.openNames)
         let refused = FieldNames(.ifVersion, .ifAbsent, .returnPrevious, .returnEntry)
         // A body with `value_json` is read twice.
         work = Transaction(comparisons: try Router.compare(body, fields), then: [])

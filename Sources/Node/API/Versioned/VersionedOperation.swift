@@ -53,6 +53,10 @@ enum VersionedOperation: String, CaseIterable {
         $0.union($1.namesAlone)
     }
 
+    /// The further fields in an open transaction. Other requests accept their nulls, because all
+    /// operations have one schema, and some clients send each of its fields.
+    static let openNames = FieldNames(.lock, .lockMode, .keep, .mustBeAbsent)
+
     /// What other stores call them.
     private static let namesElsewhere: [String: Self] = [
         "set": .put, "update": .merge, "read": .get, "del": .delete, "remove": .delete,
@@ -98,8 +102,16 @@ enum VersionedOperation: String, CaseIterable {
         allowed.insert(.operation)
         if isOpen, operation == .get { allowed.formUnion(FieldNames(.lock, .lockMode)) }
         if isOpen, operation == .put { allowed.insert(.mustBeAbsent) }
-        try fields.allowOnly(allowed, with: "op \(operation.rawValue)")
+        try fields.allowOnly(allowed, with: operation.description(fields.names, isOpen: isOpen))
         return (operation, try operation.read(fields))
+    }
+
+    /// Names the operation in the refusal of one of its fields.
+    private func description(_ given: FieldNames, isOpen: Bool) -> String {
+        isOpen || given.isDisjoint(with: Self.openNames)
+            ? "op \(rawValue)"
+            : "op \(rawValue) outside an open transaction. Leave it out, or send the operation to "
+                + "/v1/batch?txn={txn_id}"
     }
 
     func read(_ fields: Fields) throws(Problem) -> Transaction.Operation {
@@ -143,6 +155,20 @@ extension Transaction.Scan {
 // MARK: Conditions
 
 extension Fields {
+    /// Whether an operation has a condition, or a null that may be a lost one.
+    // Hot path: every operation of a batch.
+    @inline(__always)
+    var hasCondition: Bool { names.contains(.ifAbsent) || names.union(nulls).contains(.ifVersion) }
+
+    /// The conditions of an operation in a batch. One that can have none ignores their nulls.
+    func versionConditions(
+        of operation: Transaction.Operation
+    ) throws(Problem) -> [Transaction.Comparison] {
+        if case .insert = operation { return [] }
+        guard operation.isWrite, let key = operation.key else { return [] }
+        return try versionConditions(on: key)
+    }
+
     /// `if_version` and `if_absent`.
     func versionConditions(on key: Key) throws(Problem) -> [Transaction.Comparison] {
         let isAbsent = try flag(.ifAbsent) ?? false

@@ -180,17 +180,10 @@ extension Router {
         try Self.readBody(request, allowed: FieldNames(.operations)) {
             (body, fields) throws(Problem) in
             var commands: [Command] = []
-            let conditions = FieldNames(.ifAbsent, .ifVersion)
             try Self.forEachOperation(of: body, .operations, fields, inTransaction: false) {
                 (operation, fields) throws(Problem) in
                 let comparisons =
-                    if !fields.names.isDisjoint(with: conditions), let key = operation.key,
-                        operation.isWrite
-                    {
-                        try fields.versionConditions(on: key)
-                    } else {
-                        [] as [Transaction.Comparison]
-                    }
+                    try fields.hasCondition ? fields.versionConditions(of: operation) : []
                 var transaction = Transaction(comparisons: comparisons, then: [operation])
                 transaction.requireTimestamp()
                 commands.append(.transaction(transaction))
@@ -311,7 +304,8 @@ extension Router {
         isOpen: Bool = false, _ take: (Transaction.Operation, Fields) throws(Problem) -> Void
     ) throws(Problem) {
         var element = Fields(.body)
-        let unnamed = isOpen ? FieldNames(.cursor, .mustBeAbsent) : FieldNames(.cursor)
+        var unnamed = VersionedOperation.openNames
+        unnamed.insert(.cursor)
         try forEachElement(of: body, name, fields) { (value, index) throws(Problem) in
             try element.read(
                 value, at: .element(name, index), allowed: VersionedOperation.allNames,
