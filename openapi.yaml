@@ -2,10 +2,11 @@
 # /v1/peers/, and the files of the page, under /ui/.
 # House style: flat schemas, one media type each way, pairs `X` and `X_base64` for text and bytes,
 # no enums in responses, parameters listed by each operation, defaults and limits in descriptions.
+# A new parameter goes last, because generated clients take their arguments by position.
 openapi: 3.0.3
 info:
   title: Martlet
-  version: 1.0.0
+  version: 0.5.0
   description: |
     A key-value service over HTTP and JSON. Keys and values are bytes: a key has 1 to 4096, a value
     0 to 4194304.
@@ -41,9 +42,23 @@ info:
     stored without white space between its tokens. Digits, escapes and the order of members never
     change. Responses have it with `encoding=json`.
 
-    In a JSON body `null` means that the field is absent, because generated clients send it. It is
-    refused where an absent value would make a write less restricted: in `if_etag`, `if_version`,
-    `previous_value`, `previous_value_base64` and `compare`, and as one of two bounds of a deletion.
+    In a JSON body, null means that the field is absent, because generated clients send it. An empty
+    list means the same, unless its schema demands an element. An empty string is refused, also as
+    a parameter. These are the exceptions, of which each includes its form in base64:
+
+    - Null is refused in `compare`, `if_etag`, `if_version`, `previous_value` and `until`, because
+      the write would lose its condition. An operation that cannot have the field ignores its null,
+      such as a get, or a put in a transaction.
+    - Null is refused as one of the two bounds of a deletion or an undo, and as an element of a list.
+      Within `value_json` or a patch, it is data.
+    - Empty means absent in `cursor`, which gives the first page, and in `prefix`, `start`, `end`,
+      `columns`, `order_by`, `group_by`, `aggregates`, `Range` and `Last-Event-ID`. An empty bound
+      still excludes the fields that a bound excludes, such as `key` or `all`.
+    - Empty is a value of its own in `value`, `value_json`, `previous_value`, `not_equal`, `values`,
+      `path`, `select`, `or_prefix`, `spread_by`, `leader_zone`, `QueryColumn.name`,
+      `QueryAggregate.name`, `QuotaSetting.prefix` and `TokenRight.prefix`.
+    - Empty matches nothing in `event`, `token`, `ID` and `If-Range`.
+
     A whole number may be written as `60.0`.
 
     A JSON body may be compressed (`Content-Encoding: gzip`, one member). The limits apply to the
@@ -630,6 +645,7 @@ paths:
         `application/merge-patch+json` and `application/json-patch+json` name the kind instead.
         A JSON Patch may also have the steps `increment`, `min`, `max` and `append`, each with `path`
         and `value`. The value keeps its expiry; `ttl_seconds` applies only to a new key.
+        In these four steps, a path that ends with `/-` names a member `-`, and gets a `hint`.
         A step without its array is refused unless the type names a merge patch. So is a merge patch
         that is a list of steps, or a patch inside a string.
 
@@ -3160,7 +3176,7 @@ components:
       name: Last-Event-ID
       in: header
       description: What a browser sends when it reconnects. It overrides `since` and `initial`.
-      schema: { type: string, pattern: '^[0-9]{1,20}$' }
+      schema: { type: string, pattern: '^[0-9]{0,20}$' }
     WaitSeconds:
       name: wait_seconds
       in: query
@@ -3858,8 +3874,8 @@ components:
       type: object
       description: |
         The fields of each operation. `get`: key. `put`: key, value, ttl_seconds, return_previous.
-        `delete`: key, return_previous. `scan`: the parameters of scanKeys. `count`: those of
-        countKeys. `delete_range`: as RawRangeDeletion. `touch`: as KvTouch. `increment`: as
+        `delete`: key, return_previous. `scan`: bounds, limit, reverse, keys_only, delimiter.
+        `count`: bounds. `delete_range`: as RawRangeDeletion. `touch`: as KvTouch. `increment`: as
         KvIncrement. In a batch `put`, `delete`, `touch` and `increment` also accept if_version and
         if_absent; in a transaction the conditions are in `compare`. `cas` exists only in rawRunBatch.
         `unlock`: key, and keep for a weaker mode that remains.
@@ -5385,7 +5401,7 @@ components:
       properties:
         service: { type: string }
         version: { type: string, description: The version of the program. }
-        api_version: { type: string, description: The version of this document. }
+        api_version: { type: string, description: 'The generation of the API, which stays the same while releases only add to it.' }
         links: { type: object, additionalProperties: { type: string } }
         examples: { type: object, additionalProperties: { type: string } }
       example:

@@ -8,6 +8,8 @@ additionalProperties:
   apiPackage: org.martlet.client.api
   modelPackage: org.martlet.client.model
   artifactId: martlet-client
+  # Programs depend on this version. By default it would change with each release.
+  artifactVersion: 1.0.0
   groupId: org.martlet
   enumUnknownDefaultCase: true
   # Beside each method with positional parameters, one that takes them by name: rawScan has 19.

@@ -8,4 +8,6 @@ typeMappings:
 languageSpecificPrimitives: [unknown]
 additionalProperties:
   npmName: martlet-client
+  # Programs depend on this version. By default it would change with each release.
+  npmVersion: 1.0.0
   supportsES6: true

@@ -5,6 +5,7 @@ import sys
 
 import pytest
 import yaml
+from document import DOCUMENT
 from harness import PROGRAM, ROOT, send
 from tools import DESCRIPTION, installed, script, succeed, system
 
@@ -21,6 +22,10 @@ def test_the_generator_finds_and_recommends_nothing():
 
 def test_house_style():
     succeed(*script("house_style.py", DESCRIPTION))
+
+
+def test_the_version_is_that_of_the_program(node):
+    assert DOCUMENT["info"]["version"] == node.get("/")["version"]
 
 
 def test_what_is_served_is_the_file(recorded):

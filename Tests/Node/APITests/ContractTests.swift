@@ -44,11 +44,6 @@ import Testing
         }
     }
 
-    @Test func versionIsTheOneAtTheRoot() throws {
-        let info = try #require(document["info"] as? [String: Any])
-        #expect(info["version"] as? String == Response.contractVersion)
-    }
-
     @Test func pathsAndMethodsAreThoseOfTheRouter() throws {
         let paths = try #require(document["paths"] as? [String: [String: Any]])
         // The page is for browsers, and of no use in a generated client.

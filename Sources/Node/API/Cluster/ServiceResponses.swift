@@ -201,8 +201,8 @@ extension Response {
     private static let contractYAML = Bytes(copenapi_yaml())
     private static let contractJSON = Bytes(copenapi_json())
 
-    /// `info.version` of the contract.
-    package static let contractVersion = "1.0.0"
+    /// The generation of the API under `/v1`. Releases only add to it, and clients may compare it.
+    private static let contractVersion = "1.0.0"
 
     private static func text(_ body: Bytes, requestID: Bytes) -> Response {
         var response = Response(status: 200, contentType: .text, body: body)
