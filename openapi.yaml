@@ -2195,7 +2195,7 @@ paths:
       operationId: listQuotas
       tags: [Cluster]
       summary: The storage quotas and their usage
-      description: Needs the role `operator`, and a leader of region 1.
+      description: Needs the role `operator` or `backup`, and a leader of region 1.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
       responses:
@@ -5363,6 +5363,7 @@ components:
         enforced: { type: boolean, description: Whether requests need a token. }
         tokens: { type: array, items: { $ref: '#/components/schemas/Token' } }
         next_cursor: { type: string, description: Absent on the last page. }
+        revision: { type: string, description: 'Differs after each change of a token, also of its secret. Absent before version 0.5.0.' }
       example: { enforced: false, tokens: [] }
     Revocation:
       type: object
