@@ -157,8 +157,9 @@ extension NodeClient {
         return try await exchangeUntilNodeGivesUp(request, changes: changes)
     }
 
-    /// A deletion that outlasts `--timeout` has the exit status of any other write that does, on
-    /// which scripts rely. A long timeout lets the node end any write's wait for a lock first.
+    /// A deletion that outlasts `--timeout` has the code and the exit status of any other write
+    /// that does, on which scripts rely. A long timeout lets the node end any write's wait for a
+    /// lock first.
     func success(
         ofDeletion response: ClientResponse, json: Bool = false
     ) throws(CommandFailure) -> ClientResponse {
@@ -166,6 +167,8 @@ extension NodeClient {
         guard problem.code == ProblemCode.deadlineExceeded.rawValue,
             timeout < Limits.requestTimeoutDefault || PartedDeletion.isTooSlow(response)
         else { return try success(response, changes: .key, json: json) }
-        throw problem.failure(of: self, changes: .key, json: json, status: .outcomeUnknown)
+        var failure = problem.failure(of: self, changes: .key, json: false, status: .outcomeUnknown)
+        failure.diagnosis?.code = ProblemCode.outcomeUnknown.rawValue
+        throw failure
     }
 }

@@ -1,5 +1,6 @@
 """`delete --prefix` divides a range that is too slow, and no other."""
 
+import json
 import re
 
 import pytest
@@ -60,6 +61,9 @@ def test_a_lock_divides_nothing(node, proxy, shell):
     node.succeed("PUT", f"/v1/kv/p/500?txn={txn}", "2")
     failed = shell(f"martlet kv delete --prefix p/ --yes --timeout {patience(1)}s", 76)
     assert "An open transaction" in failed.messages and len(proxy.writes) == 2
+    assert failed.messages.startswith("error[outcome_unknown]")
+    failed = shell(f"martlet kv delete --prefix p/ --yes --timeout {patience(1)}s --json", 76)
+    assert json.loads(failed.text)["code"] == "outcome_unknown"
     assert node.get("/v1/count?prefix=p/")["count"] == KEYS
 
 
