@@ -26,6 +26,9 @@ struct PatchCommand: AsyncParsableCommand {
 
     @Flag(help: "Let a missing key start as {}.") var create = false
 
+    @Flag(help: "Set the members of an object even if it resembles a step, with op and path.")
+    var merge = false
+
     @Option(
         help: ArgumentHelp("Delete a new key after this time, as in 60s or 7d.", valueName: "time"))
     var ttl: String?
@@ -54,13 +57,24 @@ struct PatchCommand: AsyncParsableCommand {
         let input = ValueInput(value: patch, form: form, command: "kv patch \(key.word)")
         var (body, server) = try input.read(for: connection, in: .versioned)
         server.repetition = repetition
+        if merge { try Self.requireObject(body) }
+        let type = merge ? "application/merge-patch+json" : "application/json"
         let response = try await server.call(
             "PATCH", server.target(ofKey: key.bytes, query),
-            headers: condition.headers() + [ClientHeader("content-type", "application/json")],
+            headers: condition.headers() + [ClientHeader("content-type", type)],
             body: body, changes: .key, key: key, json: json)
         guard printValue, !json else { return try server.printWritten(response, json: json) }
         let entry = try AnswerObject(response.body, of: server.origin).object("entry")
         emit(form.text(entry?.bytes("value") ?? []) + [0x0A])
+    }
+
+    /// By RFC 7396, any other merge patch would replace the whole value.
+    private static func requireObject(_ body: Bytes) throws(CommandFailure) {
+        let text = body.trimmingPrefix("\u{FEFF}".utf8).drop(while: " \t\r\n".utf8.contains)
+        guard text.first != UInt8(ascii: "{") else { return }
+        throw CommandFailure(
+            .dataWrong, "invalid_argument", "--merge needs a JSON object",
+            advice: "leave out --merge for an array of steps; martlet kv put replaces a value")
     }
 }
 

@@ -23,6 +23,17 @@ def test_a_patch_changes_members_or_nothing(node, shell):
     assert (entry["value"], "expires_at" in entry) == ('{"n":2}', True)
 
 
+def test_a_merge_sets_members_that_resemble_a_step(shell):
+    record = '{"op":"remove","path":"/a"}'
+    patch = f"martlet kv patch job '{record}' --create"
+    assert "try: --merge" in shell(patch, 65).messages
+    assert json.loads(shell(f"{patch} --json", 65).text)["try"].startswith("--merge")
+    shell(f"{patch} --merge")
+    for other in ("5", "null", "[]", LIKE):
+        shell(f"martlet kv patch job {other} --merge", 65)
+    assert shell("martlet kv get job").text == record
+
+
 def test_lost_responses_and_second_runs_write_once(node, programs, shell):
     with Proxy(node) as proxy:
         programs.url, proxy.steps = proxy.url, ["lose", None, None, "lose"]
