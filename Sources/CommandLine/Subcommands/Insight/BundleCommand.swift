@@ -1,4 +1,4 @@
-/// `martlet bundle`: the reports of all stores in one archive.
+/// `martlet bundle`: the reports of all stores in one file.
 ///
 /// All requests go through the given node, because an operator may reach only a proxy.
 internal import ArgumentParser
@@ -16,18 +16,18 @@ struct BundleCommand: AsyncParsableCommand {
         discussion: """
               martlet bundle support.tar.gz
 
-            The archive has no keys, values or secrets. It has the names of tokens, and
+            The bundle has no keys, values or secrets. It has the names of tokens, and
             the addresses of stores and clients.
             """)
 
-    @Argument(help: ArgumentHelp("The new archive.", valueName: "file.tar.gz"), completion: .file())
+    @Argument(help: ArgumentHelp("The new file.", valueName: "file.tar.gz"), completion: .file())
     var file: String
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
         // This also keeps a mistyped command from replacing a backup or a token.
         guard file.hasSuffix(".tar.gz") || file.hasSuffix(".tgz") else {
-            throw ValidationError("The name of the archive must end in .tar.gz or .tgz.")
+            throw ValidationError("The name of the bundle must end in .tar.gz or .tgz.")
         }
     }
 
@@ -56,7 +56,7 @@ struct BundleCommand: AsyncParsableCommand {
             throw output.failure(error, elsewhere: server.command("bundle", "/tmp/support.tar.gz"))
         }
         for (store, reason) in missing {
-            let fact = TextTable.printable("the archive lacks store \(store): \(reason)")
+            let fact = TextTable.printable("the bundle lacks store \(store): \(reason)")
             report(
                 Diagnosis(.warning, "stores_missing", fact, advice: server.command("stores")),
                 format: .text)
