@@ -69,6 +69,7 @@ enum Program {
             try refuseUndecodable()
             try CommandPath(arguments).refuseUnknown()
             var command = try Martlet.parseAsRoot(arguments)
+            try warnOfIgnoredInput(arguments, to: command)
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()
             } else {
@@ -87,6 +88,23 @@ enum Program {
             default: end(arguments, CommandFailure(.unforeseen("\(error)"), format: .text))
             }
         }
+    }
+
+    private static func warnOfIgnoredInput(
+        _ arguments: [String], to command: any ParsableCommand
+    ) throws {
+        // These report the settings of a node themselves, in the format of their output.
+        let readers: [any ParsableCommand.Type] = [
+            ServeCommand.self, DoctorCommand.self, ConfigCommand.self,
+        ]
+        // A guarded watch is the child of one that has warned.
+        guard !readers.contains(where: { $0._commandName == arguments.first }),
+            !arguments.prefix(while: { $0 != "--" }).contains("--guarded")
+        else { return }
+        for warning in UnknownNames.warnings(about: environmentVariables()) {
+            report(warning, format: .text)
+        }
+        try RepeatedOptions.warn(of: arguments, to: type(of: command))
     }
 
     private static func end(_ arguments: [String], _ failure: CommandFailure) -> Never {

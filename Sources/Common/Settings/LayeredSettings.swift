@@ -17,8 +17,6 @@ package struct LayeredSettings: Hashable, Sendable {
     package let flags: [SettingName: [String]]
     /// The file given with `--config`; nil if there is none, or if the environment names it.
     package let configFlag: String?
-    /// Warnings about unknown variables with the prefix `MARTLET_`.
-    package private(set) var warnings: [Diagnosis] = []
 
     package init(
         flags: [SettingName: [String]], configFlag: String? = nil,
@@ -40,7 +38,6 @@ package struct LayeredSettings: Hashable, Sendable {
         for (name, texts) in flags {
             stated[name] = Stated(texts: texts, origin: .flag)
         }
-        warnings = LayeredSettings.unknownVariables(environment)
     }
 
     private mutating func state(_ file: SettingsFile) throws(SettingsError) {
@@ -65,40 +62,6 @@ package struct LayeredSettings: Hashable, Sendable {
         return text.split(separator: ",").map {
             String($0.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed())
         }
-    }
-
-    /// Kubernetes sets `MARTLET_PORT=tcp://…`, `MARTLET_SERVICE_HOST` and similar variables in each
-    /// pod if there is a Service named martlet. These cause no warning.
-    private static func unknownVariables(_ environment: [String: String]) -> [Diagnosis] {
-        let known = SettingName.allCases.map(\.variable) + SettingName.otherVariables
-        return environment.keys.sorted().compactMap { variable in
-            guard variable.hasPrefix(SettingName.variablePrefix), !known.contains(variable)
-            else { return nil }
-            let isServiceLink =
-                variable.hasPrefix("MARTLET_SERVICE_") || variable.hasPrefix("MARTLET_PORT_")
-                || environment[variable]?.contains("://") == true
-            if isServiceLink { return nil }
-            let isPort = variable == "MARTLET_PORT"
-            let nearest =
-                isPort ? SettingName.listen.variable : nearestVariable(to: variable, among: known)
-            // The value is not printed, because it may be a secret.
-            return Diagnosis(
-                .warning, "unknown_variable",
-                "unknown variable \(variable) is ignored"
-                    + (nearest.map { ". Did you mean \($0)?" } ?? ""),
-                advice: nearest.map {
-                    "export \($0)=\"\(isPort ? "127.0.0.1:" : "")$\(variable)\"; unset \(variable)"
-                }
-                    ?? "unset \(variable)   # martlet serve --help lists all variables")
-        }
-    }
-
-    /// Compares the names without their common prefix, which would make all of them similar.
-    private static func nearestVariable(to variable: String, among known: [String]) -> String? {
-        let count = SettingName.variablePrefix.count
-        return NearestName.find(
-            String(variable.dropFirst(count)), among: known.map { String($0.dropFirst(count)) }
-        ).map { SettingName.variablePrefix + $0 }
     }
 
     /// The command line of this `martlet serve` with one setting changed. It repeats every flag,

@@ -89,7 +89,9 @@ private struct LineReader {
             case "": throw fault("\(key) has no value")
             default:
                 guard let integer = LineReader.integer(word) else {
-                    throw fault("a text needs quotation marks: \(key) = \"\(word)\"")
+                    // A URL with a user may contain a password.
+                    let shown = word.contains("@") ? "…" : word
+                    throw fault("a text needs quotation marks: \(key) = \"\(shown)\"")
                 }
                 return .integer(integer)
             }

@@ -54,7 +54,6 @@ import Testing
         #expect(settings.allowedHosts == ["db.example.org"])
         #expect(settings.allowedOrigins == ["https://app.example", "http://app.example:8080"])
         #expect(settings.tls == ServeSettings.TLSFiles(certificate: "c", key: "k"))
-        #expect(layered.warnings == [])
     }
 
     /// Clients of the advertised URL send its host name.
@@ -90,31 +89,6 @@ import Testing
             try LayeredSettings(
                 flags: [:], environment: [:], file: file("# x\n\(key) = 1"))
         }
-    }
-
-    @Test func unknownVariablesWarn() throws {
-        let layered = try LayeredSettings(
-            flags: [:],
-            environment: [
-                "MARTLET_LISTN": "x", "MARTLET_PORT": "8080", "MARTLET_ZZZ": "1",
-                "MARTLET_URL": "u", "MARTLET_CONFIG": "c",
-                "MARTLET_PORT_7171_TCP": "tcp://10.0.0.1:7171", "MARTLET_SERVICE_HOST": "10.0.0.1",
-            ], file: nil)
-        #expect(
-            layered.warnings.map(\.fact) == [
-                "unknown variable MARTLET_LISTN is ignored. Did you mean MARTLET_LISTEN?",
-                "unknown variable MARTLET_PORT is ignored. Did you mean MARTLET_LISTEN?",
-                "unknown variable MARTLET_ZZZ is ignored",
-            ])
-        #expect(
-            layered.warnings.map(\.advice) == [
-                "export MARTLET_LISTEN=\"$MARTLET_LISTN\"; unset MARTLET_LISTN",
-                "export MARTLET_LISTEN=\"127.0.0.1:$MARTLET_PORT\"; unset MARTLET_PORT",
-                "unset MARTLET_ZZZ   # martlet serve --help lists all variables",
-            ])
-        let linked = try LayeredSettings(
-            flags: [:], environment: ["MARTLET_PORT": "tcp://10.0.0.1:7171"], file: nil)
-        #expect(linked.warnings == [])
     }
 
     @Test(arguments: [

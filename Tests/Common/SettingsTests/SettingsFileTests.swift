@@ -28,6 +28,7 @@ import Testing
         ("a", "`=` was expected after a"), ("= 1", "a key was expected"),
         ("a =", "a has no value"), ("a = # x", "a has no value"),
         ("a = hello", #"a text needs quotation marks: a = "hello""#),
+        ("a = http://ada:secret@proxy", #"a text needs quotation marks: a = "…""#),
         ("a = 1.5", #"a text needs quotation marks: a = "1.5""#),
         ("a = 007", #"a text needs quotation marks: a = "007""#),
         ("a = 1__0", #"a text needs quotation marks: a = "1__0""#),

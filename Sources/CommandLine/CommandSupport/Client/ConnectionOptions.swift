@@ -115,13 +115,25 @@ package struct TrustOptions: ParsableArguments {
                 + "system does not trust the issuer of the node's certificate. "
                 + "[MARTLET_TLS_CA, else the system's]", valueName: "file"),
         completion: .file())
-    var tlsCa: String?
+    package var tlsCa: String?
 
     package var trust: TLSContext.Trust { authorities.map { .authorities(path: $0) } ?? .system }
 
     private var authorities: String? { tlsCa ?? ClientFile.value(of: .tlsCA) }
 
     package init() {}
+
+    /// Warns if the user expects TLS, but an address has none.
+    /// - Parameter areSettings: whether the addresses are from a variable or the file. Otherwise
+    ///   the authorities that are set there may be meant for another cluster.
+    package func warnIfUnused(at origins: [Origin], areSettings: Bool = false) {
+        guard origins.contains(where: { $0.scheme != .https }) else { return }
+        let variable = ClientSetting.tlsCA.variable
+        let setting = environmentVariables()[variable] == nil ? "tls_ca" : variable
+        warnOfIgnored(
+            ["--tls-ca": tlsCa != nil, setting: tlsCa == nil && areSettings && authorities != nil],
+            "on an address without TLS", advice: "begin each address with https://")
+    }
 
     /// Reports an unreadable certificate file, which would otherwise look like an unreachable node.
     package func check() throws(CommandFailure) {

@@ -61,6 +61,11 @@ package struct NodeClient {
         options.authorization = try rules.token.authorization()
         do throws(ClientError) {
             let origins = try NodeAddresses.origins(in: text)
+            rules.trusted.warnIfUnused(
+                at: origins, areSettings: url == nil && ClientFile.value(of: .url) != nil)
+            warnOfIgnored(
+                ["a second address": isAboutOneNode && url != nil && origins.count > 1],
+                "on a command about one node", advice: "run the command for each address")
             nodes = NodeAddresses(
                 origins.prefix(isAboutOneNode ? 1 : origins.count).map {
                     HTTPClient($0, options: options)

@@ -60,9 +60,9 @@ struct BenchCommand: AsyncParsableCommand {
     @Option(help: "Which keys are chosen: uniform, zipfian or latest. [depends on the workload]")
     var distribution: Distribution?
 
-    @Option(help: "How many entries a scan returns.") var scanLimit = 1000
+    @Option(help: "How many entries a scan returns.") var scanLimit = Self.scanLimitDefault
 
-    @Option(help: "How many values a batch writes.") var batchSize = 100
+    @Option(help: "How many values a batch writes.") var batchSize = Self.batchSizeDefault
 
     @Option(help: "The same seed gives the same requests.") var seed: UInt64 = 1
 
@@ -77,6 +77,8 @@ struct BenchCommand: AsyncParsableCommand {
     @Flag(help: "Accept any certificate of the node.") var insecure = false
 
     @Flag(help: "Print the result as JSON.") var json = false
+
+    private static let (scanLimitDefault, batchSizeDefault) = (1000, 100)
 
     func validate() throws {
         func demand(_ condition: Bool, _ message: String) throws {
@@ -107,6 +109,7 @@ struct BenchCommand: AsyncParsableCommand {
 
     func run() async throws {
         let plan = try makePlan()
+        warnOfIgnoredOptions(at: plan.origin)
         writeLine(headline(plan), to: STDERR_FILENO)
         let report: LoadOutcome
         do throws(LoadError) {
@@ -138,6 +141,20 @@ struct BenchCommand: AsyncParsableCommand {
     private var adviceToLoad: String {
         let words = ProgramArguments.words.map(shellQuoted).joined(separator: " ")
         return load ? "--keys \(keys)   # as many as were loaded" : "martlet \(words) --load"
+    }
+
+    private func warnOfIgnoredOptions(at origin: Origin) {
+        warnOfIgnored(
+            [
+                "--scan-limit": scanLimit != Self.scanLimitDefault && workload != .scan,
+                "--batch-size": batchSize != Self.batchSizeDefault && workload != .batch,
+            ], "on this --workload")
+        trusted.warnIfUnused(at: [origin])
+        if origin.scheme == .https {
+            warnOfIgnored(["--tls-ca": trusted.tlsCa != nil && insecure], "with --insecure")
+        } else {
+            warnOfIgnored(["--insecure": insecure], "on an address without TLS")
+        }
     }
 
     private func makePlan() throws(CommandFailure) -> LoadPlan {

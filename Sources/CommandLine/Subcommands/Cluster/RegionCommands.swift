@@ -124,6 +124,10 @@ struct ListRegionsCommand: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect()
+        if key?.isEmpty != false {
+            warnOfIgnored(["--kv": kv], "without --key")
+            form.warnIfIgnored(by: output)
+        }
         var query: String? = try form.parameter("key", key)
         if kv, key?.isEmpty == false { query?.append("&space=kv") }
         var regions: [AnswerObject] = []

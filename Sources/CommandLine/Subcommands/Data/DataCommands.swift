@@ -57,6 +57,11 @@ struct TextForm: ParsableArguments {
 
     /// Bytes as this command prints them.
     func text(_ bytes: Bytes) -> Bytes { base64 ? Base64.encode(bytes) : bytes }
+
+    /// Warns for a command that takes no key, and prints the node's document unchanged.
+    func warnIfIgnored(by output: OutputOptions) {
+        warnOfIgnored(["--base64": base64 && output.isDocument], "on this command's JSON or YAML")
+    }
 }
 
 struct GetCommand<Space: KeySpaceOptions>: AsyncParsableCommand {

@@ -115,6 +115,10 @@ struct QueryCommand: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect(to: .versioned)
+        let hasRange = [range.prefix, range.prefixOption, range.start, range.end].contains {
+            $0 != nil
+        }
+        warnOfIgnored(["--base64": form.base64 && !hasRange], "on a query without a range")
         let (given, version) = (try query().text, try await moment.version(at: server))
         let text = try await resolvingSpaces(in: given, at: version, from: server)
         var rest = limit

@@ -62,6 +62,7 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 
     func run() async throws {
         var server = try connection.connect(to: Space.space)
+        warnOfIgnored(["--value-json": values.valueJson && keys], "with --keys")
         server.embedsValues = values.valueJson
         var query = try range.parameters(form) + [form.parameter("delimiter", delimiter)]
         if keys { query.append("keys_only=true") }

@@ -33,6 +33,7 @@ struct ListQuotasCommand: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect()
+        form.warnIfIgnored(by: output)
         let body = try await server.call("GET", Bytes("/v1/quotas".utf8), json: output.isJSON).body
         if output.isDocument { return try output.emitDocument(body) }
         var table = TextTable("name", "used", "limit", "share", "state", "keys")

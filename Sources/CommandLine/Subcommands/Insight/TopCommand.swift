@@ -45,6 +45,7 @@ struct TopCommand: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect()
+        form.warnIfIgnored(by: output)
         let isLive = !once && output.isAligned && StandardStream.canErase(STDOUT_FILENO)
         repeat {
             let target = ClusterLoad.target(keyCount: count)

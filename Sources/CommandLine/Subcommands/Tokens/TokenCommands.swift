@@ -152,6 +152,9 @@ struct RecoverTokenCommand: AsyncParsableCommand {
                     "\(TextTable.printable(dataDir)) is no data directory of a cluster with tokens",
                     advice: "martlet config show   # names the data directory"), .dataWrong)
         }
+        warnOfIgnored(
+            ["--token-file": connection.rules.token.tokenFile != nil], "on a recovery",
+            advice: "--file FILE   # receives the new secret")
         var options = connection
         options.rules.token.use(try peerSecret(), from: path)
         let server = try options.connect()

@@ -74,6 +74,7 @@ struct WatchCommand: AsyncParsableCommand {
         if exec != nil, !guarded, !keepDaemons { try await runUnderGuard() }
         signal(SIGPIPE, SIG_IGN)
         var server = try connection.connect(to: .versioned)
+        warnOfIgnored(["--value-json": values.valueJson && keys], "with --keys")
         server.embedsValues = values.valueJson
         server.momentOption = "--since"
         if let key { _ = try form.key(key) }

@@ -36,7 +36,7 @@ struct ConfigShowCommand: ParsableCommand {
         if output.isDocument {
             var object = JSONObject()
             object.add("settings", SettingName.allCases.map { layers.object(of: $0) })
-            object.add("warnings", layers.warnings.map(\.fact))
+            object.add("warnings", layers.ignored.map(\.fact))
             return try output.emitDocument(Bytes("\(object.text.hidingSecrets)\n".utf8))
         }
         var table = origin ? TextTable("setting", "value", "origin") : TextTable("setting", "value")
@@ -81,7 +81,7 @@ struct ConfigValidateCommand: ParsableCommand {
             var object = JSONObject()
             object.add("valid", true)
             object.add("stated", stated)
-            object.add("warnings", layers.warnings.map(\.fact))
+            object.add("warnings", layers.ignored.map(\.fact))
             printLine(object.text.hidingSecrets)
         } else {
             printLine("valid: \(stated) of \(SettingName.allCases.count) settings stated")
@@ -106,7 +106,7 @@ func settingsOrFailure(
 
 extension LayeredSettings {
     fileprivate func reportWarnings() {
-        for warning in warnings { report(warning, format: .text) }
+        for warning in ignored { report(warning, format: .text) }
     }
 
     fileprivate func object(of name: SettingName) -> JSONObject {

@@ -31,7 +31,7 @@ struct DoctorCommand: ParsableCommand {
             let stated = layers.stated.values.filter { $0.origin != .default }.count
             let count = SettingName.allCases.count
             findings.append(Checkup("settings", .fine("\(stated) of \(count) stated, all valid")))
-            for warning in layers.warnings {
+            for warning in layers.ignored {
                 findings.append(Checkup("settings", .warning(warning)))
             }
             let checks = StartChecks(layers: layers, settings: settings)

@@ -60,6 +60,10 @@ struct PlaygroundCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        let key = SettingName.encryptionKeyFile.variable
+        warnOfIgnored(
+            [key: dataDir != nil && environmentVariables()[key] != nil],
+            "on a playground, whose data is not encrypted", advice: "martlet serve")
         let began = ContinuousClock.now
         let signals = StopSignals()
         if let dataDir { try PlaygroundCluster.checkMayBegin(nodes, in: dataDir) }

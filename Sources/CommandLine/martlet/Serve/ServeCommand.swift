@@ -35,7 +35,7 @@ struct ServeCommand: AsyncParsableCommand {
         let (layers, settings) = try settingsOrFailure(
             options, format: isPerson ? .text : .json)
         let format = settings.logFormat ?? (isPerson ? .text : .json)
-        for warning in layers.warnings { report(warning, format: format) }
+        for warning in layers.ignored { report(warning, format: format) }
         let signals = StopSignals()
         let start = NodeStart(
             settings: settings, checks: StartChecks(layers: layers, settings: settings),
