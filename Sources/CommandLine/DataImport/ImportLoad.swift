@@ -19,7 +19,6 @@ struct ImportLoad {
     var importedText: String { counted(imported, "entry", "entries") + " imported" }
     private(set) var replaced: ReplacedValues
     let stored: StoredKeys
-    private var server: NodeClient { stored.server }
     private let protected: ProtectedRows?
     private var entries: [ImportEntry] = []
     private var entryBytes = 0
@@ -58,18 +57,25 @@ struct ImportLoad {
 
     /// Writes each entry that has not expired. A second attempt changes nothing.
     private mutating func send() async throws(CommandFailure) {
-        try await protected?.check(entries)
+        if let protected, reserveCheck() { try await protected.check(entries) }
         let hasTime = entries.contains { if case .at = $0.expiry { true } else { false } }
-        if hasTime, clock == nil { clock = try await ClusterClock(of: server) }
-        let (body, sent) = batch(at: clock?.now ?? .current)
+        if hasTime, clock == nil { clock = try await ClusterClock(of: stored) }
+        var (body, sent) = batch(at: clock?.now ?? .current)
         if !sent.isEmpty {
-            let response = try await server.call(
-                "POST", server.target("batch"),
-                headers: [ClientHeader("content-type", "application/json")], body: body,
-                changes: .unnamed)
-            let answer = try AnswerObject(response.body, of: server.origin)
+            var isRepeated = false
+            var results: [AnswerObject] = []
+            do throws(CommandFailure) {
+                results = try await stored.post(changes: .unnamed) {
+                    if isRepeated { (body, sent) = batch(at: clock?.now ?? .current) }
+                    isRepeated = true
+                    return body
+                }
+            } catch {
+                // All entries may expire during a wait, and a node refuses an empty batch.
+                guard sent.isEmpty else { throw error }
+            }
             var existing: [ImportEntry] = []
-            for (entry, result) in zip(sent, answer.objects("results")) {
+            for (entry, result) in zip(sent, results) {
                 if result.object("error")?.text("code") == "precondition_failed" {
                     existing.append(entry)
                 } else {
@@ -88,6 +94,13 @@ struct ImportLoad {
         }
         imported += sent.count
         expired += entries.count - sent.count
+    }
+
+    /// The conditions of the writes protect other rows too, but let the rest of their batch pass.
+    /// In a prefix that was empty, that is too unlikely to spend the token's limit on it.
+    private func reserveCheck() -> Bool {
+        guard case .empty = replaced.state else { return true }
+        return stored.token.reserveReads(entries.count, bytes: entryBytes)
     }
 
     /// The request for the entries that have not expired, and these entries.
@@ -121,8 +134,11 @@ private struct ClusterClock {
     private let askedAt: ContinuousClock.Instant
 
     /// A cluster without versions, such as one with an older program, has only the `Date` header.
-    init(of server: NodeClient) async throws(CommandFailure) {
-        let response = try await server.exchange("GET", Bytes("/v1/version".utf8))
+    init(of stored: StoredKeys) async throws(CommandFailure) {
+        let server = stored.server
+        let response = try await stored.token.admitted { () async throws(CommandFailure) in
+            try await server.exchange("GET", Bytes("/v1/version".utf8))
+        }
         askedAt = .now
         if response.status == 200,
             let text = try AnswerObject(response.body, of: server.origin).text("version"),

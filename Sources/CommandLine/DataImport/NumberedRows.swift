@@ -8,7 +8,7 @@ struct NumberedRows {
     private let stored: StoredKeys
 
     /// The number of rows in one request. A gap of this size ends a table.
-    private static let batchRows = 1_000
+    static let batchRows = 1_000
 
     init(_ advice: ImportAdvice, in stored: StoredKeys) {
         self.advice = advice

@@ -19,16 +19,16 @@ struct RemainingKeys {
     init(
         after load: ImportLoad, _ advice: ImportAdvice, isChosen: Bool
     ) async throws(CommandFailure) {
-        stored = load.stored
+        stored = load.stored.forReport
         self.advice = advice
         // A failed export leaves an empty file, which must not empty the table.
         guard load.imported > 0 else { return }
-        let rows = NumberedRows(advice, in: stored)
+        let rows = NumberedRows(advice, in: load.stored)
         if advice.options.prune { deleted = try await rows.delete(after: load.imported) }
         do throws(CommandFailure) {
             switch load.replaced.state {
             case .empty where !isChosen: count = advice.options.keyPrefix == nil ? nil : 0
-            case .empty, .used: try await examine(load, rows)
+            case .empty, .used: try await examine(load)
             case .unasked, .limited, .unreadable: break
             }
         } catch {
@@ -39,11 +39,12 @@ struct RemainingKeys {
         }
     }
 
-    private mutating func examine(
-        _ load: ImportLoad, _ rows: NumberedRows
-    ) async throws(CommandFailure) {
-        let surplus =
-            advice.options.rowNumbers ? try await rows.surplus(after: load.imported).count : 0
+    private mutating func examine(_ load: ImportLoad) async throws(CommandFailure) {
+        var surplus = 0
+        // Without this search, the rows still count among the other keys.
+        if advice.options.rowNumbers, stored.token.reserveReads(NumberedRows.batchRows) {
+            surplus = try await NumberedRows(advice, in: stored).surplus(after: load.imported).count
+        }
         if surplus > 0 {
             let fact =
                 "the table still has \(counted(surplus, "row", "rows")) of an earlier import after "

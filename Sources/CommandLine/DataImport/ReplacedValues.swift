@@ -48,6 +48,10 @@ struct ReplacedValues {
                 guard let hidden else { break }
                 return state = .unreadable("the token may not read \(CSVReader.shown(hidden.key))")
             }
+            let bytes = entries.reduce(0) { $0 + $1.key.count + $1.value.count }
+            guard entries.isEmpty || stored.token.reserveReads(entries.count, bytes: bytes) else {
+                return state = .unreadable("reading them would use up the limit of the token")
+            }
             try await stored.read(entries.map(\.key)) { index, result throws(CommandFailure) in
                 let entry = entries[index]
                 try result.check(line: entry.line)
@@ -99,7 +103,7 @@ struct ReplacedValues {
     }
 
     private func ask() async throws(CommandFailure) -> Prefix {
-        let readable = try await stored.readablePrefixes()
+        let readable = try await stored.token.readablePrefixes()
         guard readable.contains(where: { (prefix ?? "").utf8.starts(with: $0) }) else {
             return .limited(readable)
         }

@@ -9,6 +9,8 @@ internal import Terminal
 
 struct StoredKeys {
     let server: NodeClient
+    let token: ImportToken
+    private var isOptional = false
 
     /// The number of names that are tried in the search for an empty prefix.
     private static let prefixesMax = 20
@@ -18,23 +20,20 @@ struct StoredKeys {
     private static let fewKeys = Limits.batchAnswerBytes / Limits.valueBytes
     private static let tooLarge = "answer_too_large"
 
-    /// The prefixes that the token may read, as far as it says. A refused attempt would appear in
-    /// the audit log, although an import needs only the right to write.
-    func readablePrefixes() async throws(CommandFailure) -> [Bytes] {
-        let all = [Bytes()]
-        guard server.hasToken else { return all }
-        let response = try await server.exchange("GET", Bytes("/v1/token".utf8))
-        guard response.status == 200 else { return all }
-        let token = try AnswerObject(response.body, of: server.origin)
-        guard token.text("role") != "admin" else { return all }
-        let space = server.space == .raw ? "raw" : "kv"
-        return token.objects("rights")
-            .filter { $0.text("space") == space && $0.flag("read") == true }
-            .map { $0.bytes("prefix") ?? [] }
+    init(server: NodeClient) {
+        self.server = server
+        token = ImportToken(at: server)
+    }
+
+    /// The same requests for a report or for advice, which are not worth a long wait for a limit.
+    var forReport: StoredKeys {
+        var copy = self
+        copy.isOptional = true
+        return copy
     }
 
     func mayRead(_ prefix: String) async throws(CommandFailure) -> Bool {
-        try await readablePrefixes().contains { prefix.utf8.starts(with: $0) }
+        try await token.readablePrefixes().contains { prefix.utf8.starts(with: $0) }
     }
 
     /// Whether a key has this prefix; nil if one page, which passed only deleted keys, cannot tell.
@@ -104,11 +103,8 @@ struct StoredKeys {
         }
         json.endArray()
         json.endObject()
-        let response = try await server.call(
-            "POST", server.target("batch", ["encoding=base64"]),
-            headers: [ClientHeader("content-type", "application/json")], body: json.bytes,
-            changes: changes)
-        let results = try AnswerObject(response.body, of: server.origin).objects("results")
+        let body = json.bytes
+        let results = try await post(["encoding=base64"], changes: changes) { body }
         guard results.count == keys.count else {
             throw CommandFailure(
                 .unreachable, "not_martlet", "\(server.origin) answered, but it is not Martlet",
@@ -117,26 +113,52 @@ struct StoredKeys {
         return results
     }
 
+    /// Sends a batch, and returns its results.
+    /// - Parameter body: is called for each attempt.
+    func post(
+        _ query: [String] = [], changes: NodeClient.Change, body: () -> Bytes
+    ) async throws(CommandFailure) -> [AnswerObject] {
+        try await answer(changes: changes) { () async throws(CommandFailure) in
+            try await server.exchange(
+                "POST", server.target("batch", query),
+                headers: [ClientHeader("content-type", "application/json")], body: body(),
+                changes: changes)
+        }.objects("results")
+    }
+
     /// Repeats requests that do no harm twice, while the node may accept them in a moment.
     func repeating<Value>(
         _ requests: () async throws(CommandFailure) -> Value
     ) async throws(CommandFailure) -> Value {
         var pauses = RetryPauses(within: server.timeout)
+        var isFirstFailure = true
         while true {
             do throws(CommandFailure) {
                 return try await requests()
             } catch {
+                if isOptional, error.diagnosis?.code == "rate_limited" { throw error }
+                // A wait for the token's limit must not use up the time for an election.
+                if isFirstFailure, token.hasWaited { pauses = RetryPauses(within: server.timeout) }
+                isFirstFailure = false
                 guard error.isWorthRepeating, await pauses.wait() else { throw error }
             }
         }
     }
 
-    private func get(
+    func get(
         _ route: String, _ prefix: String, _ query: [String] = []
     ) async throws(CommandFailure) -> AnswerObject {
         let range = prefix.isEmpty ? "" : "prefix=\(percentEncoded(prefix))"
-        let response = try await server.call("GET", server.target(route, [range] + query))
-        return try AnswerObject(response.body, of: server.origin)
+        return try await answer(changes: .nothing) { () async throws(CommandFailure) in
+            try await server.exchange("GET", server.target(route, [range] + query))
+        }
+    }
+
+    private func answer(
+        changes: NodeClient.Change, _ request: () async throws(CommandFailure) -> ClientResponse
+    ) async throws(CommandFailure) -> AnswerObject {
+        let response = try await token.admitted(isOptional: isOptional, request)
+        return try AnswerObject(server.success(response, changes: changes).body, of: server.origin)
     }
 }
 

@@ -4,7 +4,7 @@ import json
 import re
 
 import pytest
-from harness import SMALL, Node
+from harness import SMALL, Node, patience
 from harness.proxy import Proxy
 
 
@@ -148,6 +148,43 @@ def test_an_import_needs_no_right_to_read(rights, code, shell, tmp_path):
     assert shell("martlet kv get t/a --token-file admin").text == "2"
     (tmp_path / "f").write_text("key,value\nt/a,3\n")
     assert codes(shell("martlet kv import f --token-file admin")) == ["values_replaced"]
+
+
+@pytest.mark.usefixtures("own_node")
+@pytest.mark.parametrize(
+    ("limit", "options", "expected"),
+    [
+        # The reads of these imports would delay their writes by minutes.
+        ("--requests-per-second 5", "--prefix t/ --key-column id", ["values_unchecked"]),
+        ("--bytes-per-second 2KiB", "--prefix t/ --key-column id", ["values_unchecked"]),
+        ("--requests-per-second 5", "--prefix new/ --row-numbers", []),
+        ("--requests-per-second 5", "", ["keys_uncounted"]),
+        ("--requests-per-second 100000", "--prefix t/ --key-column id", ["values_replaced"]),
+    ],
+)
+def test_a_report_leaves_the_limit_to_the_writes(limit, options, expected, shell, tmp_path):
+    done = import_with_limit(limit, options, shell, tmp_path)
+    assert codes(done) == expected
+
+
+@pytest.mark.usefixtures("own_node")
+def test_an_import_waits_for_its_limit_beyond_the_timeout(shell, tmp_path):
+    """Numbered rows beside other keys are read first, which uses the rate of four timeouts."""
+    limit = f"--requests-per-second {round(900 / patience(4))}"
+    options = f"--prefix t/ --row-numbers --timeout {patience(1)}s"
+    import_with_limit(limit, options, shell, tmp_path)
+    assert shell("martlet kv count t/ --token-file admin").text == "901\n"
+
+
+def import_with_limit(limit, options, shell, folder):
+    (folder / "f").write_text("id,item\n" + "".join(f"sale-{n},hat\n" for n in range(900)))
+    shell(f"""
+        martlet kv put t/sale-0 old
+        martlet token create admin --role admin --file admin
+        martlet token create job --read kv: --write kv: {limit} --file job --token-file admin""")
+    done = shell(f"martlet kv import f {options} --token-file job --json")
+    assert json.loads(done.text)["keys"] == 900
+    return done
 
 
 def test_no_advice_names_a_prefix_that_has_keys(node, shell, tmp_path):
