@@ -18,6 +18,10 @@ struct ImportAdvice {
     var canTry = false
     /// Whether rows have been stored. Other keys beside theirs would double them.
     var hasStored = false
+    /// Whether the lines above the header may be rows, which a key from that header would skip.
+    var hasRowsAboveHeader = false
+
+    static let completeNote = "stores every row"
 
     /// Returns the command that reads the same input with changed options.
     func command(because reason: String? = nil, _ change: (inout ImportOptions) -> Void) -> String {
@@ -34,7 +38,7 @@ struct ImportAdvice {
     func keys(trying columns: [String] = [], or other: String? = nil) -> String {
         var changed = options
         changed.useKey(columns)
-        var notes = ["stores every row"]
+        var notes = [Self.completeNote]
         if !columns.isEmpty {
             var tried = canTry ? ImportEntries.trial(of: sample, from: source, changed) : nil
             if tried?.hasUnevenNumbers == true, options.keys == nil, options.padKeys == nil {
@@ -55,6 +59,24 @@ struct ImportAdvice {
         return command(because: notes.joined(separator: "; ")) { $0 = changed }
     }
 
+    /// Returns the command that stores the whole rows of a table that was read as entries.
+    var wholeRows: String {
+        hasRowsAboveHeader ? remedy(.nameKeyColumns([])) : keys(trying: ["key"])
+    }
+
+    /// The warning for a `--no-header` that the user has not chosen. Numbers alone are no header.
+    var doubtAboutFirstRow: Diagnosis? {
+        guard options.noHeader,
+            let row = CSVReader.sample(sample, layout: options.layout)?.body.first,
+            !row.cells.allSatisfy({ $0.isBlank || $0.isNumeric })
+        else { return nil }
+        return Diagnosis(
+            .warning, "row_assumed", "line \(row.line) is stored as a row, but may be the header",
+            advice: command(because: "if that line names the columns") {
+                ($0.noHeader, $0.replace, $0.prune) = (false, true, true)
+            })
+    }
+
     /// A folder below the prefix, named after the file: `sales.2026/` for `sales.2026.csv.gz`.
     var ownPrefix: String {
         var parts = source.file?.split(separator: "/").last?.split(separator: ".") ?? []
@@ -73,6 +95,12 @@ struct ImportAdvice {
             return command(because: "if the quotes in this file are text") { $0.noQuotes = true }
         case .allowShortRows:
             return command(because: "unless the file is cut off") { $0.shortRows = true }
+        case .addRowNames:
+            var advice = self
+            advice.options.rowNames = true
+            let condition = "if the first column has no name, as in the files of R"
+            return options.keys == nil || hasStored
+                ? "\(advice.keys()), \(condition)" : advice.command(because: condition) { _ in }
         case .nameKeyColumns(let columns):
             let table = CSVReader.sample(sample, layout: options.layout)
             var advice = self
@@ -91,7 +119,8 @@ struct ImportAdvice {
             switch warning.kind {
             case .encoding:
                 otherEncoding.map { conversion(from: $0, because: "if that is wrong; a guess") }
-            case .columns: keys(trying: ["key"])
+            case .columns: wholeRows
+            case .title where hasRowsAboveHeader: wholeRows
             case .quotedRows: remedy(.ignoreQuotes)
             case .doubtfulHeader: command(because: "stores it too") { $0.noHeader = true }
             default: nil

@@ -53,22 +53,35 @@ struct ImportChoice {
             try await stored.mayRead(prefix) ? try await stored.isEmpty(prefix) : nil
         }
         guard isEmpty == false else { return isEmpty == nil ? nil : options }
-        let update =
-            ImportOptions.word("prefix", prefix) + (options.rowNumbers ? " --replace --prune" : "")
-        throw CommandFailure(
+        throw await refusal(of: options, at: stored.forReport)
+    }
+
+    private func refusal(of chosen: ImportOptions, at stored: StoredKeys) async -> CommandFailure {
+        let prefix = advice.ownPrefix
+        // A failure here must not hide the refusal, and the advice to delete is always right.
+        let fitting = try? await StoredTable(below: prefix, in: stored)
+            .options(toUpdateFrom: advice.source, chosen: chosen)
+        var update = "to update that table, delete it first, because its keys may have another form"
+        if let fitting {
+            let more = fitting.rowNumbers ? " --replace --prune" : ""
+            update = "or\(ImportOptions.word("prefix", prefix))\(more), to update that table"
+        }
+        let command = advice.command(because: "keeps both; \(update)") { $0 = fitting ?? chosen }
+        return CommandFailure(
             Diagnosis(
                 .error, Self.usedPrefixCode,
                 "\(CSVReader.shown([prefix])), the prefix from the file's name, already has keys",
-                advice: advice.command(because: "keeps both; or\(update), to update that table") {
-                    $0 = options
-                }), .dataWrong)
+                advice: command), .dataWrong)
     }
 
     /// Whether the input is CSV or TSV without the columns of entries.
     private mutating func readTable(_ start: Bytes) -> Bool {
         do throws(CSVMistake) {
-            _ = try CSVReader(start: start, layout: CSVLayout())
-            return false
+            guard try CSVReader(start: start, layout: CSVLayout()).headerPlace == .data else {
+                return false
+            }
+            let table = try CSVReader(start: start, layout: CSVLayout(keys: RowKeys(columns: [])))
+            columns = RowKeys.likelyColumns(for: [], among: table.members.map(\.name))
         } catch {
             guard case .nameKeyColumns(let likely) = error.remedy else { return false }
             columns = likely

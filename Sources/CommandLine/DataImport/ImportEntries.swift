@@ -131,6 +131,20 @@ struct ImportEntries {
         ]
     }
 
+    func warnOfIgnoredOptions() {
+        if let table {
+            warnOfIgnored(
+                ["--row-names": options.rowNames && table.members.first?.isNamed == true],
+                "on a header that is not one cell shorter than the rows")
+        } else {
+            warnOfIgnored(
+                [
+                    "--types": options.types, "--text-column": !options.textColumn.isEmpty,
+                    "--decimal-mark": options.decimalMark != nil,
+                ], "on JSON, whose values keep their types")
+        }
+    }
+
     /// Notes that the returned entries are written before any advice can be followed.
     mutating func noteStored() { advice.hasStored = true }
 
@@ -211,6 +225,7 @@ struct ImportEntries {
             try refuseLaterJSON(start)
             throw refused(error)
         }
+        advice.hasRowsAboveHeader = table?.headerPlace != .first
         table?.shouldMakeObjects = !options.types
         if let table, options.keys != nil, types == nil {
             survey = try TableTypes(of: table, options: options)
@@ -252,7 +267,7 @@ struct ImportEntries {
             Diagnosis(
                 .error, "usage",
                 "--types, --records and --pad-keys need --key-column, --key-columns or "
-                    + "--row-numbers", advice: advice.keys(trying: ["key"])), .usage)
+                    + "--row-numbers", advice: advice.wholeRows), .usage)
     }
 
     /// The rules for quotes and variables differ between the programs that read such files. The

@@ -43,6 +43,9 @@ package struct ImportOptions: ParsableArguments {
     @Flag(help: "The table has no header. Its columns are column_1, column_2 and so on.")
     var noHeader = false
 
+    @Flag(help: "The header lacks a cell for the first column, which becomes column_1.")
+    var rowNames = false
+
     @Option(help: ArgumentHelp("Name the columns of a table without a header.", valueName: "a,b"))
     var columns: String?
 
@@ -74,7 +77,7 @@ package struct ImportOptions: ParsableArguments {
     @Flag(help: "Store each member of a JSON object under its name.") var namesAsKeys = false
 
     /// The digits of a number of 128 bits.
-    private static let digitsMax = 39
+    static let digitsMax = 39
 
     package init() {}
 
@@ -93,6 +96,7 @@ package struct ImportOptions: ParsableArguments {
         try require(
             !namesAsKeys || !lacksKeys, "--types, --records and --pad-keys need \(ways).")
         try require(rowNumbers || !(replace || prune), "--replace and --prune need --row-numbers.")
+        try require(!rowNames || layout.names == nil, "--row-names needs a table with a header.")
         try require(!skipKeyless || !keyNames.isEmpty, "--skip-keyless needs --key-column.")
         try require(
             (1...Self.digitsMax).contains(padKeys ?? 1),
@@ -117,7 +121,9 @@ package struct ImportOptions: ParsableArguments {
     var lacksKeys: Bool { keys == nil && (types || records != nil || padKeys != nil) }
 
     /// Whether an option says that the input is no JSON.
-    var isForTable: Bool { noHeader || noQuotes || shortRows || columns != nil || separator != nil }
+    var isForTable: Bool {
+        noHeader || rowNames || noQuotes || shortRows || columns != nil || separator != nil
+    }
 
     var layout: CSVLayout {
         var layout = CSVLayout(keys: keys)
@@ -127,6 +133,7 @@ package struct ImportOptions: ParsableArguments {
             if bytes.count == 1, !"\"\r\n".utf8.contains(bytes[0]) { layout.separator = bytes[0] }
         }
         layout.hasQuotes = !noQuotes
+        layout.hasRowNames = rowNames
         layout.hasShortRows = shortRows
         layout.shouldSkipKeyless = skipKeyless
         return layout
@@ -160,6 +167,7 @@ package struct ImportOptions: ParsableArguments {
             ("row-numbers", rowNumbers), ("replace", replace), ("prune", prune),
             ("skip-keyless", skipKeyless), ("no-header", noHeader), ("no-quotes", noQuotes),
             ("short-rows", shortRows), ("types", types), ("names-as-keys", namesAsKeys),
+            ("row-names", rowNames),
         ]
         var words = valued.map(Self.word).joined()
         for (name, isSet) in flags where isSet { words += " --\(name)" }

@@ -38,9 +38,24 @@ package struct ImportRun {
                 let isUsed = diagnosis.code == ImportChoice.usedPrefixCode
                 let advice = ImportAdvice(source: source, options: isUsed ? options : run.options)
                 failure.diagnosis = await withEmptyPrefix(diagnosis, advice)
+                if await advisesKeysBesideOthers(diagnosis) {
+                    failure.diagnosis?.advice?.append(
+                        "; the prefix has keys, so an update needs the options of their import")
+                }
             }
             throw failure
         }
+    }
+
+    /// Whether advice has chosen the form of the keys for a prefix of the user that is not empty.
+    private func advisesKeysBesideOthers(_ diagnosis: Diagnosis) async -> Bool {
+        guard let prefix = options.keyPrefix, let command = diagnosis.advice,
+            command.contains(ImportOptions.word("prefix", prefix) + " "),
+            command.contains(ImportAdvice.completeNote)
+        else { return false }
+        // A failure of these requests must not hide the diagnosis.
+        let hasKeys = try? await stored.mayRead(prefix) ? stored.forReport.hasKeys(prefix) : nil
+        return hasKeys == true
     }
 
     /// Changes the prefix that advice has derived from the file's name, if it has keys.
@@ -51,7 +66,7 @@ package struct ImportRun {
             return diagnosis
         }
         // A failure of this search must not hide the diagnosis, so the advice admits the doubt.
-        if let empty = try? await stored.emptyPrefix(like: advice.ownPrefix) {
+        if let empty = try? await stored.forReport.emptyPrefix(like: advice.ownPrefix) {
             command.replaceSubrange(range, with: ImportOptions.word("prefix", empty))
         } else {
             command += command.contains("   # ") ? "; " : "   # "
@@ -96,6 +111,7 @@ package struct ImportRun {
                     advice: entries.advice.keys()), .dataWrong)
         }
         entries.noteComplete()
+        if load.imported > 0 { entries.warnOfIgnoredOptions() }
         for warning in warnings(entries, load) + load.replaced.warnings + remaining.warnings {
             report(await withEmptyPrefix(warning, entries.advice), format: .text)
         }
@@ -149,6 +165,7 @@ package struct ImportRun {
                     .warning, "key_column_ignored", "only the last --key-column is the key",
                     advice: entries.advice.keys(trying: options.keyColumn)))
         }
+        if isChosen, let doubt = entries.advice.doubtAboutFirstRow { all.append(doubt) }
         var refinements = entries.refinements
         if !json, server.space == .versioned, let types = entries.typesAdvice {
             refinements.append(types)

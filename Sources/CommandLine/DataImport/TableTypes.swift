@@ -145,6 +145,12 @@ struct TableTypes {
                 "does not begin with the year", "save the dates as 2026-12-24, and import again"
             )
         }
+        if text.contains(/^ *[0-9]{4}[-\/].*:[0-9]{2}\.[0-9]{6}0*[1-9]/) {
+            return (
+                "has more than six digits after the second",
+                "round the times to microseconds, and import again"
+            )
+        }
         if text.contains(/^ *[0+][0-9]+ *$/) { return ("would lose its first character", nil) }
         return (
             "has no type, or another one than the cells above",

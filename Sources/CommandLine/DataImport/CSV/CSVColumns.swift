@@ -17,6 +17,8 @@ package struct CSVMistake: Error, Hashable, Sendable {
         case numberRows
         case ignoreQuotes
         case allowShortRows
+        /// The header may lack its first cell.
+        case addRowNames
     }
 
     package var line: Int

@@ -11,11 +11,13 @@ struct CSVFirstRow {
     /// Whether the row begins with a usual name of a column, as `id,10,20,50` does. No number of
     /// cells that resemble data removes the doubt then.
     private var beginsWithName = false
+    /// Whether only this row is a scale, such as `product,36,38,40,42`. The doubt remains then too.
+    private var isOnlyScale = false
 
     /// Strong evidence, such as a word above numbers, suffices alone. Weak evidence does not.
     private static let (strong, weak) = (2, 1)
     /// The number of cells from which a common property of a column is no coincidence.
-    private static let cellsMin = 4
+    fileprivate static let cellsMin = 4
     /// Words that are frequent in the names of columns, and rare as whole cells.
     private static let columnWords: Set<Substring> = [
         "id", "key", "value", "name", "title", "type", "kind", "category", "code", "date", "email",
@@ -24,6 +26,7 @@ struct CSVFirstRow {
 
     init(_ first: CSVRow, above rows: ArraySlice<CSVRow>) {
         let later = rows.filter { $0.cells != first.cells }
+        isOnlyScale = first.isScale && !later.isEmpty && !later.contains(where: \.isScale)
         let wordCount = first.cells.count { Self.columnWords.contains($0.lastWord) }
         let yearCount = first.cells.count(where: \.isYear)
         for (index, cell) in first.cells.enumerated() where !cell.isBlank {
@@ -45,7 +48,7 @@ struct CSVFirstRow {
 
     /// Nil if the evidence is weak or contradictory.
     var isHeader: Bool? {
-        if data > header, !beginsWithName { return false }
+        if data > header, !beginsWithName, !isOnlyScale { return false }
         return header >= Self.strong && header > 2 * data ? true : nil
     }
 
@@ -80,6 +83,16 @@ struct CSVFirstRow {
 }
 
 extension CSVRow {
+    /// Whether it has words, and then only numbers that rise in equal steps.
+    fileprivate var isScale: Bool {
+        let rest = cells.prefix(width).drop { !$0.isNumeric }
+        let numbers = rest.compactMap { Double($0.text) }
+        let steps = zip(numbers, numbers.dropFirst()).map { $1 - $0 }
+        return rest.startIndex > 0 && numbers.count == rest.count
+            && numbers.count >= CSVFirstRow.cellsMin
+            && steps.allSatisfy { $0 > 0 && $0 == steps[0] }
+    }
+
     /// Whether a cell belongs to a series that may name columns, such as `1,2,3` or a run of dates.
     fileprivate func isLabel(at index: Int) -> Bool {
         let cell = cells[index]
@@ -110,7 +123,7 @@ extension CSVRow.Cell {
     fileprivate var text: String { String(decoding: trimmed, as: UTF8.self).lowercased() }
 
     /// Whether it resembles a number, an amount or a time.
-    fileprivate var isNumeric: Bool {
+    var isNumeric: Bool {
         bytes.count(where: \.isDigit) > 4 * bytes.count(where: \.isLetter)
     }
 

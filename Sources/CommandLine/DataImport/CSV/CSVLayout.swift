@@ -6,6 +6,8 @@ package struct CSVLayout: Hashable, Sendable {
     package var keys: RowKeys?
     /// The names of the columns if the table has no header. Columns beyond them are numbered.
     package var names: [String]?
+    /// Whether the header lacks a cell for the first column, as R writes it.
+    package var hasRowNames = false
     package var separator: UInt8?
     /// If false, a quotation mark is an ordinary character.
     package var hasQuotes = true

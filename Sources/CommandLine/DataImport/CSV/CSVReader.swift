@@ -35,7 +35,9 @@ package struct CSVReader {
 
     /// At most one of each kind.
     package private(set) var warnings: [Warning] = []
+    let headerPlace: CSVSample.Place
     private let header: CSVHeader
+    private let hasShortHeader: Bool
     private let layout: CSVLayout
     private var columns: CSVColumns
     private var splitter: CSVSplitter
@@ -70,6 +72,9 @@ package struct CSVReader {
             throw Self.missingHeader(in: sample, layout)
         }
         (self.header, self.layout) = (header, layout)
+        let shape = layout.names == nil ? CSVSample.likeliest(in: sample, layout) : nil
+        headerPlace = shape?.place(ofLine: header.line) ?? .first
+        hasShortHeader = layout.keys != nil && shape?.hasShortHeader == true
         columns = try CSVColumns(header, keys: layout.keys)
         encoding = text.count < start.count ? .utf8 : .undecided
         splitter = CSVSplitter(
@@ -146,7 +151,11 @@ package struct CSVReader {
             return nil
         }
         while layout.hasShortRows, cells.count < columns.members.count { cells.append([]) }
-        cells = try columns.fitted(cells, line: row.line)
+        do throws(CSVMistake) {
+            cells = try columns.fitted(cells, line: row.line)
+        } catch  where hasShortHeader && error.remedy == .edit {
+            throw CSVMistake(line: error.line, fact: error.fact, remedy: .addRowNames)
+        }
         guard let entry = try columns.entry(cells, line: row.line, withObject: shouldMakeObjects)
         else {
             guard layout.shouldSkipKeyless else {
@@ -229,13 +238,21 @@ package struct CSVReader {
         let header = CSVHeader.likeliest(in: sample, layout)
         let names = header?.names.filter { !$0.isEmpty } ?? []
         let wanted = layout.keys?.columns ?? []
-        guard header != nil else { return CSVMistake(line: 1, fact: "every cell is empty") }
+        guard let header else { return CSVMistake(line: 1, fact: "every cell is empty") }
+        if layout.names == nil, wanted.isEmpty,
+            CSVSample.likeliest(in: sample, layout)?.hasShortHeader == true
+        {
+            let fact =
+                "the header has \(header.names.count) cells, and the rows have one more; name that "
+                + "column, or put quotes around the cells that contain the separator"
+            return CSVMistake(line: header.line, fact: fact, remedy: .addRowNames)
+        }
         let fact =
             wanted.isEmpty
             ? "the input is neither JSON nor a table with the columns \"key\" and \"value\""
-            : "no header has the column \(shown(wanted.filter { header?.column($0) == nil }))"
+            : "no header has the column \(shown(wanted.filter { header.column($0) == nil }))"
         return CSVMistake(
-            line: max(1, header?.line ?? 1), fact: fact + "; this line has \(shown(names))",
+            line: max(1, header.line), fact: fact + "; this line has \(shown(names))",
             remedy: .nameKeyColumns(RowKeys.likelyColumns(for: wanted, among: names)))
     }
 

@@ -5,6 +5,16 @@
 internal import Base
 
 package struct CSVSample {
+    /// Where a row that has the wanted names stands in the table.
+    enum Place {
+        /// Only titles precede it.
+        case first
+        /// The lines above it have the shape of rows, but may be notes such as `date,2026-12-24`.
+        case belowRows
+        /// It is a row of data below the real header.
+        case data
+    }
+
     let separator: UInt8
     /// The rows that contain text, without a `sep=` line.
     let rows: [CSVRow]
@@ -27,6 +37,13 @@ package struct CSVSample {
             var rows: [CSVRow] = []
             while rows.count < rowsMax, let row = splitter.next() ?? splitter.last() {
                 if !row.isBlank, declared == nil || row.line > 1 { rows.append(row) }
+            }
+            if layout.hasRowNames {
+                let width = commonest(rows.map(\.cells.count)).value
+                let index = rows.prefix { $0.cells.count != width }.count - 1
+                if index >= 0, rows[index].cells.count == width - 1 {
+                    rows[index].cells.insert(CSVRow.Cell(), at: 0)
+                }
             }
             return CSVSample(separator: separator, rows: rows, rest: splitter)
         }
@@ -72,6 +89,28 @@ package struct CSVSample {
         return 2 * alike >= body.count && (width > 1 || (hasHeader == true && body == rows[...]))
     }
 
+    /// Whether the rows have one cell more than the header. Its first name may be missing, but each
+    /// row may also have a decimal comma, so only the user can decide.
+    var hasShortHeader: Bool {
+        let body = body
+        guard let count = body.first?.cells.count else { return false }
+        // The sample may end within its last row.
+        let later = body.dropFirst().dropLast(body.count > 3 ? 1 : 0)
+        return later.allSatisfy { $0.cells.count == count + 1 }
+            && later.contains { $0.width > count }
+    }
+
+    func place(ofLine line: Int) -> Place {
+        let body = body
+        let above = body.prefix { $0.line < line }
+        guard let row = body.dropFirst(above.count).first, let last = above.last,
+            last.cells.count == row.cells.count, last.lastLine + 1 == line
+        else { return .first }
+        let resemblesData = above.count > 1 || row.cells.contains(where: \.isNumeric)
+        let isWide = row.width > 2 && above.allSatisfy { $0.width >= row.width }
+        return resemblesData && isWide && hasHeader == true && isOrdinary ? .data : .belowRows
+    }
+
     /// Whether it is TSV in which quotes may swallow rows.
     package var hasQuotedRows: Bool {
         guard separator == 0x09, let width = body.first?.cells.count, width > 1 else {
@@ -100,6 +139,7 @@ extension CSVRow {
     /// The number of cells up to the last one with text.
     var width: Int { cells.lastIndex { !$0.isBlank }.map { $0 + 1 } ?? 0 }
 
+    fileprivate var lastLine: Int { line + cells.flatMap(\.bytes).count { $0 == 0x0A } }
     fileprivate var isWide: Bool { cells.count > 1 && fault == nil }
     fileprivate var isComment: Bool { cells[0].bytes.starts(with: "# ".utf8) }
 }

@@ -67,6 +67,69 @@ def test_a_prefix_with_keys_is_not_chosen(martlet, shell, tmp_path):
     shell(f"{martlet} delete f/1 && {martlet} import f.csv")
 
 
+def orders(*ids):
+    return "id,amount\n" + "".join(f"{number},5\n" for number in ids)
+
+
+@pytest.mark.parametrize(
+    ("old", "options", "new"),
+    [
+        ([998, 999], "", [998, 999, 1000]),
+        ([9, 10], "--prefix f/ --key-column id --pad-keys 3", [9, 10, 11]),
+        ([9, 10], "", [9, 10, 11]),
+        ([7, 7, 7], "", [7, 8]),
+    ],
+)
+def test_the_advised_update_keeps_the_form_of_the_keys(old, options, new, node, shell, tmp_path):
+    (tmp_path / "f").write_text(orders(*old))
+    shell(f"martlet kv import f {options}")
+    (tmp_path / "f").write_text(orders(*new))
+    command = advice(shell("martlet kv import f", 65))
+    shell(command.replace("--prefix f-2/", re.search(r"or (--prefix .*), to update", command)[1]))
+    assert sorted(json.loads(row)["id"] for row in stored(node).values()) == new
+
+
+def test_no_update_is_advised_if_the_keys_have_to_change(shell, tmp_path):
+    (tmp_path / "f").write_text(orders(7, 8))
+    shell("martlet kv import f && echo 8,6 >> f")
+    assert "delete it first" in advice(shell("martlet kv import f", 65))
+    assert "the prefix has keys" in advice(shell("martlet kv import f --prefix f/", 65))
+
+
+@pytest.mark.parametrize(
+    ("text", "count", "first"),
+    [
+        ("id,a,b\n1,x,y\n2,key,value\n3,z,y\n", 3, '{"id":1,"a":"x","b":"y"}'),
+        ("title,Prices\ndate,today\nkey,value\na,1\n", 1, "1"),
+        ("product,36,38,40,42\nhat,1,0,7,2\n", 1, '{"product":"hat","36":1,"38":0,"40":7,"42":2}'),
+    ],
+)
+def test_the_header_is_found(text, count, first, node, shell, tmp_path):
+    (tmp_path / "f").write_text(text)
+    shell("martlet kv import f")
+    rows = list(stored(node).values())
+    assert (len(rows), rows[0]) == (count, first)
+
+
+def test_a_header_that_is_taken_for_a_row_can_be_corrected(node, shell, tmp_path):
+    (tmp_path / "f").write_text("product,36,38\nhat,1,0\n")
+    shell(advice(shell("martlet kv import f")))
+    assert stored(node) == {f"f/{FIRST}": '{"product":"hat","36":1,"38":0}'}
+
+
+def test_the_user_decides_on_a_header_that_lacks_a_cell(node, shell, tmp_path):
+    (tmp_path / "f").write_text("mpg,gears\nFiat,32.4,4\nVolvo,21.4,4\n")
+    refusal = shell("martlet kv import f --types", 65)
+    assert "the header has 2 cells" in refusal.messages
+    shell(advice(refusal))
+    assert stored(node)[f"f/{FIRST}"] == '{"column_1":"Fiat","mpg":32.4,"gears":4}'
+
+
+def test_a_time_that_is_too_exact_names_the_limit(shell, tmp_path):
+    (tmp_path / "f").write_text("id,at\n1,2026-12-24T18:00:00.1234567Z\n")
+    assert "more than six digits" in shell("martlet kv import f").messages
+
+
 def test_the_advice_for_pipes_keeps_two_tables_apart(node, shell):
     for name in ("customer", "order"):
         pipe = f"printf 'id,kind\\n1,{name}\\n' | "

@@ -1,0 +1,57 @@
+/// Finds out how the rows below a prefix have got their keys, which an update has to keep.
+///
+/// The new file cannot tell. History: (1) the ids 900 to 999 needed no zeros, (2) the next version
+/// reached 1005, so the advice had `--pad-keys`, (3) the update stored every row a second time.
+internal import Base
+internal import CommandSupport
+internal import JSONBytes
+
+struct StoredTable {
+    /// The first rows and then the last ones, without the prefix. Keys with zeros sort first.
+    private let rows: [(key: Bytes, value: Bytes)]
+    private let prefix: String
+    private let stored: StoredKeys
+
+    /// The number of rows that are compared at each end of the table.
+    private static let sampleRows = 20
+
+    init(below prefix: String, in stored: StoredKeys) async throws(CommandFailure) {
+        let limit = "limit=\(Self.sampleRows)"
+        let first = try await stored.get("scan", prefix, [limit])
+        let last = try await stored.get("scan", prefix, [limit, "reverse=true"])
+        rows = (first.objects("entries") + last.objects("entries").reversed()).map {
+            (Bytes(($0.bytes("key") ?? []).dropFirst(prefix.utf8.count)), $0.bytes("value") ?? [])
+        }
+        (self.prefix, self.stored) = (prefix, stored)
+    }
+
+    /// Returns the chosen options with the keys of the stored rows; nil if those keys have another
+    /// origin, or would not be unique in the source.
+    func options(
+        toUpdateFrom source: ImportInput.Source, chosen: ImportOptions
+    ) async throws(CommandFailure) -> ImportOptions? {
+        guard let first = rows.first?.key else { return nil }
+        var options = chosen
+        for digits in [nil, min(first.count, ImportOptions.digitsMax)] where !chosen.rowNumbers {
+            options.padKeys = digits
+            guard hasKeys(from: chosen.keyNames, digits: digits) else { continue }
+            if digits == chosen.padKeys { return options }
+            return try ImportEntries.trial(of: source, options) == nil ? nil : options
+        }
+        let numbers = RowKeys(columns: [])
+        guard first == numbers.key(ofRow: 1),
+            try await rows.last?.key == numbers.key(ofRow: stored.count(prefix))
+        else { return nil }
+        options.useKey([])
+        return options
+    }
+
+    private func hasKeys(from columns: [String], digits: Int?) -> Bool {
+        var keys = RowKeys(columns: columns, digits: digits)
+        return rows.allSatisfy { row in
+            let members = JSONText.members(of: row.value) ?? []
+            let cells = columns.map { members.keyValue($0).map { $0.string ?? $0.bytes } ?? [] }
+            return keys.next(cells) == row.key
+        }
+    }
+}
