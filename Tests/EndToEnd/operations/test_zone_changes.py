@@ -23,7 +23,8 @@ def leaders(network: Network) -> Counter[str]:
 def test_a_new_store_of_the_zone_shares_its_leaders_and_inherits_them(network: Network) -> None:
     """cockroach#93258, yugabyte-db#19884"""
     network.create(3, zones="abc")
-    network.configure(leader_zone="a")
+    # Spread by zone, each region would be on only one of the two stores.
+    network.configure(leader_zone="a", spread_by=["host"])
     for key in "bcdef":
         network.split(key, "kv")
     first, (added,) = network[0], network.add(1, "--label", "zone=a")

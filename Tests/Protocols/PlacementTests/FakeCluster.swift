@@ -298,6 +298,7 @@ final class FakeCluster {
                 own: StoreID(1), system: regions[1]?.membership ?? Membership(),
                 isChanging: isChanging, levels: levels, data: engine.latest)
             surroundings.isSplit = regions.count > 1
+            for (id, store) in stores { surroundings.zones[StoreID(id)] = store.labels["zone"] }
             let time = Now(instant: now, wall: WallTime(milliseconds: now.nanoseconds / 1_000_000))
             var effects: [Director.Effect] = []
             read { try director.step(event, in: surroundings, at: time, into: &effects) }

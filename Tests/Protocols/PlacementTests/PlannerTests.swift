@@ -281,7 +281,9 @@ import Testing
         let (orders, overview) = (cluster.orders.count, cluster.overview)
         #expect(overview.moves.isEmpty && overview.blocked.isEmpty)
         #expect(overview.stores.count == count - 1)
-        let wanted = min(replicas, Int(count) - 1)
+        let wanted = ZoneSpread.voters(
+            among: overview.stores.map { $0.labels["zone"] }, upTo: min(replicas, Int(count) - 1),
+            by: overview.settings)
         #expect(cluster.userRegions.allSatisfy { cluster.voters($0).count == wanted })
         #expect(Set(cluster.map) == Set(cluster.regions.values))
         cluster.run(seconds: 1)

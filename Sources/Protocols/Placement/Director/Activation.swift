@@ -1,6 +1,6 @@
 /// The step from "every store has every region" to placement by the planner. It cannot be undone,
-/// so it waits until the cluster has more stores than a region should have replicas, or
-/// has to merge regions.
+/// so it waits until the cluster has more stores than a region should have replicas, has to
+/// merge regions, or would survive the loss of a zone with fewer voters.
 
 internal import Base
 internal import Raft
@@ -40,6 +40,20 @@ struct Activation {
         guard surroundings.system.learners.count < Limits.storesJoining else { return false }
         return members.count >= replicas && !isRepeated && !isReplacement
             && table[surroundings.own] != nil
+    }
+
+    /// Whether only fewer voters survive the loss of each zone. That waits for the end of an
+    /// upgrade, because an earlier planner would add the voters again.
+    static func isNeededByZones(
+        in surroundings: Director.Surroundings, _ settings: PlacementSettings
+    ) -> Bool {
+        let stores = surroundings.system.voters.ids.map(\.store)
+        let zones = stores.map { surroundings.zones[$0] }
+        return settings.balances && surroundings.system.learners.isEmpty
+            && ZoneSpread.voters(among: zones, upTo: stores.count, by: settings) < stores.count
+            && stores.allSatisfy {
+                $0 == surroundings.own || surroundings.levels[$0] ?? .release1 >= .release7
+            }
     }
 
     /// Whether a region ends at this key. Until the activation, this store has all regions.

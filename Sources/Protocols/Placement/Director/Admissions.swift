@@ -94,7 +94,7 @@ struct Admissions: Sendable {
                 .conflict, "Store \(store) is the last one that keeps replicas. Add a store first.")
         }
         let absent = rest.filter { !$0.isPresent }
-        guard chart[store]?.isPresent == true, rest.count < chart.wantedVoters(of: .first),
+        guard chart[store]?.isPresent == true, rest.count < chart.mostVoters(of: .first),
             2 * absent.count >= rest.count, let first = absent.first?.id
         else { return nil }
         return .refused(

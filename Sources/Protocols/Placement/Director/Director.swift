@@ -142,6 +142,7 @@ package struct Director: Sendable {
             guard let replicas = ledger.draft.settings.replicas, retryAt == nil,
                 surroundings.system.everyone.count > replicas
                     || surroundings.needsMerges && ledger.draft.settings.balances
+                    || Activation.isNeededByZones(in: surroundings, ledger.draft.settings)
             else { return }
             let activation = try Activation(in: surroundings)
             if activation.obstacle(for: ledger.draft) == nil { ledger.change(activation.activate) }

@@ -40,7 +40,7 @@ struct RegionJudge {
         if let learner = chart.unfinishedLearner(in: region.entry.record.membership) {
             return resume(on: learner.store)
         }
-        if voters.count > region.wanted { return drop(leastMissed(among: voters)) }
+        if hasSurplus { return drop(leastMissed(among: voters)) }
         let going = voters.filter(hasToGo)
         if let source = going.first(where: { !chart.stores[$0].isPresent }) ?? going.first {
             return replace(source)
@@ -72,6 +72,20 @@ struct RegionJudge {
 
     // MARK: Losing a voter
 
+    /// A region gives up voters for the sake of zones only if the rest then survives each zone.
+    /// History otherwise: (1) the only store of a third zone is full, (2) five voters become three
+    /// in two zones, (3) the region tolerates one store less, and still no zone.
+    private var hasSurplus: Bool {
+        let (voters, wanted) = (region.voters, region.wanted)
+        guard voters.count > wanted else { return false }
+        if voters.count > chart.mostVoters(of: region.entry.id) { return true }
+        if voters.contains(where: hasToGo) { return true }
+        let zones = voters.map { chart.topology.domain(of: $0) }
+        return chart.settings.balances
+            && voters.allSatisfy { chart.stores[$0].isSteady && !chart.stores[$0].isBehind }
+            && ZoneSpread.survivingVoters(among: zones, upTo: wanted) == wanted
+    }
+
     private func resume(on target: StoreID) -> RegionNeed {
         let members = region.voters + [chart.index(of: target)].compactMap { $0 }
         let source = region.voters.count < region.wanted ? nil : leastMissed(among: members)
@@ -101,8 +115,12 @@ struct RegionJudge {
         guard 2 * present > region.voters.count - 1 else { return .blocked(.noMajority) }
         // Dropping copies nothing, so it does not wait for more urgent moves.
         guard !isBusy(sending: voter) else { return .waiting(.empty) }
-        let reason =
-            reasonToGo(voter) ?? "it has \(region.voters.count) replicas, not \(region.wanted)"
+        let count = region.voters.count
+        let surplus =
+            count > chart.mostVoters(of: region.entry.id)
+            ? "it has \(count) replicas, not \(region.wanted)"
+            : "with \(count) replicas it would not survive the loss of a zone"
+        let reason = reasonToGo(voter) ?? surplus
         return .move(plan(from: voter, to: nil, .empty, reason))
     }
 

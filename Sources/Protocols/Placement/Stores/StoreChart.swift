@@ -60,6 +60,8 @@ struct StoreChart: Sendable {
     private(set) var leastCapacityBytes: UInt64 = 0
     private var voters = 0
     private var systemVoters = 0
+    private var votersMax = 0
+    private var systemVotersMax = 0
 
     /// A chart without stores.
     init(options: PlacementOptions) {
@@ -87,7 +89,7 @@ struct StoreChart: Sendable {
         let unsteady = holders.count { !$0.isPresent || !$0.isSteady }
         isRepairPaused =
             holders.contains { !$0.isPresent } && pausesRepair(absent: unsteady, of: holders.count)
-        countVoters()
+        countVoters(in: state)
         for index in stores.indices {
             let zone = state.stores[stores[index].id]?.labels["zone"]
             stores[index].isInLeaderZone = zone == settings.leaderZone
@@ -103,6 +105,9 @@ struct StoreChart: Sendable {
 
     /// How many voters a region should have. A store that is only emptied does not lower it.
     func wantedVoters(of region: GroupID) -> Int { region == .first ? systemVoters : voters }
+
+    /// How many voters a region would have without regard to zones.
+    func mostVoters(of region: GroupID) -> Int { region == .first ? systemVotersMax : votersMax }
 
     func hasMajority(_ voters: [ReplicaID]) -> Bool {
         2 * voters.count { self[$0.store]?.isPresent == true } > voters.count
@@ -162,14 +167,18 @@ struct StoreChart: Sendable {
         store.usedBytes = max(contact.capacityBytes - contact.freeBytes, tally.bytes)
     }
 
-    private mutating func countVoters() {
+    private mutating func countVoters(in state: ClusterState) {
         let staying = stores.filter { $0.hasJoined && $0.intent != .leave }
-        voters = max(1, min(settings.replicas ?? Limits.replicasMax, staying.count))
+        votersMax = max(1, min(settings.replicas ?? Limits.replicasMax, staying.count))
         // History with every dead store: (1) one of six dies and is replaced, (2) another one is to
         // be removed, (3) region 1 waits for a fifth voter among four stores.
         let usable = staying.count { $0.intent == .serve && (!$0.isDead || $0.regions > 0) }
         let isLarge = usable >= Limits.systemVoters
-        systemVoters = isLarge ? max(voters, Limits.systemVoters) : voters
+        systemVotersMax = isLarge ? max(votersMax, Limits.systemVoters) : votersMax
+        // Absent stores count too, so that a failure never lowers the number.
+        let zones = staying.map { state.stores[$0.id]?.labels["zone"] }
+        voters = ZoneSpread.voters(among: zones, upTo: votersMax, by: settings)
+        systemVoters = ZoneSpread.voters(among: zones, upTo: systemVotersMax, by: settings)
     }
 
     private mutating func divide(_ weight: UInt64) {

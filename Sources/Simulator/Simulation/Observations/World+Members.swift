@@ -161,11 +161,14 @@ extension World {
         let serving = state.stores.filter { $0.value.intent == .serve }.keys
             .filter { node(of: $0).map { nodes[$0].isUp } == true }
         let replicas = state.settings.replicas ?? serving.count
+        let zones = state.stores.values.filter { $0.hasReported && $0.intent != .leave }
+            .map { $0.labels["zone"] }
         for (group, membership) in members.regions {
             if let lag = lag(of: group, membership) { return lag }
             let voters = membership.voters.ids
             let most = group == .first ? max(replicas, Self.systemVoters) : replicas
-            let wanted = min(serving.count >= most ? most : replicas, serving.count)
+            let limit = min(serving.count >= most ? most : replicas, serving.count)
+            let wanted = ZoneSpread.voters(among: zones, upTo: limit, by: state.settings)
             let placed = voters.count { serving.contains($0.store) }
             guard membership.number > 0, placed >= wanted, voters.count <= most,
                 placed == voters.count || serving.count < replicas

@@ -48,7 +48,11 @@ extension Shard {
             placement.seat?.copies = copies
             if isPlaced { stepDirector(.surveyed(copies), at: now) }
         case .formatRaised(let isDone): placement.followed.ofStore = isDone ? .raised : .absent
-        case .distances(let distances): state.store.demands.distances = distances
+        case .distances(let distances):
+            if distances.zones != state.store.demands.distances.zones {
+                placement.seat?.conditions = nil
+            }
+            state.store.demands.distances = distances
         case .sizesSurveyed(let survey): stepQuotaKeeper(.measured(survey), at: now)
         case .advertised(let address): placement.address = address
         case .undrained: withFirst(at: now) { $0.setDrained(false, at: $1, on: &$2) }
