@@ -7,11 +7,14 @@ import { capitalised, counted, named, size } from "./format.js";
  *   draining?: boolean, disk_full?: boolean, system_voter?: boolean, state?: string,
  *   regions?: number, leaders?: number, bytes?: number, free_bytes?: number,
  *   labels?: string[], regions_behind?: number, cut_off_from?: string[],
- *   restart_problem?: string, slow_links?: boolean,
+ *   restart_problem?: string, slow_links?: boolean, encrypted?: boolean,
  *   round_trips?: {store_id: string, seconds: number}[]}} Store
  * @typedef {{placement_active?: boolean, partial?: boolean, regions?: number, moves?: number,
  *   regions_lacking_replicas?: number, tolerated_failures?: number, health?: string,
- *   leader_zone?: string, leaders_outside_zone?: number}} Placement
+ *   leader_zone?: string, leaders_outside_zone?: number, survival?: Survival}} Placement
+ * @typedef {{copies?: number, zones: {name: string, store_ids: string[], may_fail?: boolean}[],
+ *   archive?: {state: string, age_seconds?: number, gap_after?: string, encrypted?: boolean},
+ *   backup_sent_at?: string, warnings: {code: string, detail: string, advice: string}[]}} Survival
  * @typedef {{region_id: string, start_space?: string, end_space?: string, leader_store_id?: string,
  *   system?: boolean, term: number, commit_index: number, applied_index: number, bytes?: number,
  *   replicas: {store_id: string, role: string}[]}} Region
@@ -169,6 +172,8 @@ function warning(cluster) {
     const text = `${counted(lacking, "region")} with too few copies.`;
     return { text, next: "martlet moves shows the repairs, and what blocks them." };
   }
+  const [risk] = cluster.placement.survival?.warnings ?? [];
+  if (risk) return { text: `${capitalised(risk.detail)}.`, next: `${capitalised(risk.advice)}.` };
   if (stores.length !== 2) return undefined;
   return { text: "A cluster of two stops if either store fails.", next: "Add a third node." };
 }

@@ -6,6 +6,7 @@ import { Events } from "./events.js";
 import { capitalised, duration, estimate, latency, named, short, size, whole } from "./format.js";
 import { total } from "./metrics.js";
 import { bar, card, empty, facts, note, state, table } from "./parts.js";
+import { survivalCard } from "./survival.js";
 
 /** @typedef {import("./monitor.js").Monitor} Monitor */
 /** @typedef {import("./cluster.js").Cluster} Cluster */
@@ -127,6 +128,7 @@ export class Overview {
       card("totals", "Cluster", null, totals(cluster, monitor)),
       card("stores", "Stores", null,
         storeTable(cluster, Boolean(monitor.failure)), leaderZone(cluster)),
+      survivalCard(cluster, Boolean(monitor.failure)),
       this.events.draw(monitor.events),
       charts("This node", CHARTS, monitor),
       card("node", `Store ${cluster.status.store_id}`, null, nodeFacts(cluster, monitor)),

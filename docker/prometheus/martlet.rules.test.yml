@@ -592,3 +592,98 @@ tests:
             exp_annotations:
               summary: "the archive is 10m 0s behind"
               runbook: "Look for event=archive_failed or archive_gap with journalctl -u martlet-archive."
+
+  # The versions are a month ahead. The other cluster flushes rarely.
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_archive_stored_timestamp_seconds{job="martlet",instance="a"}', values: "2592000x20"}
+      - {series: 'martlet_archive_age_seconds{job="martlet",instance="a"}', values: "0x9 0+60x10"}
+      - {series: 'martlet_archive_age_seconds{job="rare",instance="a"}', values: "290x20"}
+      - {series: 'martlet_archive_state{job="rare",instance="a",state="current"}', values: "1x20"}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: MartletArchiveBehind, exp_alerts: []}
+      - eval_time: 15m
+        alertname: MartletArchiveBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "the archive is 5m 0s behind"
+              runbook: "Look for event=archive_failed or archive_gap with journalctl -u martlet-archive."
+
+  # All nodes restart, and forget the archive. In the other cluster a node of 0.4.0 begins to lead.
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_archive_stored_timestamp_seconds{job="martlet",instance="a"}', values: "2592000x10 0x9"}
+      - {series: 'martlet_archive_age_seconds{job="martlet",instance="a"}', values: "0x10 stale"}
+      - {series: 'martlet_archive_age_seconds{job="mixed",instance="a"}', values: "0x5 stale"}
+      - {series: 'martlet_archive_stored_timestamp_seconds{job="mixed",instance="a"}', values: "0+60x20"}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: MartletArchiveBehind, exp_alerts: []}
+      - eval_time: 15m
+        alertname: MartletArchiveBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "the archive is 5m 0s behind"
+              runbook: "Look for event=archive_failed or archive_gap with journalctl -u martlet-archive."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_archive_state{job="martlet",instance="a",state="starting"}', values: "1x70 0x9"}
+    alert_rule_test:
+      - {eval_time: 59m, alertname: MartletArchiveNotRestorable, exp_alerts: []}
+      - {eval_time: 75m, alertname: MartletArchiveNotRestorable, exp_alerts: []}
+      - eval_time: 65m
+        alertname: MartletArchiveNotRestorable
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "the archive has no restorable moment after an hour"
+              runbook: "Its first backups fail or are slow. Look for event=archive_failed with journalctl -u martlet-archive."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_archive_encrypted{job="martlet",instance="a"}', values: "0x40 1x9"}
+      - {series: 'martlet_store_encrypted{job="martlet",instance="a"}', values: "0x19 1x30"}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: MartletArchiveNotEncrypted, exp_alerts: []}
+      - {eval_time: 49m, alertname: MartletArchiveNotEncrypted, exp_alerts: []}
+      - eval_time: 35m
+        alertname: MartletArchiveNotEncrypted
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "the archive of an encrypted cluster is not encrypted"
+              runbook: "Begin a new archive with --archive-key-file, and delete the plain one when it is no longer needed."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_placement_zone_may_fail{job="martlet",instance="a",lost_zone="a"}', values: "1x9 0x40"}
+      - {series: 'martlet_placement_zone_may_fail{job="martlet",instance="a",lost_zone="b"}', values: "1x50"}
+      - {series: 'martlet_placement_zone_may_fail{job="one-zone",instance="b",lost_zone="a"}', values: "0x50"}
+    alert_rule_test:
+      - {eval_time: 35m, alertname: MartletZoneNeeded, exp_alerts: []}
+      - eval_time: 45m
+        alertname: MartletZoneNeeded
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet, lost_zone: a}
+            exp_annotations:
+              summary: "the loss of zone a would stop writes"
+              runbook: "Run martlet status. Bring back absent stores, or add a store in a third zone."
+
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_placement_tolerated_failures{job="martlet",instance="a"}', values: "1x9 0x40"}
+      - {series: 'martlet_build_info{job="martlet",instance="a"}', values: "1x50"}
+      - {series: 'martlet_build_info{job="martlet",instance="b"}', values: "1x50"}
+      - {series: 'martlet_placement_tolerated_failures{job="alone",instance="c"}', values: "0x50"}
+      - {series: 'martlet_build_info{job="alone",instance="c"}', values: "1x50"}
+    alert_rule_test:
+      - {eval_time: 35m, alertname: MartletStoreNeeded, exp_alerts: []}
+      - eval_time: 45m
+        alertname: MartletStoreNeeded
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "the loss of one store would stop writes"
+              runbook: "Run martlet status. A region needs three good replicas to spare one."

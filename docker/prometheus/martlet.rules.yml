@@ -368,10 +368,56 @@ groups:
           summary: "some stores are encrypted and others are not"
           runbook: "The disk of a plain store reveals the data. Stop one such node at a time, and run martlet encrypt."
 
-      # A node reports 0 after its restart, and in a cluster without an archive.
+      - record: job:martlet_archive_restorable:timestamp
+        expr: time() - max by (job) (martlet_archive_age_seconds)
+
+      # The first age that exists counts: that of the nodes, their last one before a restart of all,
+      # or the timestamp. Only the timestamp is known while a node of 0.4.0 leads region 1.
       - alert: MartletArchiveBehind
-        expr: time() - (max by (job) (max_over_time(martlet_archive_stored_timestamp_seconds[14d])) > 0) > 180
+        expr: |
+          (
+            max by (job) (martlet_archive_age_seconds)
+            or time() - max_over_time(job:martlet_archive_restorable:timestamp[14d])
+              unless on (job) abs(time() - martlet_archive_stored_timestamp_seconds) <= 180
+            or time() - (max by (job) (max_over_time(martlet_archive_stored_timestamp_seconds[14d])) > 0)
+          ) > 180 unless on (job) martlet_archive_state{state="current"} == 1
         labels: {severity: warning}
         annotations:
           summary: "the archive is {{ $value | humanizeDuration }} behind"
           runbook: "Look for event=archive_failed or archive_gap with journalctl -u martlet-archive."
+
+      - alert: MartletArchiveNotRestorable
+        expr: max by (job) (max_over_time(martlet_archive_state{state="starting"}[2m])) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "the archive has no restorable moment after an hour"
+          runbook: "Its first backups fail or are slow. Look for event=archive_failed with journalctl -u martlet-archive."
+
+      - alert: MartletArchiveNotEncrypted
+        expr: min by (job) (min_over_time(martlet_archive_encrypted[5m])) < max by (job) (martlet_store_encrypted)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the archive of an encrypted cluster is not encrypted"
+          runbook: "Begin a new archive with --archive-key-file, and delete the plain one when it is no longer needed."
+
+      - alert: MartletZoneNeeded
+        expr: |
+          min by (job, lost_zone) (min_over_time(martlet_placement_zone_may_fail[2m])) == 0
+          and on (job) count by (job) (count by (job, lost_zone) (count_over_time(martlet_placement_zone_may_fail[2m]))) > 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "the loss of zone {{ $labels.lost_zone }} would stop writes"
+          runbook: "Run martlet status. Bring back absent stores, or add a store in a third zone."
+
+      - alert: MartletStoreNeeded
+        expr: |
+          max by (job) (max_over_time(martlet_placement_tolerated_failures[2m])) < 1
+          and count by (job) (martlet_build_info) > 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "the loss of one store would stop writes"
+          runbook: "Run martlet status. A region needs three good replicas to spare one."

@@ -130,6 +130,9 @@ static const unsigned char requests_js[] = {
 static const unsigned char signin_js[] = {
 #embed "../../Page/signin.js"
 };
+static const unsigned char survival_js[] = {
+#embed "../../Page/survival.js"
+};
 static const unsigned char table_js[] = {
 #embed "../../Page/keys/table.js"
 };
@@ -189,6 +192,7 @@ static const struct cpage_file files[] = {
     {"regions.js", regions_js, sizeof regions_js},
     {"requests.js", requests_js, sizeof requests_js},
     {"signin.js", signin_js, sizeof signin_js},
+    {"survival.js", survival_js, sizeof survival_js},
     {"keys/table.js", table_js, sizeof table_js},
     {"token.js", token_js, sizeof token_js},
     {"transactions.js", transactions_js, sizeof transactions_js},

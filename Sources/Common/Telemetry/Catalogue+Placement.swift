@@ -39,6 +39,18 @@ extension Metric {
         "martlet_placement_restart_problems", .gauge,
         help: "Running stores that would not return from a restart.")
 
+    package static let zoneMayFail = Metric(
+        "martlet_placement_zone_may_fail", .gauge, labels: ["lost_zone"],
+        help: "1 if every region would keep a majority without that zone.")
+    package static let archiveState = Metric(
+        "martlet_archive_state", .gauge, labels: ["state"],
+        help: "1 for the state of the archive: starting, current or behind.")
+    package static let archiveAge = Metric(
+        "martlet_archive_age_seconds", .gauge, unit: .seconds,
+        help: "The age of the newest restorable moment, by the monotonic clocks of the nodes.")
+    package static let archiveEncrypted = Metric(
+        "martlet_archive_encrypted", .gauge, help: "1 if the writer of the archive encrypts it.")
+
     package static let replicasDestroyed = Metric(
         "martlet_placement_replicas_destroyed_total", .counter,
         help: "Replicas that this store deleted after their regions had moved away.")
@@ -57,5 +69,6 @@ extension Metric {
         placedRegions, regionsLackingReplicas, regionsBlocked, movesInProgress, movesFinished,
         movesCancelled, regionMerges, imbalance, placedStores, repairPaused, toleratedFailures,
         brokenLinks, restartProblems, replicasDestroyed, regionLookups, peerRoundTrip, linksSlow,
+        zoneMayFail, archiveState, archiveAge, archiveEncrypted,
     ]
 }

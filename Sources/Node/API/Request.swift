@@ -41,6 +41,7 @@ package enum HeaderName: String, CaseIterable, Hashable, Sendable {
     case accessControlRequestHeaders = "access-control-request-headers"
     case accessControlRequestMethod = "access-control-request-method"
     case acceptEncoding = "accept-encoding"
+    case archive = "martlet-archive"
     case contentEncoding = "content-encoding"
     case contentRange = "content-range"
     case contentType = "content-type"

@@ -4,6 +4,7 @@ import Placement
 import ProcessSupport
 import Replication
 import Testing
+import Transactions
 
 struct SurveyTests {
     private static let stores: Set = [StoreID(1), StoreID(2), StoreID(3)]
@@ -76,6 +77,15 @@ struct SurveyTests {
         links.roundTrips = [StoreID(2): .milliseconds(3), StoreID(3): .zero]
         (health.copies.links, health.copies.leadersOutsideZone) = ([StoreID(1): links], 2)
         health.followers = [StoreID(3): StoreID(1)]
+        let mark = ArchiveReport.Mark(Timestamp(rawValue: 9), age: .seconds(2))
+        var (archive, protection) = (ArchiveReport(contact: mark), Protection())
+        question.archive = archive
+        (archive.restorable, archive.gap) = (mark, .init(.zero))
+        (archive.writer.isEncrypted, archive.writer.flushSeconds) = (false, 5)
+        (protection.fewestCopies, protection.neededZones) = (0, ["a", "b"])
+        protection.isEncrypted = [StoreID(1): true, StoreID(2): false]
+        (protection.archive, protection.backupSentAt) = (archive, WallTime(milliseconds: 7))
+        health.copies.protection = protection
         var (inquiry, change) = (Inquiry(.log), LogChange())
         (change.level, change.slowMilliseconds) = ("debug", 0)
         (inquiry.since, inquiry.until) = (WallTime(milliseconds: 0), WallTime(milliseconds: 9))

@@ -44,7 +44,10 @@ struct StoresCommand: AsyncParsableCommand {
     @Flag(help: "With --safe-to-stop: if waiting can help, wait an hour or for --timeout.")
     var wait = false
 
-    @Flag(help: "Exit 1 if there is an error or a warning about the cluster.") var check = false
+    @Flag(help: "Exit 1 if stores or regions have a problem.") var check = false
+
+    @Flag(help: "Like --check, but also for warnings about zones, archive, encryption and quotas.")
+    var strict = false
 
     @Flag(help: "List the round trips between the stores.") var links = false
 
@@ -62,6 +65,9 @@ struct StoresCommand: AsyncParsableCommand {
         if check, remove != nil || safeToStop != nil {
             throw ValidationError("--check goes with neither --safe-to-stop nor --remove.")
         }
+        if strict, remove != nil || safeToStop != nil {
+            throw ValidationError("--strict goes with neither --safe-to-stop nor --remove.")
+        }
         if links, remove != nil || safeToStop != nil {
             throw ValidationError("--links goes with neither --safe-to-stop nor --remove.")
         }
@@ -71,16 +77,17 @@ struct StoresCommand: AsyncParsableCommand {
     func run() async throws {
         if let safeToStop { return try await checkStop(of: safeToStop) }
         if let remove { return try show(try await perform(remove)) }
-        if output.isDocument, !check {
+        if output.isDocument, !check, !strict {
             let answer = try await ClusterView.list(try connection.connect(), output)
             return try output.emitDocument(answer.bytes)
         }
         let (view, answer) = try await ClusterView.current(connection, output)
         let verdict = ClusterVerdict(view, connection)
         verdict.show()
+        let isProtected = SurvivalView.check(view, isStrict: strict)
         for note in view.notesOnLeaders { writeLine(note, to: STDERR_FILENO) }
         try show(answer)
-        if check, verdict.diagnosis != nil { throw CommandFailure(.no) }
+        if check || strict, verdict.diagnosis != nil || !isProtected { throw CommandFailure(.no) }
     }
 
     /// Long enough to copy a store of 400 GiB at the default rate.

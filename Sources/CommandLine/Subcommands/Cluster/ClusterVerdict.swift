@@ -197,13 +197,15 @@ struct ClusterVerdict {
     /// How to gain capacity, if more than three stores have the same data.
     private var hint: String? {
         let count = view.stores.count
-        guard count > 3, view.placement?.replicas ?? count >= count else { return nil }
+        let copies = view.survival?.count("copies") ?? view.placement?.replicas ?? count
+        guard count > 3, copies >= count else { return nil }
         return command("settings --replicas 3", "more capacity; one store may then fail")
     }
 
     private var summary: String {
         if let placement = view.placement {
-            let copies = min(placement.replicas ?? .max, view.stores.count)
+            let copies =
+                view.survival?.count("copies") ?? min(placement.replicas ?? .max, view.stores.count)
             return "ok: \(counted(view.stores.count, "store")), "
                 + "\(counted(placement.regions, "region")) with \(copies) "
                 + "\(copies == 1 ? "copy" : "copies"); "

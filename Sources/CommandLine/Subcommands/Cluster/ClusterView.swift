@@ -28,6 +28,8 @@ package struct ClusterView {
         var cutOffFrom: [String]
         var restartProblem: String?
         var areWritesStopped: Bool
+        /// nil if the store has not answered, or runs an earlier program.
+        var isEncrypted: Bool?
         var links: StoreLinks
         /// nil while every store has every region.
         var placement: PlacedStore?
@@ -61,6 +63,8 @@ package struct ClusterView {
     let regionsLackingReplicas: Int
     /// nil without a `leader_zone`.
     let leaderZone: (name: String, leadersOutside: Int)?
+    /// See `SurvivalView`.
+    let survival: AnswerObject?
     private let tolerated: Int?
 
     static func list(
@@ -85,6 +89,7 @@ package struct ClusterView {
         health = list.text("health").flatMap { ClusterHealth.State(rawValue: $0) }
         regionsLackingReplicas = list.count("regions_lacking_replicas") ?? 0
         leaderZone = list.text("leader_zone").map { ($0, list.count("leaders_outside_zone") ?? 0) }
+        survival = list.object("survival")
         // A negative number is no count.
         tolerated = list["tolerated_failures"].map { _ in list.count("tolerated_failures") ?? -1 }
         stores = list.objects("stores").map {
@@ -97,6 +102,7 @@ package struct ClusterView {
                 regionsBehind: $0.count("regions_behind") ?? 0,
                 cutOffFrom: $0.texts("cut_off_from"), restartProblem: $0.text("restart_problem"),
                 areWritesStopped: $0.flag("writes_stopped") ?? false,
+                isEncrypted: $0.flag("encrypted"),
                 links: StoreLinks($0), placement: PlacedStore($0))
         }
     }

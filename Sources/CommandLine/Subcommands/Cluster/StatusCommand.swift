@@ -10,7 +10,7 @@ internal import Terminal
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Print the state of a node.",
+        abstract: "Print the state of a node, and what its cluster would survive.",
         discussion: """
               martlet status
               martlet status https://db1:7171 --output yaml
@@ -19,13 +19,15 @@ struct StatusCommand: AsyncParsableCommand {
             """)
 
     @Flag(help: "Exit 1 if the node is not ready, or its cluster has a problem.") var check = false
+    @Flag(help: "Like --check, but also for warnings about zones, archive, encryption and quotas.")
+    var strict = false
     @OptionGroup var output: OutputOptions
     @OptionGroup var node: NodeArgument
 
     func run() async throws {
         let server = try node.connect("martlet status")
         let response = try await server.call("GET", Bytes("/v1/status".utf8), json: output.isJSON)
-        if output.isDocument, !check { return try output.emitDocument(response.body) }
+        if output.isDocument, !check, !strict { return try output.emitDocument(response.body) }
         let answer = try AnswerObject(response.body, of: server.origin)
         let view = await server.clusterView()
         let verdict = view.map { ClusterVerdict($0, node.options) }
@@ -34,6 +36,7 @@ struct StatusCommand: AsyncParsableCommand {
         } else {
             verdict?.show()
         }
+        let isProtected = SurvivalView.check(view, isStrict: strict)
         await server.reportUnfinishedRestores()
         if output.isDocument {
             try output.emitDocument(response.body)
@@ -41,7 +44,7 @@ struct StatusCommand: AsyncParsableCommand {
             await show(answer, view, of: server)
         }
         let isWell = answer.flag("ready") == true && verdict != nil && verdict?.diagnosis == nil
-        if check, !isWell { throw CommandFailure(.no) }
+        if check || strict, !isWell || !isProtected { throw CommandFailure(.no) }
     }
 
     private func show(_ answer: AnswerObject, _ view: ClusterView?, of server: NodeClient) async {
@@ -52,6 +55,9 @@ struct StatusCommand: AsyncParsableCommand {
         }
         var table = TextTable("name", "value")
         add(answer.members, under: "", to: &table)
+        for (name, value) in view.flatMap({ SurvivalView($0) })?.facts ?? [] {
+            table.add("survival." + name.split(separator: " ").joined(separator: "_"), value)
+        }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }
 

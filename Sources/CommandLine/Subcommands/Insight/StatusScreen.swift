@@ -1,4 +1,5 @@
-/// What `martlet status` prints on a terminal: the node, the load and the stores on one screen.
+/// What `martlet status` prints on a terminal: the node, the load, what the cluster would survive,
+/// and the stores on one screen.
 internal import Base
 internal import CommandSupport
 internal import HTTPCore
@@ -17,11 +18,16 @@ struct StatusScreen {
     private static let storesMax = 9
 
     var text: String {
+        let survival = view.flatMap { SurvivalView($0) }.map { Self.paragraph($0.facts) }
+        return Self.paragraph(facts) + (survival ?? "") + stores
+    }
+
+    private static func paragraph(_ facts: [(name: String, value: String)]) -> String {
         let width = facts.map(\.name.count).max() ?? 0
         let lines = facts.map { name, value in
             name + String(repeating: " ", count: width - name.count + 2) + value + "\n"
         }
-        return "\n" + lines.joined() + stores
+        return "\n" + lines.joined()
     }
 
     private var facts: [(name: String, value: String)] {
@@ -70,7 +76,7 @@ struct StatusScreen {
     }
 
     /// The two largest units, as in `2 h 5 min`.
-    private static func span(_ seconds: Int) -> String {
+    static func span(_ seconds: Int) -> String {
         let parts = [
             (seconds / 86_400, "d"), (seconds / 3_600 % 24, "h"), (seconds / 60 % 60, "min"),
             (seconds % 60, "s"),

@@ -3,6 +3,7 @@
 /// Their messages go from hub to hub and reach no unit, because a survey changes nothing.
 internal import API
 internal import Base
+internal import Logging
 internal import NIOCore
 internal import Node
 internal import Peers
@@ -33,6 +34,8 @@ final class Surveyor: @unchecked Sendable {
     /// Those that wait for the next count of copies; nil while none runs.
     private var nextCount: [@Sendable (CopyCount) -> Void]?
     private var shouldExamineFiles = false
+    private var archive = ArchiveMemory()
+    private var archiveEvents = ArchiveEvents()
     var peers: PeerHub { reader.peers }
     var diagnosis: NodeDiagnosis { scraper.diagnosis }
 
@@ -87,8 +90,10 @@ final class Surveyor: @unchecked Sendable {
         let failed = stores.filter { !reader.reaches($0) && peers.clients[$0]?.hasFailed != false }
         var question = CopyQuestion(absent: Set(failed))
         (question.examinesFiles, shouldExamineFiles) = (shouldExamineFiles, false)
+        question.archive = archive.report(at: Clocks.monotonic())
         count(question, triesLeft: Limits.healthSurveysMax) { [self] copies in
             peers.switchboard.post(0, [.shard(.placement(.surveyed(copies)))])
+            if let report = copies.protection.archive { follow(report) }
             for done in callers { done(copies) }
             if let next = nextCount.take(), !next.isEmpty { beginCount(for: next) }
         }
@@ -100,6 +105,7 @@ final class Surveyor: @unchecked Sendable {
         let asked = stores.filter { !question.absent.contains($0) }
         begin(.copies(question), among: asked, wait: Limits.healthSurveyWait) { [self] in
             var copies = $0.sum.copies
+            copies.protection.zones = zones
             copies.outdated = $0.missing.filter {
                 peers.clients[$0].map { $0.isOpen && $0.level < .release4 } == true
             }
@@ -109,6 +115,27 @@ final class Surveyor: @unchecked Sendable {
                 self.count(next, triesLeft: triesLeft - 1, done: done)
             }
         }
+    }
+
+    private func follow(_ report: ArchiveReport) {
+        archive.learn(report, at: Clocks.monotonic())
+        guard peers.switchboard.all.first?.groupStatus?.isServing == true else { return }
+        for note in archiveEvents.follow(report) {
+            peers.logger.log(
+                level: note.isWarning ? .warning : .notice, "\(note.text)",
+                metadata: ["event": "\(note.event)"])
+        }
+    }
+
+    /// The cluster records labels only once it is active. Until then all stores greet each other.
+    private var zones: [StoreID: String] {
+        let recorded = reader.state?.stores
+        var zones: [StoreID: String] = [:]
+        for store in stores {
+            zones[store] = recorded?[store]?.labels["zone"] ?? peers.distances.zones[store]
+        }
+        zones[reader.own] = diagnosis.settings.labels["zone"]
+        return zones
     }
 
     var stores: [StoreID] {
@@ -168,9 +195,11 @@ final class Surveyor: @unchecked Sendable {
         case .inquiry(let inquiry): answer(inquiry, done: done)
         case .leaders(let stores): done(leaders(among: stores, on: first))
         case .sizes(let ranges): measure(ranges, on: first, done: done)
-        case .copies(let asked):
-            let count: RestartCheck.Caller = { [self] in
-                collect(question, from: cores, into: condition(on: first), done: done)
+        case .copies(var asked):
+            archive.learn(asked.archive, at: Clocks.monotonic())
+            asked.zones = zones
+            let count: RestartCheck.Caller = { [self, asked] in
+                collect(.copies(asked), from: cores, into: condition(on: first), done: done)
             }
             if asked.examinesFiles { restart.examine(then: count) } else { count() }
         }
@@ -180,6 +209,8 @@ final class Surveyor: @unchecked Sendable {
     private func condition(on first: Core) -> Survey.Answer {
         var answer = Survey.Answer()
         answer.copies.restartProblems[reader.own] = restart.problem
+        answer.copies.protection.isEncrypted[reader.own] = diagnosis.info.encryptionKeyID != nil
+        answer.copies.protection.archive = archive.report(at: Clocks.monotonic())
         if scraper.workers.writeWait >= DiskEvents.stopNotice {
             answer.copies.stopped = [reader.own]
         }
@@ -219,6 +250,7 @@ final class Surveyor: @unchecked Sendable {
                     return self.peers.later { _ in done(nil) }
                 }
                 sum.copies.add(copies)
+                sum.copies.protection.add(core.units.gateway.protection(at: Clocks.monotonic()))
             } else {
                 sum.load.add(shard.load(at: Clocks.monotonic()))
                 sum.load.add(core.units.gateway.load(at: Clocks.monotonic()))

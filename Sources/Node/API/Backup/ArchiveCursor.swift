@@ -55,12 +55,13 @@ package struct ClusterHistory: Hashable, Sendable {
 
 extension WatchRequest {
     /// The request `GET /v1/backup/changes`.
-    init(ofArchive fields: Fields) throws(Problem) {
+    init(ofArchive fields: Fields, _ headers: RequestHeaders) throws(Problem) {
         var format = WatchFormat(.answer(wait: .zero, isPretty: try fields.isPretty()))
         format.detail.isForArchive = true
         let cursor = try fields.archiveCursor()
         self.init(ranges: [.all], since: cursor?.version, format: format)
         (after, stored) = (cursor, try fields.timestamp(.stored))
+        archive = headers[.archive].map { ArchiveHeader($0) }
     }
 }
 

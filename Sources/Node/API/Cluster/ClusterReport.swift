@@ -201,6 +201,7 @@ extension StoresReport {
             json.member("leader_zone", copies.leaderZone)
             json.member("leaders_outside_zone", copies.leadersOutsideZone)
         }
+        if let health { json.write(survivalOf: health) }
         json.name("stores")
         json.beginArray()
         for store in stores {
@@ -226,6 +227,7 @@ extension CopyCount {
         if let count = behind[store] { json.member("regions_behind", count) }
         if let problem = restartProblems[store] { json.member("restart_problem", problem.text) }
         if stopped.contains(store) { json.member("writes_stopped", true) }
+        if let flag = protection.isEncrypted[store] { json.member("encrypted", flag) }
         if let report = links[store] { json.write(report) }
         let others = brokenLinks.compactMap { $0.end(opposite: store) }
         guard !others.isEmpty else { return }

@@ -133,7 +133,7 @@ package struct Router: Sendable {
         case .locks: made = try inspection(of: nil, fields)
         case .storedVersions: made = try inspection(of: fields.key(), fields)
         case .watch, .changes: return .watch(try watch(route, request, fields))
-        case .backupChanges: return .watch(try WatchRequest(ofArchive: fields))
+        case .backupChanges: return .watch(try WatchRequest(ofArchive: fields, request.headers))
         case .backup, .restore, .restores, .restoreByID:
             return .backup(try BackupOperation(route, request, fields, tail))
         case .stores where request.method.isSafe:

@@ -25,6 +25,7 @@ package struct WatchRequest: Hashable, Sendable {
     /// The place of an archive, and the newest version that it can restore.
     package var after: ArchiveCursor?
     package var stored: Timestamp?
+    var archive: ArchiveHeader?
     /// The parameter or header field that has named `since`.
     var sinceName = FieldName.since.text
     /// Whether the client asks for server-sent events by name, as an `EventSource` does.

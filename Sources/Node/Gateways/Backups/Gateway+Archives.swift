@@ -1,9 +1,10 @@
 /// What `GET /v1/backup/changes` adds to a request for changes: the check of its cursor, its own
-/// problems, and the metric of the archive.
+/// problems, and the report about the archive.
 internal import API
-internal import Base
+package import Base
 internal import Commands
 internal import Messages
+package import Placement
 internal import Transactions
 
 extension Gateway {
@@ -18,10 +19,19 @@ extension Gateway {
             return endWatch(exchange, with: .archiveOfAnotherHistory, at: now, into: &effects)
         }
         watches[exchange]?.request.format.history = history
-        // A version from the future would silence the alert.
-        if let stored = request.stored, stored <= news.version {
+        let report = request.archiveReport(at: news.version)
+        backups.archive.learn(report, at: now.instant)
+        if let stored = report?.restorable?.version {
             backups.archivedThrough = max(backups.archivedThrough, stored.wall)
         }
+    }
+
+    /// This gateway's part in a survey of health.
+    package func protection(at now: Instant) -> Protection {
+        var protection = Protection()
+        protection.archive = backups.archive.report(at: now)
+        if backups.lastSuccess.milliseconds > 0 { protection.backupSentAt = backups.lastSuccess }
+        return protection
     }
 
     /// The problem of an archive, which has other ways out than a watch.

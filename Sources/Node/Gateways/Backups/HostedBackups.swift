@@ -2,6 +2,7 @@
 internal import API
 internal import Base
 internal import Commands
+internal import Placement
 
 struct HostedBackups: Sendable {
     enum Work: Sendable {
@@ -27,6 +28,7 @@ struct HostedBackups: Sendable {
     var lastSuccess = WallTime(milliseconds: 0)
     /// The newest moment that an archive has reported as restorable.
     var archivedThrough = WallTime(milliseconds: 0)
+    var archive = ArchiveMemory()
 
     var isEmpty: Bool { exchanges.isEmpty }
     var contexts: [ExchangeContext] { exchanges.compactMap { jobs[$0]?.context } }

@@ -21,6 +21,7 @@ extension SurveyMessage {
             case .question(.copies(let question)):
                 var copies = CopyCount()
                 (copies.absent, copies.brokenLinks) = (question.absent, question.brokenLinks)
+                copies.protection.archive = question.archive
                 copies.append(6, to: &bytes)
                 bytes.appendField(8, bool: question.examinesFiles)
             case .question(.leaders(let stores)):
@@ -49,6 +50,7 @@ extension SurveyMessage {
                 let copies = try CopyCount(reading: reader.message(field))
                 var question = CopyQuestion(absent: copies.absent)
                 question.brokenLinks = copies.brokenLinks
+                question.archive = copies.protection.archive
                 body = .question(.copies(question))
             case 7:
                 let stores = try CopyCount(reading: reader.message(field)).absent
@@ -216,6 +218,7 @@ extension CopyCount {
             }
             bytes.appendField(21, count: leadersOutsideZone)
             for store in stopped.sorted() { bytes.appendField(22, store: store) }
+            protection.append(23, to: &bytes)
         }
     }
 
@@ -240,6 +243,7 @@ extension CopyCount {
             case 20: try LinkReport.read(reader.message(field), into: &links)
             case 21: leadersOutsideZone = try reader.count(field)
             case 22: stopped.insert(try reader.store(field))
+            case 23: protection = try Protection(reading: reader.message(field))
             default: try reader.skip(field)
             }
         }

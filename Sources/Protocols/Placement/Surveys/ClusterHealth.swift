@@ -42,6 +42,7 @@ package struct CopyCount: Hashable, Sendable {
     package var stopped: Set<StoreID> = []
     package var links: [StoreID: LinkReport] = [:]
     package var leadersOutsideZone = 0
+    package var protection = Protection()
 
     // The store that has asked adds the rest.
 
@@ -77,7 +78,7 @@ package struct CopyCount: Hashable, Sendable {
 
     package mutating func add(
         _ range: KeyRange, _ membership: Membership, ledBy leader: StoreID,
-        without broken: Set<StoreLink>, keepsUp: (ReplicaID) -> Bool
+        without broken: Set<StoreLink>, zones: [StoreID: String] = [:], keepsUp: (ReplicaID) -> Bool
     ) {
         let reached = membership.everyone.filter {
             keepsUp($0) && !broken.contains(StoreLink(leader, $0.store))
@@ -87,6 +88,7 @@ package struct CopyCount: Hashable, Sendable {
             let good = voters.ids.filter(reached.contains).map(\.store)
             spare = min(spare ?? .max, good.count - voters.majority)
             counted.formUnion(good)
+            protection.add(good: good, majority: voters.majority, in: zones, without: broken)
             if good.count <= voters.majority { needed.formUnion(good) }
             guard !broken.isEmpty else { continue }
             let electors = broken.connectedCount(of: good.filter { $0 != leader })
@@ -111,6 +113,7 @@ package struct CopyCount: Hashable, Sendable {
         stopped.formUnion(other.stopped)
         links.merge(other.links) { $1 }
         leadersOutsideZone += other.leadersOutsideZone
+        protection.add(other.protection)
         if leaderZone.isEmpty { leaderZone = other.leaderZone }
     }
 }

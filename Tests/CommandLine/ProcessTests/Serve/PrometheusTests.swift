@@ -48,10 +48,13 @@ import Testing
             let shown = try get("/metrics").matches(of: #/(?m)^\# TYPE (\w+) /#).map { $0.1 }
             let table = try String(
                 contentsOf: Tool.root.appending(path: "docs/reference/metrics.md"), encoding: .utf8)
-            let listed = table.matches(of: /(?m)^\| `(\w+)` \|/).map { $0.1 }
-                // This node has no links, tokens or quotas.
+            let names: [Substring] = table.matches(of: /(?m)^\| `(\w+)` \|/).map { $0.1 }
+            let unused = /_(peer_round_trip|zone_may_fail|archive_(state|age|encrypted))/
+            let listed: [Substring] =
+                names
+                // This node has no links, tokens, quotas, zone or archive.
                 .filter { $0.firstMatch(of: /^martlet_(quota_used|token_(work|requests))_/) == nil }
-                .filter { $0 != "martlet_peer_round_trip_seconds" }
+                .filter { $0.firstMatch(of: unused) == nil }
             #expect(listed.count > 40)
             // These appear only on the leader of an active cluster.
             let ofPlanner = listed.drop { $0 != "martlet_placement_regions" }.prefix(11)

@@ -21,7 +21,7 @@ extension Shard {
             if !table.regions[slot].preference.hasNoRoom { good.append(raft.id) }
             copies.add(
                 table.regions[slot].descriptor.range, raft.membership, ledBy: raft.id.store,
-                without: broken
+                without: broken, zones: question.zones
             ) {
                 good.contains($0) && !question.absent.contains($0.store)
             }
@@ -33,6 +33,8 @@ extension Shard {
     package func health(by copies: CopyCount, planned: (spare: Int, lacking: Int)?) -> ClusterHealth
     {
         let system = clusterState?.system ?? groupStatus?.membership ?? Membership()
+        var copies = copies
+        copies.protection.exceededQuotas = placement.quotas.notice.exceeded.count
         return ClusterHealth(copies, system: system.voters, planned: planned)
     }
 
@@ -73,6 +75,22 @@ extension Shard {
         scrape.add(.toleratedFailures, health.toleratedFailures, over: 1)
         scrape.add(.brokenLinks, UInt64(copies.brokenLinks.count))
         scrape.add(.restartProblems, UInt64(copies.restartProblems.count))
+        for zone in Survival(health).zones {
+            if let mayFail = zone.mayFail { scrape.add(.zoneMayFail, mayFail ? 1 : 0, [zone.name]) }
+        }
+        if let archive = copies.protection.archive { Self.measure(archive, into: &scrape) }
+    }
+
+    private static func measure(_ archive: ArchiveReport, into scrape: inout Scrape) {
+        for state in ArchiveReport.State.allCases {
+            scrape.add(.archiveState, state == archive.state ? 1 : 0, [state.rawValue])
+        }
+        if let age = archive.restorable?.age {
+            scrape.add(.archiveAge, UInt64(clamping: age.components.seconds))
+        }
+        if let isEncrypted = archive.writer.isEncrypted {
+            scrape.add(.archiveEncrypted, isEncrypted ? 1 : 0)
+        }
     }
 
     /// Makes a store with a hung disk look stopped, so that it gets no clients and is replaced.

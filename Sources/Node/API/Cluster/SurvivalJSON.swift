@@ -1,0 +1,56 @@
+/// The member `survival` of `/v1/stores`.
+internal import Base
+internal import JSONBytes
+internal import Placement
+internal import Replication
+internal import Transactions
+
+extension JSONWriter {
+    mutating func write(survivalOf health: ClusterHealth) {
+        let (survival, protection) = (Survival(health), health.copies.protection)
+        name("survival")
+        beginObject()
+        if let copies = survival.copies { member("copies", copies) }
+        name("zones")
+        beginArray()
+        for zone in survival.zones { write(zone) }
+        endArray()
+        if let archive = protection.archive { write(archive) }
+        if let time = protection.backupSentAt { member("backup_sent_at", time.rfc3339) }
+        name("warnings")
+        beginArray()
+        for warning in survival.warnings {
+            beginObject()
+            member("code", warning.code)
+            member("detail", warning.fact)
+            member("advice", warning.advice)
+            endObject()
+        }
+        endArray()
+        endObject()
+    }
+
+    private mutating func write(_ zone: Survival.Zone) {
+        beginObject()
+        member("name", zone.name)
+        name("store_ids")
+        beginArray()
+        for store in zone.stores { string("\(store)") }
+        endArray()
+        if let mayFail = zone.mayFail { member("may_fail", mayFail) }
+        endObject()
+    }
+
+    private mutating func write(_ archive: ArchiveReport) {
+        name("archive")
+        beginObject()
+        member("state", archive.state.rawValue)
+        if let newest = archive.restorable {
+            member("restorable_at", newest.version.wall.rfc3339)
+            member("age_seconds", Int(newest.age.components.seconds))
+        }
+        if let gap = archive.gap { member("gap_after", gap.version.wall.rfc3339) }
+        if let isEncrypted = archive.writer.isEncrypted { member("encrypted", isEncrypted) }
+        endObject()
+    }
+}

@@ -1,0 +1,104 @@
+/// What a cluster would survive. The commands, the page and the metrics all show this one verdict.
+package import Replication
+
+package struct Survival: Sendable {
+    package struct Zone: Hashable, Sendable {
+        package let name: String
+        package let stores: [StoreID]
+        /// Whether every region keeps a majority without the zone; nil if that is not known.
+        package let mayFail: Bool?
+    }
+
+    /// A protection that the operator has asked for, and does not have.
+    package struct Warning: Hashable, Sendable {
+        package let code: String
+        package let fact: String
+        package let advice: String
+    }
+
+    package let zones: [Zone]
+    /// The fewest good copies of a region; nil if that is not known.
+    package let copies: Int?
+    private let protection: Protection
+    private let isHealthy: Bool
+
+    package init(_ health: ClusterHealth) {
+        let (count, protection) = (health.copies, health.copies.protection)
+        // The silence of an earlier program about its regions must not read as a promise.
+        let running = count.counted.union(count.behind.keys).subtracting(count.absent)
+        let isKnown = count.isComplete && running.isSubset(of: protection.isEncrypted.keys)
+        let members = Dictionary(grouping: protection.zones, by: \.value)
+        zones = members.sorted { $0.key < $1.key }.map { name, stores in
+            let isNeeded = health.state == .unavailable || protection.neededZones.contains(name)
+            return Zone(
+                name: name, stores: stores.map(\.key).sorted(),
+                mayFail: isNeeded || isKnown ? !isNeeded : nil)
+        }
+        copies = isKnown ? protection.fewestCopies : nil
+        (self.protection, isHealthy) = (protection, health.state == .ok)
+    }
+
+    /// The most urgent one comes first.
+    package var warnings: [Warning] {
+        [ofQuotas, ofArchive, ofZones, ofPlainStores, ofPlainArchive].compactMap { $0 }
+    }
+
+    private var ofQuotas: Warning? {
+        let count = protection.exceededQuotas
+        guard count > 0 else { return nil }
+        return Warning(
+            code: "quota_exceeded",
+            fact: (count == 1 ? "a quota refuses" : "\(count) quotas refuse") + " new values",
+            advice: "see martlet quota list, and delete keys or raise the limit")
+    }
+
+    private var ofArchive: Warning? {
+        switch protection.archive?.state {
+        case .starting?:
+            Warning(
+                code: "archive_not_restorable",
+                fact: "the archive has reported no restorable moment yet",
+                advice: "wait for its first backups, or read the log of martlet archive run")
+        case .behind?:
+            Warning(
+                code: "archive_behind",
+                fact: "the archive is behind, so new commits cannot be restored",
+                advice: "read the log of martlet archive run, and start it if it has ended")
+        case .current?, nil: nil
+        }
+    }
+
+    /// One zone promises nothing, and a degraded cluster has a warning with the cause already.
+    private var ofZones: Warning? {
+        let needed = zones.filter { $0.mayFail == false }.map(\.name)
+        guard zones.count > 1, isHealthy, !needed.isEmpty else { return nil }
+        return Warning(
+            code: "zone_needed",
+            fact: "the loss of zone \(needed.joined(separator: " or ")) would stop writes",
+            advice: zones.count < 3
+                ? "add a store in a third zone"
+                : "see martlet moves; every store needs a zone, and martlet settings needs "
+                    + "balance, three replicas or more, and zone first in spread_by")
+    }
+
+    private var hasEncryptedStore: Bool { protection.isEncrypted.values.contains(true) }
+
+    private var ofPlainStores: Warning? {
+        let plain = protection.isEncrypted.filter { !$0.value }.keys.sorted().map { "\($0)" }
+        guard hasEncryptedStore, !plain.isEmpty else { return nil }
+        let names = plain.joined(separator: ", ")
+        return Warning(
+            code: "store_unencrypted",
+            fact: (plain.count == 1 ? "store \(names) is" : "stores \(names) are")
+                + " not encrypted, unlike the rest",
+            advice: "stop one such node at a time, and run martlet encrypt")
+    }
+
+    private var ofPlainArchive: Warning? {
+        guard hasEncryptedStore, protection.archive?.writer.isEncrypted == false else { return nil }
+        return Warning(
+            code: "archive_unencrypted",
+            fact: "the archive of an encrypted cluster is not encrypted",
+            advice: "begin a new archive with --archive-key-file")
+    }
+}

@@ -1,0 +1,117 @@
+"""What `martlet status` says that a cluster would survive, and what the cluster then does."""
+
+import os
+
+import pytest
+from harness import PROGRAM, Cluster
+from harness.regions import voters
+
+EARLIER = os.environ.get("MARTLET_LEVEL_10_PROGRAM")
+SECOND = 1000 << 18
+
+
+def survival(node):
+    return node.succeed("GET", "/v1/stores", headers={"Accept": "application/json"})["survival"]
+
+
+def zones(node):
+    return {zone["name"]: zone.get("may_fail") for zone in survival(node)["zones"]}
+
+
+def warnings(node):
+    return [warning["code"] for warning in survival(node)["warnings"]]
+
+
+def report(node, header, age=None):
+    """Sends the request of a writer whose newest restorable moment has that age."""
+    present = int(node.get("/v1/backup/changes")["version"])
+    query = "" if age is None else f"?stored={present - age * SECOND}"
+    node.succeed("GET", f"/v1/backup/changes{query}", headers={"Martlet-Archive": header})
+
+
+def await_event(cluster, name):
+    cluster.until(lambda: name in cluster.command("events"), name)
+
+
+def await_three_voters(cluster):
+    cluster.until(lambda: {len(voters(each)) for each in cluster.regions()} == {3}, "three voters")
+    cluster.until(lambda: zones(cluster[1]) == dict.fromkeys("abc", True), "no needed zone")
+
+
+@pytest.mark.long
+def test_a_fourth_store_keeps_the_survival_of_its_zone(new_cluster):
+    cluster = new_cluster(0)
+    cluster.create(3, zones="abc")
+    cluster.add(1, "--label", "zone=a")
+    cluster.until(lambda: len(cluster.regions()) == 2, "the system region")
+    await_three_voters(cluster)
+    for node in cluster[0::3]:
+        node.kill()
+    cluster.until(lambda: cluster[1].send("PUT", "/v1/kv/a", "1").status == 200, "a write")
+    cluster.until(lambda: zones(cluster[1]) == {"a": True, "b": False, "c": False}, "the risk")
+
+
+def test_a_needed_zone_fails_only_the_strict_check(new_cluster):
+    cluster = new_cluster(0)
+    cluster.create(3, zones="aab")
+    cluster.until(lambda: warnings(cluster[0]) == ["zone_needed"], "the warning")
+    for command in "status", "stores":
+        result = cluster.run(command, "--check")
+        assert result.returncode == 0 and "the loss of zone a would stop" in result.stderr
+        assert cluster.run(command, "--strict", "--json").returncode == 1
+    assert "writes stop without a; writes go on without b" in cluster.command("status")
+    assert cluster.leader().metric("martlet_placement_zone_may_fail", 'lost_zone="a"') == 0
+
+
+def test_all_nodes_know_the_archive_and_outlast_the_one_that_was_told(new_cluster):
+    first, second, third = cluster = new_cluster(3)
+    third.get("/v1/backup/changes")
+    assert "no archive has reported" in cluster.command("status")
+    report(third, "later=member, flush=soon, =, encrypted=false")
+    assert survival(second)["archive"] == {"state": "starting", "encrypted": False}
+    assert warnings(first) == ["archive_not_restorable"]
+
+    report(third, f"encrypted=true, gap={SECOND}", age=200)
+    for name in "archive_behind", "archive_gap":
+        await_event(cluster, name)
+    third.stop()
+    cluster.start([third])
+    cluster.until(lambda: warnings(third) == ["archive_behind"], "the warning")
+    assert cluster.leader().metric("martlet_archive_age_seconds") >= 200
+
+    report(second, "encrypted=true", age=0)
+    await_event(cluster, "archive_current")
+    cluster.until(lambda: cluster.run("status", "--strict").returncode == 0, "no warning")
+
+
+def test_what_is_not_encrypted_is_named(new_cluster, programs, tmp_path):
+    key = tmp_path / "master.key"
+    key.touch(0o600)
+    key.write_text("5a" * 32)
+    cluster = new_cluster(1)
+    cluster.add(1, "--encryption-key-file", key)
+    programs.start(PROGRAM, "archive", "run", tmp_path / "archive", "--url", cluster[0].url)
+    expected = ["store_unencrypted", "archive_unencrypted"]
+    cluster.until(lambda: warnings(cluster[1]) == expected, "both warnings")
+    assert "survival.not_encrypted\tstore 1, the archive" in cluster.command("status")
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not EARLIER, reason="MARTLET_LEVEL_10_PROGRAM names no program")
+def test_an_upgrade_promises_no_zone_until_its_end(tmp_path):
+    with Cluster(folder=tmp_path) as cluster:
+        cluster.program = EARLIER
+        cluster.create(4, zones="abca")
+        for node in cluster:
+            cluster.wait_until_settled(copies=4)
+            result = cluster.run("status", "--strict")
+            assert result.returncode == 1 and "survival_unknown" in result.stderr
+            assert "writes go on without" not in result.stdout
+            report(cluster[0], "encrypted=false", age=0)
+            for _ in range(2):  # The second survey carries the report to the earlier programs.
+                cluster.command("stores")
+            assert not node.metric("martlet_peer_refused_total", "malformed", is_optional=True)
+            node.stop()
+            node.program = PROGRAM
+            cluster.start([node])
+        await_three_voters(cluster)
