@@ -35,7 +35,8 @@ extension RocksEngine {
 
     /// Whether a flush could lower `bytes(ofStored:)` notably, because it compresses the rows.
     package func isWorthFlushing(_ range: KeyRange) throws(StorageError) -> Bool {
-        try !mayNotCompact && bytesByPlace(of: range).unflushed >= Limits.quotaFlushBytesMin
+        guard !mayNotCompact else { return false }
+        return try bytesByPlace(of: range).unflushed >= Limits.quotaFlushBytesMin
             && hasSpareRoom(for: spaceNeeds().flushBytes)
     }
 

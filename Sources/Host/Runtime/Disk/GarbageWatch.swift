@@ -107,9 +107,8 @@ final class GarbageWatch: Sendable {
         {
             let hasGarbage = try engine.hasGarbage(in: piece, expired: clock.expired)
             // A refused tenant writes nothing more, so its rows could stay in memory for good.
-            let isUncompressed =
-                try !hasGarbage && exceeded.contains { $0.overlaps(piece) }
-                && engine.isWorthFlushing(piece)
+            let isRefused = !hasGarbage && exceeded.contains { $0.overlaps(piece) }
+            let isUncompressed = try isRefused ? engine.isWorthFlushing(piece) : false
             let readAt = Clocks.monotonic()
             work.sweep.end(piece, readIn: readAt.since(now), at: readAt)
             if hasGarbage {
