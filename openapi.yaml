@@ -1876,6 +1876,10 @@ paths:
         During a restore the response is 503 `restoring`. It is 410 `history_lost` after one, when the
         changes are no longer retained, and for a cursor of another history. Then, and after 413
         `answer_too_large`, begin again without `after` and take a new backup.
+
+        A writer may describe itself for `survival` in listStores, with a header such as
+        `Martlet-Archive: encrypted=true, flush=5, gap=VERSION`. `flush` is in seconds, and `gap` is the
+        last version before its newest gap. Members that the node does not understand are ignored.
       parameters:
         - { $ref: '#/components/parameters/ArchiveAfter' }
         - { $ref: '#/components/parameters/ArchiveStored' }
@@ -2966,7 +2970,7 @@ components:
     ArchiveStored:
       name: stored
       in: query
-      description: The newest version that the client can restore, for the metric martlet_archive_stored_timestamp_seconds.
+      description: The newest version that the client can restore, for `survival` in listStores and for the metrics.
       schema: { type: string, pattern: '^[0-9]{1,20}$' }
     BackupCursor:
       name: cursor
@@ -4704,6 +4708,48 @@ components:
         memory_bound_bytes: 6799761408
         disk_free_bytes: 76320108544
         disk_capacity_bytes: 270553174016
+    Survival:
+      type: object
+      description: What the cluster would survive beyond `tolerated_failures`. It comes only with `health`.
+      required: [zones, warnings]
+      properties:
+        copies: { type: integer, format: int32, description: 'The fewest good copies that a region has. Absent if that is not known.' }
+        zones: { type: array, items: { $ref: '#/components/schemas/SurvivalZone' } }
+        archive: { $ref: '#/components/schemas/SurvivalArchive' }
+        backup_sent_at: { type: string, format: date-time, description: 'When a running node has last sent the end of a backup, of any keys.' }
+        warnings: { type: array, items: { $ref: '#/components/schemas/SurvivalWarning' } }
+      example: { copies: 3, zones: [], warnings: [] }
+    SurvivalZone:
+      type: object
+      required: [name, store_ids]
+      properties:
+        name: { type: string }
+        store_ids: { type: array, items: { type: string } }
+        may_fail: { type: boolean, description: 'Whether every region keeps a majority without the zone. Absent if that is not known.' }
+      example: { name: a, store_ids: ['1', '4'], may_fail: true }
+    SurvivalArchive:
+      type: object
+      description: What the writer of an archive has reported. Absent if no running node knows of one.
+      required: [state]
+      properties:
+        state: { type: string, description: '`starting` until it has a restorable moment, then `current` or `behind`.' }
+        restorable_at: { type: string, format: date-time, description: The newest restorable moment. }
+        age_seconds: { type: integer, format: int64, description: 'The age of that moment, by monotonic clocks.' }
+        gap_after: { type: string, format: date-time, description: The last moment before the newest gap. }
+        encrypted: { type: boolean, description: Absent if the writer does not say. }
+      example: { state: current, restorable_at: '2026-12-24T18:00:00.000Z', age_seconds: 4, encrypted: true }
+    SurvivalWarning:
+      type: object
+      required: [code, detail, advice]
+      properties:
+        code:
+          type: string
+          description: |
+            `quota_exceeded`, `archive_not_restorable`, `archive_behind`, `zone_needed`, `store_unencrypted` or
+            `archive_unencrypted`. Later versions may add others.
+        detail: { type: string }
+        advice: { type: string }
+      example: { code: zone_needed, detail: the loss of zone a would stop writes, advice: add a store in a third zone }
     StoreList:
       type: object
       required: [cluster_id, cluster_name, store_id, stores]
@@ -4739,6 +4785,7 @@ components:
             How many more stores may fail before some region has no majority; negative if one has none. It is 0 while
             `health` is `unknown`, except during an upgrade from 0.2.0, whose leaders count every running store.
         regions_lacking_replicas: { type: integer, format: int64, description: 'The regions with fewer good copies than they should have.' }
+        survival: { $ref: '#/components/schemas/Survival' }
         placement_active:
           type: boolean
           description: |
@@ -4797,6 +4844,7 @@ components:
           type: array
           description: The fastest ping of the last ten seconds on each of its links, or on the 16 slowest; absent until one is measured.
           items: { $ref: '#/components/schemas/RoundTrip' }
+        encrypted: { type: boolean, description: 'Whether its files are encrypted. Absent if it has not answered, or runs 0.4.0 or earlier.' }
         restart_problem: { type: string, description: 'Why it would not return from a restart, with the next step; otherwise absent.' }
         writes_stopped: { type: boolean, description: 'True if its writes have waited five seconds for flushes and compactions; otherwise absent.' }
         system_voter: { type: boolean, description: 'True if it votes in region 1, otherwise absent.' }
