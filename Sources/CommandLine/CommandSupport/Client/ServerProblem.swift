@@ -96,6 +96,8 @@ package struct ServerProblem {
             server.keyCommand(
                 "get --json", key,
                 because: "shows the \(server.space == .raw ? "tag" : "version") that it has now")
+        case .invalidArgument where detail?.contains("as application/merge-patch+json") == true:
+            "--merge   # sets members with these names; a step needs [ ] around it"
         case .versionExpired:
             member("oldest_version").map {
                 "\(server.momentOption) \($0)   # the oldest version that can be read"
