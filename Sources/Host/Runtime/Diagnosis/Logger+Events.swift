@@ -52,15 +52,22 @@ extension Logger {
         if note.route == .settings, status == 200 {
             metadata["settings"] = "\(SupportReport.words(ofSettings: body))"
         }
-        notice("\(text)\(isUnknown ? " (the outcome is unknown)" : "")", metadata: metadata)
+        let message: Message = "\(text)\(isUnknown ? " (the outcome is unknown)" : "")"
+        if note.isDryRun { metadata["dry_run"] = "true" }
+        guard note.route == .restore, status >= 300, !note.isDryRun else {
+            return notice(message, metadata: metadata)
+        }
+        metadata["try"] = "martlet restore --list   # its range may still be closed"
+        warning(message, metadata: metadata)
     }
 
     private static func describe(_ note: AuditNote, status: Int) -> (event: String, text: String) {
         let change = note.method == .delete ? "removed" : "set"
+        let restore = note.isDryRun ? "the dry run of a restore" : "a restore"
         return switch note.route {
         case .backup: ("backup_started", "a backup has begun")
-        case .restore where status == AccessHost.begun: ("restore_started", "a restore has begun")
-        case .restore: ("restore_ended", "a restore has \(status < 300 ? "ended" : "failed")")
+        case .restore where status == AccessHost.begun: ("restore_started", "\(restore) has begun")
+        case .restore: ("restore_ended", "\(restore) has \(status < 300 ? "ended" : "failed")")
         case .restoreByID: ("restore_ended", "a restore was abandoned")
         case .settings: ("settings_changed", "the settings were changed")
         case .token: ("token_changed", "a token was \(change)")

@@ -82,6 +82,7 @@ extension Gateway {
         note.isAdmitted = true
         if case .success(let operation) = permitted.routed.result {
             note.subject = operation.subject
+            if case .backup(.restore(let restore)) = operation { note.isDryRun = restore.isDryRun }
         }
         effects.append(.access(.audit(context.exchange, note)))
     }
