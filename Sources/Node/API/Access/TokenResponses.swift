@@ -7,12 +7,13 @@ package import Replication
 extension Response {
     /// - Parameter next: the last name of the page, if more tokens follow.
     package static func tokens(
-        _ tokens: some Sequence<Token>, next: String?, isEnforced: Bool, pretty: Bool,
-        requestID: Bytes
+        _ tokens: some Sequence<Token>, next: String?, isEnforced: Bool, revision: UInt64,
+        pretty: Bool, requestID: Bytes
     ) -> Response {
         .json(pretty: pretty, requestID: requestID, capacity: 1024) { json in
             json.beginObject()
             json.member("enforced", isEnforced)
+            json.member("revision", quoted: revision)
             json.name("tokens")
             json.beginArray()
             for token in tokens {

@@ -38,8 +38,8 @@ extension Gateway {
         case .list(let after, let limit):
             let (page, next) = table?.page(after: after, limit: limit, at: now.wall) ?? ([], nil)
             response = .tokens(
-                page, next: next, isEnforced: table?.head.isEnforced == true, pretty: pretty,
-                requestID: requestID)
+                page, next: next, isEnforced: table?.head.isEnforced == true,
+                revision: table?.revision ?? 0, pretty: pretty, requestID: requestID)
         case .show(let name):
             guard let token = table?[name], !token.hasExpired(at: now.wall) else {
                 return refuse(context, .tokenNotFound(name), at: now, into: &effects)
