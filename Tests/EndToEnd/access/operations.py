@@ -162,7 +162,8 @@ OPERATIONS = {
     **rows(
         "token", "GET /v1/txns/{txn_id}", "POST /v1/txns/{txn_id}", statuses=INVALID, txn_id="-"
     ),
-    **rows("monitor", "GET /metrics", "GET /v1/status", "GET /v1/stores", "GET /v1/settings"),
+    **rows("monitor", "GET /metrics", "GET /v1/status", "GET /v1/stores"),
+    **rows("monitor or backup", "GET /v1/settings"),
     **rows("operator", "GET /v1/regions", "GET /v1/moves", "GET /v1/locks", "GET /v1/load"),
     **rows("operator", "GET /v1/requests", "GET /v1/slow-requests"),
     **rows("operator", "DELETE /v1/requests/{id}", statuses=(404,), id="1-0-0-0"),
@@ -200,7 +201,7 @@ OPERATIONS = {
     **rows("admin", "GET /v1/debug/failpoints", "DELETE /v1/debug/failpoints"),
     **rows("admin", f"GET {FAILPOINT}", f"DELETE {FAILPOINT}", name="shard.read"),
     **rows("admin", f"PUT {FAILPOINT}", body={"actions": "off"}, name="shard.read"),
-    **rows("operator", "GET /v1/quotas"),
+    **rows("operator or backup", "GET /v1/quotas"),
     **rows(
         "admin", "PUT /v1/quotas/{name}", body={"space": "kv", "prefix": "~", "bytes": 1}, name="q"
     ),

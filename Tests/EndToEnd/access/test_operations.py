@@ -41,7 +41,7 @@ class Tokens:
             return set(self.secrets)
         if ":" in need:
             return {"admin", need, need.split(":")[0] + ":rw"}
-        return {"admin", *ROLES.get(need, ())}
+        return {"admin"}.union(*(ROLES.get(role, ()) for role in need.split(" or ")))
 
     def send(self, secret, method, case):
         body = case.body

@@ -28,6 +28,9 @@ def test_roles(new_node):
     data = send(node, saver, "GET", "/v1/backup").body
     run([], "verify", "-", given=data)
     assert "tokens" not in header(data)
+    for route in "settings", "quotas":
+        assert send(node, saver, "GET", f"/v1/{route}").status == 200
+    assert send(node, saver, "PATCH", "/v1/settings", {}).status == 403
     assert send(node, None, "GET", "/v1/backup").status == 401
     assert send(node, operator, "GET", "/v1/backup").status == 403
     assert send(node, saver, "GET", "/v1/backup", with_tokens="true").status == 403

@@ -16,6 +16,11 @@ extension Route {
     package func outlastsCopy(_ method: Method) -> Bool {
         need(method).outlastsCopy || method.isSafe && [.events, .report, .log].contains(self)
     }
+
+    /// Whether the role `backup` is enough too, because a backup contains the response.
+    package func isSavedByBackups(_ method: Method) -> Bool {
+        method.isSafe && (self == .settings || self == .quotas)
+    }
 }
 
 extension Operation {

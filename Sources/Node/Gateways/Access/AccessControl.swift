@@ -147,7 +147,9 @@ package struct AccessControl: Sendable {
         var lack: Demand?
         if case .role(let role) = need { lack = token.lack(of: .role(role)) }
         forEachDemand { if lack == nil { lack = token.lack(of: $0) } }
-        if let lack { throw .denied(lack, to: token) }
+        guard let lack else { return }
+        if context.route.isSavedByBackups(context.method), token.has(.backup) { return }
+        throw .denied(lack, to: token)
     }
 
     @inline(never)
