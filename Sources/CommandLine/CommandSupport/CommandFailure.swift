@@ -8,6 +8,8 @@ package struct CommandFailure: Error {
     package var diagnosis: Diagnosis?
     package var status: ExitStatus
     package var format = LogFormat.text
+    /// The pause for which a node has asked, if the token has reached one of its limits.
+    package var retryAfter: Duration?
 
     package init(_ status: ExitStatus) { self.status = status }
 

@@ -39,8 +39,11 @@ package struct Download {
         line = ProgressLine(isWanted: output.showsProgress)
     }
 
-    package mutating func run() async throws(CommandFailure) -> BackupReader.Progress {
-        var outage = Outage(of: .transfer, at: server)
+    /// - Parameter expectsLimits: see `Outage`.
+    package mutating func run(
+        expectsLimits: Bool = false
+    ) async throws(CommandFailure) -> BackupReader.Progress {
+        var outage = Outage(of: .transfer, at: server, expectsLimits: expectsLimits)
         while true {
             do throws(CommandFailure) {
                 defer { line.clear() }

@@ -2,7 +2,7 @@
 /// user once per outage.
 ///
 /// A command that has never reached its cluster fails as soon as it has asked each node. One that
-/// has made progress outlasts a restart or an election.
+/// has made progress outlasts a restart, an election, and the debt of a token with limits.
 internal import MartletClient
 internal import Settings
 
@@ -16,17 +16,25 @@ package struct Outage {
 
     private let server: NodeClient
     private let work: Work
+    private let expectsLimits: Bool
     private var failover: Failover
     private var hasSucceeded = false
     /// When the failures since the last success began.
     private var since: ContinuousClock.Instant?
+    /// The time from then to the end of the last wait for the token's limits, which is no outage.
+    private var limitWait = Duration.zero
 
     private static let pauses = RetryPauses(within: nil, first: .milliseconds(50))
     /// The timeouts that a transfer waits. With the default, they are a minute.
     private static let timeoutsOfTransfer = 6
+    /// A backup's version is held for a day at most, so a longer wait for a limit is in vain.
+    private static let limitWaitMax = Duration.seconds(86_400)
+    /// A longer `Retry-After` is waited in steps, so that a raised limit takes effect.
+    package static let limitPauseMax = Duration.seconds(10)
 
-    package init(of work: Work, at server: NodeClient) {
-        (self.work, self.server) = (work, server)
+    /// - Parameter expectsLimits: waits for the token's limits from the start, without a warning.
+    package init(of work: Work, at server: NodeClient, expectsLimits: Bool = false) {
+        (self.work, self.server, self.expectsLimits) = (work, server, expectsLimits)
         failover = Failover(among: server.nodes, .byAttempt, pauses: Self.pauses)
     }
 
@@ -35,18 +43,27 @@ package struct Outage {
 
     /// Notes a success.
     package mutating func end() {
-        if since != nil { self = Outage(of: work, at: server) }
+        if since != nil { self = Outage(of: work, at: server, expectsLimits: expectsLimits) }
         hasSucceeded = true
     }
 
     /// Returns when the next attempt may begin, at the next address, or throws the failure.
     package mutating func wait(after failure: CommandFailure) async throws(CommandFailure) {
         guard mayPass(failure.status) else { throw failure }
-        if hasSucceeded, since == nil, let cause = failure.diagnosis { warn(of: cause) }
-        let start = since ?? .now
+        let isExpected = expectsLimits && failure.retryAfter != nil
+        if hasSucceeded, !isExpected, since == nil, let cause = failure.diagnosis {
+            warn(of: cause)
+        }
+        let now = ContinuousClock.now
+        let start = since ?? now
         since = start
-        let hasTime = work == .waiting || .now < start + server.timeout * Self.timeoutsOfTransfer
-        guard await failover.goOn(mayWait: hasSucceeded && hasTime) else { throw failure }
+        let patience = server.timeout * Self.timeoutsOfTransfer + min(limitWait, Self.limitWaitMax)
+        let mayWait = (hasSucceeded || isExpected) && (work == .waiting || now < start + patience)
+        // Each node counts the token's use by itself, so an untried one needs no pause.
+        let pause = hasAddressLeft ? .zero : min(failure.retryAfter ?? .zero, Self.limitPauseMax)
+        guard await failover.goOn(mayWait: mayWait, atLeast: work == .transfer ? pause : .zero)
+        else { throw failure }
+        if failure.retryAfter != nil { limitWait = .now - start }
     }
 
     private func mayPass(_ status: ExitStatus) -> Bool {

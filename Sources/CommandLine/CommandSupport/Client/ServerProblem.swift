@@ -43,12 +43,17 @@ package struct ServerProblem {
             emit(completed(advice, status), before: status)
             return CommandFailure(status)
         }
-        return CommandFailure(
+        var failure = CommandFailure(
             Diagnosis(
                 .error, TextTable.printable(code),
                 TextTable.printable(detail ?? "no detail given")
                     + (cause.map { "; \($0.fact)" } ?? ""),
                 advice: advice), status)
+        if code == ProblemCode.rateLimited.rawValue {
+            let seconds = response["retry-after"].flatMap { UInt32($0) } ?? 0
+            failure.retryAfter = .seconds(max(seconds, 1))
+        }
+        return failure
     }
 
     /// Returns the problem document with the members `try` and `exit` appended.
