@@ -40,19 +40,20 @@ def test_each_moment_equals_a_backup(new_cluster, new_node, archive, tmp_path):
     ):
         write()
         moments.append(present(node))
-    put(node, "raw", {b"r": b"too late"})
+    put(node, "raw", {b"r": b"at the stop"})
     stop(writer)
     ((_, last),) = archive.ranges()
     assert node.metric(STORED) == last // SECOND
     for moment in moments:
         exported = archive.export("--at", moment)
         assert versioned_lines(exported) == versioned_lines(backup(node, at=moment))
+        assert contents(exported)["raw", b"r"] == b"saved"
     files = [file for file in archive.words[0].rglob("*") if file.is_file()]
     assert {(f.read_bytes()[:8], f.stat().st_mode & 0o777) for f in files} == {(b"MRTSEAL1", 0o600)}
 
     goal = new_node()
     assert "raw keys from their backup" in archive.restore(goal)
-    assert state(goal) == state(node, ["kv"]) | {("raw", b"r"): b"saved"}
+    assert state(goal) == state(node, ["kv"]) | {("raw", b"r"): b"at the stop"}
     assert "range_not_empty" in archive.restore(goal, "--at", moments[0], status=65)
     archive.restore(goal, "--at", moments[0], "--replace", "--prefix", "a/")
     assert state(goal, ["kv"], prefix="a/") == state(node, ["kv"], prefix="a/", at=moments[0])
@@ -150,7 +151,7 @@ def test_retention_waits_for_a_backup_and_survives_a_kill_at_each_deletion(node,
 
     states = []
     s3.fault = lambda method, _: method == "DELETE" and states.append(dict(s3.objects))
-    writer = s3.archive.start([node])
+    writer = s3.archive.start([node], "--keep", "1s")
     await_event(writer, "archive_pruned")
     stop(writer)
     assert s3.archive.ranges()[0] == (old.at(2), old.at(4))
@@ -176,6 +177,7 @@ def test_a_writer_reads_old_ends_once_and_reports_nothing_while_backups_fail(sta
     until(lambda: present(node) // SECOND > failure, "the next second")
     stop(writer)
     assert 0 < node.metric(STORED) <= failure < s3.archive.ranges()[-1][1] // SECOND
+    assert "later raw keys are not saved" in writer.messages.splitlines()[-1]
 
 
 def test_tokens(new_cluster, archive, tmp_path):
@@ -198,6 +200,9 @@ def test_tokens(new_cluster, archive, tmp_path):
     writer = archive.start(old.nodes, *admin, "--with-tokens")
     await_event(writer, "archive_backup")
     stop(writer)
+    once = ["backup", "--url", old[0].url, *admin]
+    assert b"--with-tokens" in archive.command(*once, status=64).stderr
+    archive.command(*once, "--with-tokens")
     assert "2 tokens added" in archive.restore(new[0], *restoring)
 
 

@@ -90,7 +90,7 @@ def test_seaweedfs_with_tls_long_listings_and_large_parts(programs, start, tmp_p
     assert contents(archive.export("--at", old.at(2089)))["kv", b"n"] == b"2089"
     for number in range(5):
         put(node, "kv", {b"%d" % number: random.randbytes(4 << 20)})
-    writer = archive.start([node])
+    writer = archive.start([node], "--keep", "1s")
     await_event(writer, "archive_pruned")
     stop(writer)
     assert archive.ranges()[0] == (old.at(2090), old.at(2100))

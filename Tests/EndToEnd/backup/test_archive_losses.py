@@ -27,7 +27,7 @@ def test_an_undeletable_object_keeps_only_what_it_needs(node, s3, tmp_path, vict
         return method == "DELETE" and name in locked and error(403, "AccessDenied")
 
     s3.objects, s3.fault = dict(old.objects), fault
-    writer = s3.archive.start([node])
+    writer = s3.archive.start([node], "--keep", "1s")
     writer.await_that(lambda: "old objects stay" in writer.messages, "the pruning")
     stop(writer)
     assert old.objects.keys() & s3.objects.keys() == locked | needed

@@ -55,30 +55,64 @@ def test_moments_between_timelines_are_refused(archive):
     assert contents(newest.stdout)["kv", b"n"] == b"3" and b"archive_gap" in newest.stderr
 
 
-@pytest.mark.parametrize("victim", ["segment", "kv/1", "raw/0", "kv/end"])
-def test_damage_is_refused_before_anything_is_written(archive, node, tmp_path, victim):
-    timeline = Timeline().fill(8, backups=[0, 4])
-    space, _, part = victim.partition("/")
-    name, other, last = timeline.segment(5, 6), timeline.segment(4, 5), timeline.at(5)
-    if part:
-        name, other = (f"{timeline.backup(space, second)}/{part}" for second in (4, 0))
-        last = timeline.at(4) - 1
-    file = save(timeline.objects, archive.words[0]) / name
+def damage(file, other):
+    """Cuts, changes, replaces and removes the file in turn."""
     good = file.read_bytes()
     flipped = good[:-6] + bytes([good[-6] ^ 1]) + good[-5:]
     # Without its end, a backup is only unfinished.
-    for content in [good[:-1], flipped, timeline.objects[other]] + [None] * (part != "end"):
+    for content in [good[:-1], flipped, other] + [None] * (file.name != "end"):
         file.unlink()
         if content:
             file.write_bytes(content)
-        messages = archive.restore(node, "--temp-dir", tmp_path, status=65)
+        yield content
+
+
+@pytest.mark.parametrize("victim", ["segment", "kv/1", "raw/0", "kv/end"])
+def test_damage_is_refused_before_anything_is_written(archive, node, tmp_path, victim):
+    early = Timeline().fill(2)
+    late = Timeline(origin=early.at(10)).fill(8)
+    space, _, part = victim.partition("/")
+    name, other, last = late.segment(5, 6), late.segment(4, 5), late.at(5)
+    if part:
+        name, other = (f"{timeline.backup(space, 0)}/{part}" for timeline in (late, early))
+        last = early.at(2)
+    objects = early.objects | late.objects
+    for content in damage(save(objects, archive.words[0]) / name, objects[other]):
+        messages = archive.restore(node, "--temp-dir", tmp_path, "--skip-damaged-raw", status=65)
         for text in messages, archive.command("verify", status=65).stderr.decode():
             assert "archive_damaged" in text and f"--at {last}" in text
-            assert (name[:-1] if content == timeline.objects[other] else name) in text
+            assert (name[:-1] if content == objects[other] else name) in text
     assert not state(node, ["kv"]) and not unfinished(node)
     assert not list(tmp_path.glob("martlet-*"))
-    assert archive.ranges() == [(timeline.at(0), last)]
-    assert numbers(archive, "--at", last)[0] == (3 if part else 5)
+    assert archive.ranges()[-1][1] == last
+    assert numbers(archive, "--at", last)[0] == (2 if part else 5)
+
+
+@pytest.mark.parametrize("victim", ["kv/1", "kv/end", "raw/0", "raw/end"])
+def test_a_damaged_backup_costs_no_commit(archive, victim):
+    timeline = Timeline().fill(8, backups=[0, 4])
+    space, part = victim.split("/")
+    name, other = (f"{timeline.backup(space, second)}/{part}" for second in (4, 0))
+    file = save(timeline.objects, archive.words[0]) / name
+    expected = archive.export()
+    for _ in damage(file, timeline.objects[other]):
+        assert b"--at" not in archive.command("verify", status=65).stderr
+        if space == "raw":
+            assert b"--skip-damaged-raw" in archive.command("export", status=65).stderr
+            assert numbers(archive, "--skip-damaged-raw") == (8, 0)
+        else:
+            result = archive.command("export")
+            assert result.stdout == expected and b"warning[archive_damaged]" in result.stderr
+
+
+def test_an_earlier_backup_needs_all_its_segments(archive):
+    timeline = Timeline().fill(8, backups=[0, 3, 6])
+    timeline.objects |= {f"{timeline.backup('kv', second)}/0": b"" for second in (3, 6)}
+    folder = save(timeline.objects, archive.words[0])
+    assert numbers(archive) == (8, 6)
+    (folder / timeline.segment(1, 2)).unlink()
+    refused = archive.command("export", status=65)
+    assert not refused.stdout and f"--at {timeline.at(1)}" in refused.stderr.decode()
 
 
 def test_a_terminal_shows_the_progress_of_a_restore(archive, start):

@@ -4,7 +4,9 @@ internal import API
 internal import Base
 package import CommandSupport
 internal import Replication
+internal import Sealing
 internal import Settings
+internal import Terminal
 internal import Transactions
 
 extension Archive {
@@ -44,39 +46,96 @@ extension Archive {
         }
     }
 
-    /// Reads every object. It skips those that a writer deletes meanwhile.
-    /// - Returns: the number of segments and of complete backups.
-    package func verify(cluster: String?) throws(CommandFailure) -> (segments: Int, backups: Int) {
+    /// Reads every object, and goes on after a damaged one. It skips those that a writer deletes
+    /// meanwhile.
+    /// - Returns: the number of segments and of complete backups, and what they can restore.
+    package func verify(
+        cluster: String?
+    ) throws(CommandFailure) -> (segments: Int, backups: Int, report: ArchiveReport) {
         let catalog = try ArchiveCatalog(of: self, cluster: cluster)
+        var summary = ArchiveReport(of: self, catalog, listedAt: .current)
         let segmentCount = catalog.timelines.reduce(0) { $0 + $1.segments.count }
         let ends = catalog.timelines.flatMap(\.backups).filter { $0.end != nil }
         var bar = ProgressBar("verifying", total: ends.reduce(segmentCount) { $0 + $1.parts.count })
-        defer { bar.clear() }
-        for timeline in catalog.timelines {
-            if let moment = timeline.firstDamaged {
-                _ = try ArchivePlan(timeline, of: catalog, at: moment)
+        var failures = FoundFailures()
+        do throws(CommandFailure) {
+            for timeline in catalog.timelines {
+                summary.keyIDs.formUnion(try verify(timeline, of: catalog, &failures, &bar))
             }
-            try BlockingCall<Bytes?>.forEach(timeline.segments) {
-                (segment) throws(CommandFailure) in
-                try store.get(segment.name(in: timeline.folder))
-            } take: { (segment, stored) throws(CommandFailure) in
-                bar.show(bar.done + 1)
-                if stored == nil, try !isNeeded(segment, of: timeline) { return }
-                do throws(CommandFailure) { try read(segment, of: timeline, stored: stored) } catch
-                {
-                    throw catalog.explain(error, of: timeline.cluster, after: segment.from)
-                }
-            }
-            for backup in timeline.backups where backup.end != nil {
-                do throws(CommandFailure) { try verify(backup, &bar) } catch {
-                    if error.isDamage, try store.get(backup.endName) == nil { continue }
-                    throw catalog.explain(
-                        error, of: timeline.cluster, after: backup.completedAt.predecessor)
-                }
+        } catch {
+            failures.all.append(error)
+        }
+        bar.clear()
+        for further in failures.all.dropFirst().compactMap(\.diagnosis) {
+            report(further, format: .text)
+        }
+        if let first = failures.all.first { throw first }
+        guard !catalog.ranges.isEmpty else { throw .nothingArchived }
+        return (segmentCount, ends.count, summary)
+    }
+
+    /// - Returns: the keys of the segments.
+    private func verify(
+        _ timeline: ArchiveTimeline, of catalog: ArchiveCatalog, _ failures: inout FoundFailures,
+        _ bar: inout ProgressBar
+    ) throws(CommandFailure) -> Set<UInt64> {
+        var keyIDs: Set<UInt64> = []
+        for moment in timeline.startsOfDamage {
+            do { _ = try ArchivePlan(timeline, of: catalog, at: moment) } catch {
+                try failures.add(error)
             }
         }
-        guard !catalog.ranges.isEmpty else { throw .nothingArchived }
-        return (segmentCount, ends.count)
+        try BlockingCall<Bytes?>.forEach(timeline.segments) { (segment) throws(CommandFailure) in
+            try store.get(segment.name(in: timeline.folder))
+        } take: { (segment, stored) throws(CommandFailure) in
+            bar.show(bar.done + 1)
+            if stored == nil, try !isNeeded(segment, of: timeline) { return }
+            if let id = stored.flatMap(KeyRing.keyID(of:)) { keyIDs.insert(id) }
+            do throws(CommandFailure) { try read(segment, of: timeline, stored: stored) } catch {
+                try failures.add(catalog.explain(error, of: timeline.cluster, after: segment.from))
+            }
+        }
+        for backup in timeline.backups where backup.end != nil {
+            do throws(CommandFailure) { try verify(backup, &bar) } catch {
+                if error.isDamage, try store.get(backup.endName) == nil { continue }
+                try failures.add(catalog.explain(error, of: backup, in: timeline))
+            }
+        }
+        return keyIDs
+    }
+
+    /// Verifies the backup with which a moment is restored.
+    /// - Parameters:
+    ///   - timeline: loses the damaged backups that are skipped.
+    ///   - skipsDamage: whether an earlier backup may take the place of a damaged one.
+    func verifyBase(
+        of space: KeySpace, at moment: Timestamp, in timeline: inout ArchiveTimeline,
+        of catalog: ArchiveCatalog, skipsDamage: Bool
+    ) throws(CommandFailure) -> BackupReader.Progress {
+        while let backup = timeline.backup(of: space, at: moment) {
+            // A missing segment is reported before the hours that a large backup takes.
+            if space == .versioned, backup.damage == nil {
+                _ = try ArchivePlan(timeline, of: catalog, at: moment)
+            }
+            var bar = ProgressBar("verifying", total: backup.parts.count)
+            do throws(CommandFailure) {
+                defer { bar.clear() }
+                return try verify(backup, &bar)
+            } catch {
+                guard skipsDamage, error.isDamage, var warning = error.diagnosis,
+                    timeline.substitute(for: backup, at: moment) != nil
+                else { throw catalog.explain(error, of: backup, in: timeline) }
+                warning.severity = .warning
+                warning.fact +=
+                    space == .raw
+                    ? "; the raw keys come from an earlier backup"
+                    : "; an earlier backup and its commits give the same result"
+                warning.advice = nil
+                report(warning, format: .text)
+                timeline.backups.removeAll { $0.folder == backup.folder }
+            }
+        }
+        throw .nothingArchived
     }
 
     /// Retention deletes a segment only after the ends of all earlier backups. History without this
@@ -89,5 +148,19 @@ extension Archive {
         }
         guard let base else { return false }
         return try store.get(base.endName) != nil
+    }
+}
+
+private struct FoundFailures {
+    /// A verification ends with this many damaged objects, which fill a screen.
+    private static let countMax = 20
+
+    var all: [CommandFailure] = []
+
+    /// Throws the failure with which the verification has to end.
+    mutating func add(_ failure: CommandFailure) throws(CommandFailure) {
+        guard !all.contains(where: { $0.diagnosis == failure.diagnosis }) else { return }
+        guard failure.isDamage, all.count + 1 < Self.countMax else { throw failure }
+        all.append(failure)
     }
 }

@@ -7,6 +7,7 @@ internal import CommandSupport
 internal import HTTP
 internal import Sealing
 internal import Settings
+internal import Terminal
 
 package struct Archive: Sendable {
     /// The directory or the URL, as the user has named it.
@@ -15,6 +16,21 @@ package struct Archive: Sendable {
     let keys: KeyRing?
 
     private static let gzipMagic: Bytes = [0x1F, 0x8B]
+
+    /// The location in a form that depends on no working directory and no setting.
+    var place: String {
+        let bucket = (store as? S3Store).map { "\(location) at \($0.connections.endpoint)" }
+        return TextTable.printable(bucket ?? resolvedPath(location) ?? location)
+    }
+
+    /// How new objects are protected.
+    var encryption: String { Self.describeEncryption(keys.map { [$0.current.id.hex] } ?? []) }
+
+    static func describeEncryption(_ keyIDs: [String]) -> String {
+        guard !keyIDs.isEmpty else { return "not encrypted" }
+        let noun = keyIDs.count == 1 ? "key" : "keys"
+        return "encrypted with the \(noun) \(keyIDs.joined(separator: ", "))"
+    }
 
     func write(_ name: String, _ content: Bytes) async throws(CommandFailure) {
         try await BlockingCall.run { () throws(CommandFailure) in

@@ -3,6 +3,7 @@ internal import API
 internal import Base
 package import CommandSupport
 internal import Replication
+internal import Sealing
 internal import Settings
 internal import Transactions
 
@@ -28,7 +29,7 @@ package struct ArchiveCatalog: Sendable {
         for backup in earlier { names.knownEnds[backup.folder] = backup.record }
         try archive.store.list(folder) { names.add($0) }
         timelines = try names.timelines(of: archive)
-        guard timelines.contains(where: { $0.firstDamaged != nil }) else { return }
+        guard timelines.contains(where: { !$0.startsOfDamage.isEmpty }) else { return }
         // A listing is no snapshot. History: (1) a writer adds two objects during it, (2) it has
         // only the second, (3) an intact archive is refused. A second listing has the first too.
         names.heads = Dictionary(uniqueKeysWithValues: timelines.map { ($0.folder, $0.head) })
@@ -63,6 +64,24 @@ package struct ArchiveCatalog: Sendable {
         let last = min(range.upperBound, limit)
         failure.diagnosis?.fact += "; the last restorable version before it is \(last.dated)"
         failure.diagnosis?.advice? += ", or restore with --at \(last.rawValue)"
+        return failure
+    }
+
+    /// Explains a damaged backup. It advises an earlier moment, which loses commits, only if no
+    /// earlier backup can take its place.
+    func explain(
+        _ failure: CommandFailure, of backup: ArchivedBackup, in timeline: ArchiveTimeline
+    ) -> CommandFailure {
+        guard failure.isDamage, let other = timeline.substitute(for: backup, at: backup.completedAt)
+        else {
+            return explain(failure, of: timeline.cluster, after: backup.completedAt.predecessor)
+        }
+        var failure = failure
+        failure.diagnosis?.fact += "; the backup before it is from \(other.version.wall.text)"
+        failure.diagnosis?.advice? +=
+            backup.space == .raw
+            ? ", or restore all commits and the earlier raw keys with --skip-damaged-raw"
+            : ", or take a new one with martlet archive backup; a restore uses the earlier one"
         return failure
     }
 }
@@ -134,6 +153,7 @@ private struct ArchiveNames {
         } take: { (each, stored) throws(CommandFailure) in
             var backup = each.backup
             if let stored {
+                backup.keyID = KeyRing.keyID(of: stored)
                 backup.end = Result { () throws(CommandFailure) in
                     try BackupEnd(
                         archive.content(of: each.backup.endName, stored: stored), of: each.backup)

@@ -26,12 +26,21 @@ package final class ArchiveExport: BackupSource {
     private var unfinished: (block: BackupReader.Block, rest: KeyRange)?
     private var mergedCount = 0
 
+    /// - Parameter skipsDamagedRaw: accepts earlier raw keys if their backup is damaged.
     package init(
-        of archive: Archive, cluster: String?, at moment: Moment?, in folder: ScratchFolder
+        of archive: Archive, cluster: String?, at moment: Moment?, skipsDamagedRaw: Bool,
+        in folder: ScratchFolder
     ) throws(CommandFailure) {
         let catalog = try ArchiveCatalog(
             of: archive, cluster: cluster, earlier: [], needsAllKeys: false)
-        (self.archive, plan) = (archive, try ArchivePlan(catalog, at: moment, now: .current))
+        var (timeline, version) = try ArchivePlan.locate(moment, in: catalog, now: .current)
+        changes = try SortedChanges(in: folder, isEncrypted: archive.keys != nil)
+        let raw = try archive.verifyBase(
+            of: .raw, at: version, in: &timeline, of: catalog, skipsDamage: skipsDamagedRaw)
+        let kv = try archive.verifyBase(
+            of: .versioned, at: version, in: &timeline, of: catalog, skipsDamage: true)
+        (self.archive, plan) = (archive, try ArchivePlan(timeline, of: catalog, at: version))
+        (header, entryCount) = (raw.header ?? header, kv.entryCount + raw.entryCount)
         if moment == nil, let head = catalog.timelines.map(\.head).max(), head > plan.version {
             report(
                 Diagnosis(
@@ -39,20 +48,17 @@ package final class ArchiveExport: BackupSource {
                     "later commits up to \(head.wall.text) lack their backups, and are left out",
                     advice: "martlet archive list \(shellQuoted(archive.location))"), format: .text)
         }
-        changes = try SortedChanges(in: folder, isEncrypted: archive.keys != nil)
         try load(from: catalog)
         rewind()
     }
 
     private func load(from catalog: ArchiveCatalog) throws(CommandFailure) {
         let (archive, timeline) = (archive, plan.timeline)
-        var bar = ProgressBar(
-            "verifying", total: plan.kv.parts.count + plan.raw.parts.count + plan.chain.count)
+        var bar = ProgressBar("sorting", total: plan.chain.count)
         defer { bar.clear() }
         // The moments up to this one do not need the object that is being read.
         var unaffected = plan.kv.completedAt.predecessor
         do throws(CommandFailure) {
-            entryCount = try archive.verify(plan.kv, &bar).entryCount
             try BlockingCall<Bytes?>.forEach(plan.chain) { (link) throws(CommandFailure) in
                 try archive.store.get(link.segment.name(in: timeline.folder))
             } take: { (link, stored) throws(CommandFailure) in
@@ -64,10 +70,7 @@ package final class ArchiveExport: BackupSource {
                 try changes.write()
                 bar.show(bar.done + 1)
             }
-            unaffected = plan.raw.completedAt.predecessor
-            let raw = try archive.verify(plan.raw, &bar)
-            header = raw.header ?? header
-            entryCount += raw.entryCount + changes.count
+            entryCount += changes.count
         } catch {
             throw catalog.explain(error, of: timeline.cluster, after: unaffected)
         }

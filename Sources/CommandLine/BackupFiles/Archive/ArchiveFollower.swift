@@ -16,6 +16,11 @@ struct ArchiveFollower {
 
     private let writer: ArchiveWriter
     private let server: NodeClient
+    /// False for a single backup, which must not make the cluster expect further flushes.
+    private let reportsToNode: Bool
+    /// The version at which the last timeline has ended, if this writer has seen that.
+    private var gap: Timestamp?
+    private var keyFileState = KeyFileState.hasKey
     /// Until a segment is stored, a wrong setting or credential ends the command.
     private var hasStored = false
     /// The failures since the last success, and when one of them was logged.
@@ -29,8 +34,8 @@ struct ArchiveFollower {
     private static let failurePause = Duration.seconds(1)
     private static let logPause = Duration.seconds(60)
 
-    init(_ writer: ArchiveWriter, server: NodeClient) {
-        (self.writer, self.server) = (writer, server)
+    init(_ writer: ArchiveWriter, server: NodeClient, reportsToNode: Bool) {
+        (self.writer, self.server, self.reportsToNode) = (writer, server, reportsToNode)
     }
 
     /// - Returns: whether all commits from before the stop are stored.
@@ -42,21 +47,54 @@ struct ArchiveFollower {
                 let hasMore = try await storeNext()
                 (hasStored, failureCount, loggedAt) = (true, 0, nil)
                 if hasMore { continue }
-                // The metric would otherwise be one more flush behind.
-                if let stored = writer.current?.stored {
-                    _ = try await server.segment(stored: stored)
-                }
+                try await reportStored()
                 if isLast { return true }
                 await writer.wait()
                 await writer.wait(start + writer.schedule.flushEvery - .now) { [writer] in
                     writer.current?.awaitsSegment == true
                 }
             } catch {
-                if isLast { attemptsAtStop -= 1 }
+                if isLast, error.retryAfter == nil { attemptsAtStop -= 1 }
                 try await recover(from: error)
             }
         }
         return false
+    }
+
+    /// Stores all commits from before this call. Unlike `run`, it gives up after an outage.
+    mutating func catchUp() async throws(CommandFailure) -> ArchiveProgress {
+        let server = server
+        while true {
+            let hasMore = try await server.patiently { () async throws(CommandFailure) in
+                try await storeNext()
+            }
+            if !hasMore, let known = writer.current { return known }
+        }
+    }
+
+    /// The newest version that the node may call restorable. History without the key file: (1) it
+    /// is overwritten, (2) only this process has the key, (3) the archive looks fresh for months.
+    private var stored: Timestamp? {
+        reportsToNode && keyFileState != .lacksKey ? writer.current?.stored : nil
+    }
+
+    /// What the node shows about this writer. Nodes of 0.4.0 ignore the header.
+    private var headers: [ClientHeader] {
+        guard reportsToNode else { return [] }
+        let flushSeconds = (writer.schedule.flushEvery + .milliseconds(999)).components.seconds
+        let members =
+            "encrypted=\(writer.archive.keys != nil), flush=\(flushSeconds)"
+            + (gap.map { ", gap=\($0.rawValue)" } ?? "")
+        return [ClientHeader("martlet-archive", members)]
+    }
+
+    /// The metric would otherwise be one more flush behind.
+    private func reportStored() async throws(CommandFailure) {
+        guard let stored else { return }
+        do { _ = try await server.segment(stored: stored, headers: headers) } catch {
+            // The segment may have used up the token. The request for the next one reports it too.
+            guard error.retryAfter != nil else { throw error }
+        }
     }
 
     private mutating func recover(from failure: CommandFailure) async throws(CommandFailure) {
@@ -70,7 +108,13 @@ struct ArchiveFollower {
         if let unwritten { writer.makeRoom(after: failure, at: unwritten.progress.cursor) }
         failureCount += 1
         server.nodes.moveOn()
-        if failureCount >= server.nodes.count { await writer.wait(Self.failurePause) }
+        writer.progress.withLock { $0?.isRateLimited = failure.retryAfter != nil }
+        guard failureCount >= server.nodes.count else { return }
+        if let pause = failure.retryAfter {
+            await writer.waitDespiteStop(min(pause, Outage.limitPauseMax))
+        } else {
+            await writer.wait(Self.failurePause)
+        }
     }
 
     /// - Returns: whether the cluster may have later commits from before this call.
@@ -79,20 +123,17 @@ struct ArchiveFollower {
         let (segment, known) = if let unwritten { unwritten } else { try await fetch() }
         unwritten = (segment, known)
         let cursor = segment.content.cursor
+        if !isRepeated, !segment.content.hasMore { writer.compareClock(with: cursor.version) }
         let name = ArchivedSegment(from: known.cursor.version, to: cursor.version)
         try await writer.archive.write(name.name(in: known.timeline), segment.body)
         unwritten = nil
         let nextCheck = checkedAt + writer.schedule.flushEvery
         if !segment.content.hasMore || nextCheck <= ContinuousClock.now {
             await writer.checkNewestBackups()
+            keyFileState = try await writer.checkKeyFile(after: keyFileState)
             checkedAt = ContinuousClock.now
         }
-        if writer.current == nil {
-            writer.log(
-                "info", "archive_started",
-                "writing \(known.timeline); raw keys are only as recent as their last backup, "
-                    + "every \(writer.schedule.rawEvery.text)")
-        }
+        if writer.current == nil { logStart(of: known.timeline) }
         writer.progress.withLock {
             $0 = $0 ?? known
             $0?.advance(to: cursor)
@@ -100,13 +141,29 @@ struct ArchiveFollower {
         return segment.content.hasMore || isRepeated
     }
 
+    private func logStart(of timeline: String) {
+        var text = "writing \(timeline) in \(writer.archive.place), \(writer.archive.encryption)"
+        if reportsToNode {
+            text += "; raw keys are only as recent as their last backup, "
+            text += "every \(writer.schedule.rawEvery.text)"
+        }
+        writer.log("info", "archive_started", text)
+    }
+
+    private mutating func noteGap(at end: Timestamp, _ cause: CommandFailure) {
+        gap = end
+        writer.log("archive_gap", "the timeline ends at \(end.dated)", cause)
+    }
+
     /// The next segment, and the timeline that it continues or begins.
-    private func fetch() async throws(CommandFailure) -> (Segment, ArchiveProgress) {
+    private mutating func fetch() async throws(CommandFailure) -> (Segment, ArchiveProgress) {
         let lost = writer.current
         if let lost, let segment = try await segment(after: lost) { return (segment, lost) }
         writer.progress.withLock { $0 = nil }
         if !hasStored { try await checkAccess() }
-        let present = try await server.segment()
+        let present = try await withinLimits { () async throws(CommandFailure) in
+            try await server.segment(headers: headers)
+        }
         let cursor = present.content.cursor
         // Another writer may have got further, or the URL leads to another cluster now.
         if let found = try await newestTimeline(of: cursor.cluster), found.cursor != lost?.cursor,
@@ -116,6 +173,19 @@ struct ArchiveFollower {
         }
         let timeline = ArchiveTimeline(cluster: cursor.cluster, first: cursor.version)
         return (present, ArchiveProgress(timeline, at: cursor))
+    }
+
+    /// Repeats a request once if the token's debt is short. History otherwise: (1) a start needs
+    /// three requests, (2) the token allows two a second, (3) each attempt fails at the third.
+    private func withinLimits(
+        _ request: () async throws(CommandFailure) -> Segment
+    ) async throws(CommandFailure) -> Segment {
+        do { return try await request() } catch {
+            guard let pause = error.retryAfter, pause <= Outage.limitPauseMax else { throw error }
+            writer.progress.withLock { $0?.isRateLimited = true }
+            await writer.waitDespiteStop(pause)
+            return try await request()
+        }
     }
 
     private func checkAccess() async throws(CommandFailure) {
@@ -129,23 +199,28 @@ struct ArchiveFollower {
     }
 
     /// Returns nil if the timeline has ended.
-    private func segment(after known: ArchiveProgress) async throws(CommandFailure) -> Segment? {
+    private mutating func segment(
+        after known: ArchiveProgress
+    ) async throws(CommandFailure) -> Segment? {
         // A large commit may need longer than the user's timeout, and there is no way around it.
         let isPatient = failureCount >= server.nodes.count
         do {
-            return try await server.segment(
-                after: known.cursor, stored: known.stored,
-                timeout: isPatient ? server.timeout * 6 : nil)
+            return try await withinLimits { () async throws(CommandFailure) in
+                try await server.segment(
+                    after: known.cursor, stored: stored, headers: headers,
+                    timeout: isPatient ? server.timeout * 6 : nil)
+            }
         } catch {
             let code = ProblemCode(rawValue: error.diagnosis?.code ?? "")
             guard code == .historyLost || code == .answerTooLarge else { throw error }
-            writer.log("archive_gap", "the timeline ends at \(known.cursor.version.dated)", error)
+            noteGap(at: known.cursor.version, error)
             return nil
         }
     }
 
-    private func newestTimeline(of cluster: String) async throws(CommandFailure) -> ArchiveProgress?
-    {
+    private mutating func newestTimeline(
+        of cluster: String
+    ) async throws(CommandFailure) -> ArchiveProgress? {
         let timelines = try await writer.timelines(of: cluster)
         guard let timeline = timelines.max(by: { $0.head < $1.head }),
             let last = timeline.segments.last
@@ -159,7 +234,7 @@ struct ArchiveFollower {
             }
         } catch {
             guard error.isDamage else { throw error }
-            writer.log("archive_gap", "the timeline ends at \(last.from.dated)", error)
+            noteGap(at: last.from, error)
             return nil
         }
     }
@@ -168,16 +243,18 @@ struct ArchiveFollower {
 extension NodeClient {
     /// Asks for the commits after the cursor; without one, only for the present.
     func segment(
-        after cursor: ArchiveCursor? = nil, stored: Timestamp? = nil, timeout: Duration? = nil
+        after cursor: ArchiveCursor? = nil, stored: Timestamp? = nil, headers: [ClientHeader] = [],
+        timeout: Duration? = nil
     ) async throws(CommandFailure) -> ArchiveFollower.Segment {
         let query = [
             cursor.map { "after=\(percentEncoded($0.text))" } ?? "",
             stored.map { "stored=\($0.rawValue)" } ?? "",
         ]
         var request = ClientRequest(
-            "GET", target("backup/changes", query), timeout: timeout ?? self.timeout)
+            "GET", target("backup/changes", query), headers: headers,
+            timeout: timeout ?? self.timeout)
         if let seconds = timeout.map({ min($0, Limits.requestTimeoutMax).components.seconds }) {
-            request.headers = [ClientHeader(HeaderName.requestTimeout.rawValue, "\(seconds)")]
+            request.headers += [ClientHeader(HeaderName.requestTimeout.rawValue, "\(seconds)")]
         }
         var (response, body) = (try await stream(request), Bytes())
         let refusal: ClientResponse?

@@ -23,16 +23,23 @@ struct ArchivePlan: Sendable {
             let raw = timeline.backup(of: .raw, at: version)
         else { throw .nothingArchived }
         (self.timeline, self.version, self.kv, self.raw) = (timeline, version, kv, raw)
+        for backup in [kv, raw] {
+            if let damage = backup.damage {
+                throw catalog.explain(damage, of: backup, in: timeline)
+            }
+        }
         do throws(CommandFailure) {
-            if let damage = kv.damage ?? raw.damage { throw damage }
             chain = try timeline.chain(after: kv.version, through: version)
         } catch {
             throw catalog.explain(error, of: timeline.cluster, after: version.predecessor)
         }
     }
 
+    /// Finds the version of a moment, and the timeline that should be able to restore it.
     /// - Parameter moment: nil for the newest one.
-    init(_ catalog: ArchiveCatalog, at moment: Moment?, now: WallTime) throws(CommandFailure) {
+    static func locate(
+        _ moment: Moment?, in catalog: ArchiveCatalog, now: WallTime
+    ) throws(CommandFailure) -> (timeline: ArchiveTimeline, version: Timestamp) {
         // History: (1) a new, still empty cluster writes to the archive, (2) its state is restored.
         guard catalog.clusters.count <= 1 else {
             throw CommandFailure(
@@ -70,7 +77,7 @@ struct ArchivePlan: Sendable {
                     + nearest.map(\.dated).joined(separator: " and "),
                 advice: "--at \(first.rawValue)")
         }
-        try self.init(timeline, of: catalog, at: version)
+        return (timeline, version)
     }
 }
 

@@ -2,6 +2,7 @@
 /// clock of the writer's machine decides nothing.
 internal import API
 internal import Base
+internal import CommandSupport
 internal import Replication
 internal import Transactions
 
@@ -29,6 +30,10 @@ struct ArchiveProgress: Sendable {
     private(set) var stored: Timestamp?
     /// Whether a backup has ended since the last deletion of old objects.
     var isPruningDue = false
+    /// Whether a node has refused the next segment because of the token's limits.
+    var isRateLimited = false
+    /// The version of the raw keys that a restore of the cursor would get.
+    private var rawVersion: Timestamp?
 
     private var newest: [KeySpace: ArchivedBackup] = [:]
     /// From which version on each space can be restored.
@@ -50,6 +55,13 @@ struct ArchiveProgress: Sendable {
 
     var isRestorable: Bool { restorableFrom ?? .newest <= cursor.version }
 
+    /// What a restore of the newest moment would give, for the user; nil if it is not restorable.
+    var reach: String? {
+        guard isRestorable, let rawVersion else { return nil }
+        return "the archive reaches \(cursor.version.dated), with the raw keys of "
+            + rawVersion.wall.text
+    }
+
     /// Whether one more segment makes the timeline restorable.
     var awaitsSegment: Bool { restorableFrom ?? .zero > cursor.version }
 
@@ -64,15 +76,24 @@ struct ArchiveProgress: Sendable {
     }
 
     mutating func advance(to next: ArchiveCursor) {
-        cursor = next
+        (cursor, isRateLimited) = (next, false)
+        noteRawKeys()
         if isRestorable, failing.isEmpty { stored = next.version }
     }
 
     mutating func noteEnd(of backup: ArchivedBackup) {
-        newest[backup.space] = backup
+        // A scheduled backup may end after the one that a stop has begun.
+        if newest[backup.space]?.version ?? .zero <= backup.version {
+            newest[backup.space] = backup
+        }
+        noteRawKeys()
         usableFrom[backup.space] = usableFrom[backup.space] ?? backup.completedAt
         failing.remove(backup.space)
         isPruningDue = true
+    }
+
+    private mutating func noteRawKeys() {
+        if let raw = newest[.raw], raw.completedAt <= cursor.version { rawVersion = raw.version }
     }
 
     mutating func noteFailure(of space: KeySpace) { failing.insert(space) }

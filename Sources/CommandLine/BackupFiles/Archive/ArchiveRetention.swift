@@ -2,6 +2,10 @@
 ///
 /// The period counts back from the newest restorable version, not from the present. History
 /// otherwise: (1) backups fail for a week, (2) the last good one is deleted for its age.
+///
+/// The longest pause within the period does not count, because it may be the jump of a clock.
+/// History otherwise: (1) the machine of a node and its writer starts a month ahead, (2) both agree
+/// that the backups of the last week are old.
 internal import Base
 internal import CommandSupport
 internal import Replication
@@ -25,7 +29,7 @@ struct ArchiveRetention {
     init(_ timelines: [ArchiveTimeline], keep: Duration, present: Timestamp) {
         let lasts = timelines.map { $0.ranges.last?.upperBound }
         let newest = lasts.compactMap(\.self).max() ?? .zero
-        let start = min(newest, present).earlier(by: keep)
+        let start = Self.start(of: keep, before: min(newest, present), in: timelines)
         // A restore that has begun with the oldest backup must be able to end, so one more stays.
         // It may be the last one of an earlier timeline.
         let hasSpare = timelines.contains {
@@ -51,6 +55,18 @@ struct ArchiveRetention {
             }
             leftovers += timeline.leftovers.filter { $0.version < abandoned }.map(\.name)
         }
+    }
+
+    private static func start(
+        of keep: Duration, before end: Timestamp, in timelines: [ArchiveTimeline]
+    ) -> Timestamp {
+        let start = end.earlier(by: keep)
+        let flushes = timelines.flatMap { $0.segments.map(\.to) }.filter { $0 < end }.sorted()
+        var pause = Duration.zero
+        for (flush, next) in zip(flushes, flushes.dropFirst() + [end]) where next > start {
+            pause = max(pause, flush.wall.age(at: next.wall))
+        }
+        return pause > ArchiveClocks.tolerance ? start.earlier(by: pause) : start
     }
 
     private static func bases(

@@ -29,6 +29,8 @@ struct ArchivedBackup: Sendable {
     var parts: Set<Int> = []
     /// nil while it is unfinished.
     var end: Result<BackupEnd, CommandFailure>?
+    /// The key of its objects, if its end was read and is encrypted.
+    var keyID: UInt64?
 
     var endName: String { "\(folder)/end" }
 
@@ -74,9 +76,14 @@ struct ArchiveTimeline: Sendable {
         return starts.max().flatMap { $0 <= head ? $0...head : nil }
     }
 
+    /// The versions that the segments cover without a hole.
+    private var logged: [ClosedRange<Timestamp>] {
+        segments.map { $0.from...$0.to }.merged { $0.upperBound >= $1.lowerBound }
+    }
+
     /// The parts of `span` for which no object is missing, oldest first.
     var ranges: [ClosedRange<Timestamp>] {
-        let logged = segments.map { $0.from...$0.to }.merged { $0.upperBound >= $1.lowerBound }
+        let logged = logged
         let completions = zip(backups.map(\.completedAt), backups.indices).sorted(by: <)
         // The indices of what `backup(of:at:)` would find. Calling it would take quadratic time.
         var newest: [KeySpace: Int] = [:]
@@ -93,11 +100,25 @@ struct ArchiveTimeline: Sendable {
         }.merged()
     }
 
-    /// The first moment of `span` for which an object is missing.
-    var firstDamaged: Timestamp? {
-        guard let span, case let intact = ranges.first, intact != span else { return nil }
-        return intact?.lowerBound == span.lowerBound
-            ? intact?.upperBound.successor : span.lowerBound
+    /// The first moment of each part of `span` for which an object is missing.
+    var startsOfDamage: [Timestamp] {
+        guard let span else { return [] }
+        let intact = ranges
+        return (intact.first?.lowerBound == span.lowerBound ? [] : [span.lowerBound])
+            + intact.map(\.upperBound.successor).filter(span.contains)
+    }
+
+    /// The newest other backup that could restore the moment, as far as the names tell.
+    func substitute(for damaged: ArchivedBackup, at moment: Timestamp) -> ArchivedBackup? {
+        let other = backups.last {
+            $0.space == damaged.space && $0.folder != damaged.folder && $0.completedAt <= moment
+                && $0.damage == nil
+        }
+        guard let other, other.space == .versioned else { return other }
+        let isJoined = logged.contains {
+            $0.contains(other.version) && damaged.version <= $0.upperBound
+        }
+        return isJoined ? other : nil
     }
 
     /// The segments between two versions in order, each with the last version to take from it.

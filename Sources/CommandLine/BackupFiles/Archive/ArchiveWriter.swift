@@ -6,7 +6,6 @@ internal import API
 internal import Base
 package import CommandSupport
 internal import Glibc
-internal import MartletClient
 internal import Replication
 internal import Settings
 internal import Synchronization
@@ -18,7 +17,12 @@ package final class ArchiveWriter: Sendable {
     let schedule: ArchiveSchedule
     /// nil between two timelines.
     let progress = Mutex<ArchiveProgress?>(nil)
-    private let connection: ConnectionOptions
+    let connection: ConnectionOptions
+    let keyFile: ArchiveKeyFile?
+    let pace = Mutex(BackupPace())
+    private let clocks = Mutex(ArchiveClocks())
+    /// What the last line says, once the commits from before a stop are restorable.
+    private let reachAtStop = Mutex<String?>(nil)
     private let stopRequested = Atomic(false)
     /// The backups of the last listing. With `--raw-every 1m`, reading their ends again would take
     /// ten thousand requests a minute.
@@ -30,13 +34,16 @@ package final class ArchiveWriter: Sendable {
     private static let fullPause = Duration.seconds(300)
     /// How often a loop looks whether it has work.
     private static let tick = Duration.milliseconds(100)
-    /// The pause after a failed backup doubles, because each attempt reads all keys again.
-    private static let backupPauses = Duration.seconds(1)...Duration.seconds(300)
-    /// The time for the last flush. Kubernetes kills a container after 30 seconds.
+    /// The time for the last commits and raw keys. Kubernetes kills a container after 30 seconds.
     private static let stopSeconds: UInt32 = 20
 
-    package init(_ archive: Archive, schedule: ArchiveSchedule, connection: ConnectionOptions) {
+    package init(
+        _ location: String, _ options: ArchiveOptions, schedule: ArchiveSchedule,
+        connection: ConnectionOptions
+    ) throws(CommandFailure) {
+        let archive = try options.open(location)
         (self.archive, self.schedule, self.connection) = (archive, schedule, connection)
+        keyFile = ArchiveKeyFile(options, of: archive)
     }
 
     var current: ArchiveProgress? { progress.withLock { $0 } }
@@ -44,23 +51,46 @@ package final class ArchiveWriter: Sendable {
 
     /// Runs until `stop`. It throws only for mistakes that show before its first segment.
     package func run() async throws(CommandFailure) -> Never {
-        var follower = ArchiveFollower(self, server: try connection.connect(to: .versioned))
+        let server = try connection.connect(to: .versioned)
+        var follower = ArchiveFollower(self, server: server, reportsToNode: true)
         for space in KeySpace.allCases { Task { await self.keepBackups(of: space) } }
         Task { await self.keepPruning() }
-        end(isFlushed: try await follower.run())
+        Task {
+            while self.current == nil, !self.isStopping { await self.wait() }
+            if !self.isStopping { await self.warnIfPlainByMistake() }
+        }
+        // The commits go first, because the raw keys may need more time than a stop has.
+        guard try await follower.run(), let known = current, known.isRestorable else {
+            endUnfinished()
+        }
+        reachAtStop.withLock { $0 = known.reach }
+        do throws(CommandFailure) { try await takeBackup(of: .raw, at: known) } catch {
+            log("archive_failed", "the last backup of raw has failed", error)
+            endUnfinished()
+        }
+        // A backup counts from the segment that follows it.
+        guard try await follower.run(), let last = current, last.timeline == known.timeline,
+            let reach = last.reach
+        else { endUnfinished() }
+        log("info", "archive_stopped", reach)
+        leave(.success)
     }
 
-    /// Lets the writer store the last commits, and ends the process if that takes too long.
+    /// Lets the writer store the last commits and the raw keys, and ends the process if that takes
+    /// too long.
     package func stop() -> Never {
         stopRequested.store(true, ordering: .relaxed)
         var rest = Self.stopSeconds
         while rest > 0 { rest = sleep(rest) }
-        end(isFlushed: false)
+        endUnfinished()
     }
 
-    private func end(isFlushed: Bool) -> Never {
-        if isFlushed, let current, current.isRestorable {
-            log("info", "archive_stopped", "the archive reaches \(current.cursor.version.dated)")
+    /// Ends a stop that has not saved everything.
+    private func endUnfinished() -> Never {
+        if let reach = reachAtStop.withLock({ $0 }) {
+            log(
+                "warning", "archive_stopped", "\(reach); later raw keys are not saved",
+                ["try": "martlet archive backup \(shellQuoted(archive.location)) --raw-only"])
         } else {
             log(
                 "warning", "archive_stopped",
@@ -70,7 +100,7 @@ package final class ArchiveWriter: Sendable {
     }
 
     /// Changes the progress, unless another timeline has begun since `known`.
-    private func update(_ known: ArchiveProgress, _ change: (inout ArchiveProgress) -> Void) {
+    func update(_ known: ArchiveProgress, _ change: (inout ArchiveProgress) -> Void) {
         progress.withLock {
             guard var own = $0, own.timeline == known.timeline else { return }
             change(&own)
@@ -80,66 +110,18 @@ package final class ArchiveWriter: Sendable {
 
     /// Returns after the time, at a stop, or when the condition holds.
     func wait(_ limit: Duration = tick, until isDone: () -> Bool = { false }) async {
+        await waitDespiteStop(limit) { isStopping || isDone() }
+    }
+
+    func waitDespiteStop(_ limit: Duration, until isDone: () -> Bool = { false }) async {
         let end = ContinuousClock.now + limit
-        while .now < end, !isStopping, !isDone() {
+        while .now < end, !isDone() {
             // No task of the writer is ever cancelled.
             try? await Task.sleep(until: min(end, .now + Self.tick))
         }
     }
 
-    // MARK: Backups
-
-    private func keepBackups(of space: KeySpace) async {
-        var pause = Self.backupPauses.lowerBound
-        while !isStopping {
-            await wait()
-            guard let known = current, known.isBackupDue(space, by: schedule) else { continue }
-            do throws(CommandFailure) {
-                let backup = try await takeBackup(of: space, at: known)
-                update(known) { $0.noteEnd(of: backup) }
-                log("info", "archive_backup", "stored \(backup.folder)")
-                pause = Self.backupPauses.lowerBound
-            } catch {
-                update(known) { $0.noteFailure(of: space) }
-                makeRoom(after: error, at: known.cursor)
-                log("archive_failed", "the backup of \(space.rawValue) will be repeated", error)
-                await wait(pause) { current?.timeline != known.timeline }
-                pause = min(pause * 2, Self.backupPauses.upperBound, schedule.period(of: space))
-            }
-        }
-    }
-
-    /// The backup has the version of a stored segment. History with a later one: (1) the backup has
-    /// a commit, (2) a return to a disk image undoes it, (3) the segments go on from before it.
-    private func takeBackup(
-        of space: KeySpace, at known: ArchiveProgress
-    ) async throws(CommandFailure) -> ArchivedBackup {
-        let server = try connection.connect(to: .versioned)
-        let (version, hasTokens) = (known.cursor.version, schedule.savesTokens(with: space))
-        let parts = BackupPartWriter(space, at: version, in: known.timeline, of: archive)
-        let query = [
-            "space=\(space.rawValue)", "at=\(version.rawValue)",
-            "after=\(percentEncoded(known.cursor.text))", hasTokens ? "with_tokens=true" : "",
-        ]
-        do throws(CommandFailure) {
-            var download = Download(server: server, query: query, base: nil, output: parts)
-            _ = try await download.run()
-            try await parts.writeRest()
-            let present = try await server.presentAfterBackup()
-            let end = BackupEnd(
-                partCount: parts.partCount, version: max(version, present), hasTokens: hasTokens)
-            var backup = parts.backup
-            try await archive.write(backup.endName, end.encoded)
-            backup.end = .success(end)
-            return backup
-        } catch {
-            if !parts.backup.parts.isEmpty {
-                // The first failure is reported, and retention deletes what stays.
-                try? await ArchiveRetention(discarding: parts.backup).delete(from: archive.store)
-            }
-            throw error
-        }
-    }
+    // MARK: Lost objects
 
     /// History without it: (1) another program empties the bucket, (2) new segments are stored,
     /// (3) the metric stays fresh until the next backup, although nothing can be restored.
@@ -168,6 +150,18 @@ package final class ArchiveWriter: Sendable {
     /// deletes nothing, because it can store no segment and no backup.
     func makeRoom(after failure: CommandFailure, at cursor: ArchiveCursor) {
         if failure.status == .disk { fullAt.withLock { $0 = cursor } }
+    }
+
+    /// - Parameter present: a version that the cluster has just issued.
+    func compareClock(with present: Timestamp) {
+        let own = WallTime.current
+        guard clocks.withLock({ $0.compare(cluster: present.wall, own: own, at: .now) }) else {
+            return
+        }
+        log(
+            "warning", "archive_clocks_differ",
+            "the cluster's time is \(present.wall.text), and this machine's is \(own.text); "
+                + "--keep counts from the earlier one", ["try": ArchiveReport.clockAdvice])
     }
 
     private func keepPruning() async {
@@ -201,8 +195,11 @@ package final class ArchiveWriter: Sendable {
     }
 
     private func deleteOld(
-        of timelines: [ArchiveTimeline], at present: Timestamp
+        of timelines: [ArchiveTimeline], at version: Timestamp
     ) async throws(CommandFailure) {
+        let present = clocks.withLock {
+            $0.present(cluster: version, own: .current, keep: schedule.keep, at: .now)
+        }
         let old = ArchiveRetention(timelines, keep: schedule.keep, present: present)
         guard old.count > 0 else { return }
         try await old.delete(from: archive.store)
@@ -232,18 +229,5 @@ package final class ArchiveWriter: Sendable {
         fields["event"] = .text(event)
         let record = LogRecord(time: .current, level: level, message: message, fields: fields)
         writeLine(record.logfmt, to: STDERR_FILENO)
-    }
-}
-
-extension NodeClient {
-    /// Outlasts an election, which would otherwise cost the whole backup.
-    fileprivate func presentAfterBackup() async throws(CommandFailure) -> Timestamp {
-        var outage = Outage(of: .transfer, at: self)
-        outage.end()
-        while true {
-            do { return try await segment().content.cursor.version } catch {
-                try await outage.wait(after: error)
-            }
-        }
     }
 }

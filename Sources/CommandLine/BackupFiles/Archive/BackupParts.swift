@@ -43,13 +43,18 @@ final class BackupPartWriter: BackupSink {
     private static let partBytes = 16 << 20
 
     private let archive: Archive
+    /// Delays the download after this many bytes.
+    private let pace: (Int) async -> Void
     /// Its parts include one whose write has failed, because that may exist.
     private(set) var backup: ArchivedBackup
     private(set) var partCount = 0
     private var unwritten = Bytes()
 
-    init(_ space: KeySpace, at version: Timestamp, in timeline: String, of archive: Archive) {
-        self.archive = archive
+    init(
+        _ space: KeySpace, at version: Timestamp, in timeline: String, of archive: Archive,
+        pace: @escaping (Int) async -> Void
+    ) {
+        (self.archive, self.pace) = (archive, pace)
         let name = "\(version.padded)-\(UInt64.random(in: 0 ... .max).hex)"
         backup = ArchivedBackup(
             folder: "\(timeline)/\(space.rawValue)/\(name)", space: space, version: version)
@@ -59,6 +64,7 @@ final class BackupPartWriter: BackupSink {
 
     func write(_ bytes: Bytes) async throws(CommandFailure) {
         unwritten += bytes
+        await pace(bytes.count)
         while unwritten.count >= Self.partBytes { try await writePart() }
     }
 

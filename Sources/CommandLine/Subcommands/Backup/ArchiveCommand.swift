@@ -21,7 +21,7 @@ struct ArchiveCommand: ParsableCommand {
             """,
         subcommands: [
             ArchiveRunCommand.self, ArchiveListCommand.self, ArchiveVerifyCommand.self,
-            ArchiveExportCommand.self,
+            ArchiveExportCommand.self, ArchiveBackupCommand.self,
         ])
 }
 
@@ -53,8 +53,10 @@ struct ArchiveMoment: ParsableArguments {
             "Where the archive's changes are sorted. [TMPDIR, else /var/tmp]", valueName: "folder"),
         completion: .directory)
     var tempDir: String?
+    @Flag(help: "If the backup of the raw keys is damaged, take them from an earlier one.")
+    var skipDamagedRaw = false
 
-    var isGiven: Bool { at != nil || only.cluster != nil || tempDir != nil }
+    var isGiven: Bool { at != nil || only.cluster != nil || tempDir != nil || skipDamagedRaw }
 
     /// The temporary files are removed afterwards, also if a signal ends the command.
     func withExport<Value>(
@@ -68,7 +70,10 @@ struct ArchiveMoment: ParsableArguments {
             folder.remove()
             CaughtSignals.raiseWithDefaultAction(number)
         }
-        return try await body(ArchiveExport(of: archive, cluster: only.cluster, at: at, in: folder))
+        return try await body(
+            ArchiveExport(
+                of: archive, cluster: only.cluster, at: at, skipsDamagedRaw: skipDamagedRaw,
+                in: folder))
     }
 }
 
@@ -87,8 +92,8 @@ struct ArchiveRunCommand: AsyncParsableCommand {
         commandName: "run",
         abstract: "Keep an archive seconds behind the cluster, until SIGTERM.",
         discussion: """
-            It stores every commit of versioned keys. Raw keys, settings and tokens are
-            only as recent as their last backup: see --raw-every.
+            It stores every commit of versioned keys. Raw keys are only as recent as
+            their last backup: see --raw-every. A stop saves them once more.
 
               martlet archive run /mnt/shop
               martlet archive run s3://backups/shop --archive-key-file archive.key
@@ -112,7 +117,7 @@ struct ArchiveRunCommand: AsyncParsableCommand {
     }
 
     /// The unit is required, because `--keep 7` would delete a week that was meant to stay.
-    private static func period(_ text: String) throws -> Duration {
+    fileprivate static func period(_ text: String) throws -> Duration {
         guard !text.isDigits, let period = TimeSpan(text)?.duration,
             (Duration.seconds(1) ... .seconds(100 * 366 * 86_400)).contains(period)
         else {
@@ -128,13 +133,40 @@ struct ArchiveRunCommand: AsyncParsableCommand {
         schedule.rawEvery = rawEvery ?? schedule.rawEvery
         schedule.keep = keep ?? schedule.keep
         schedule.savesTokens = withTokens
-        let writer = ArchiveWriter(try place.open(), schedule: schedule, connection: connection)
+        let writer = try ArchiveWriter(
+            place.location, place.options, schedule: schedule, connection: connection)
         try CaughtSignals.begin(CaughtSignals.endings)
         runInBackground {
             _ = CaughtSignals.next()
             writer.stop()
         }
         try await writer.run()
+    }
+}
+
+struct ArchiveBackupCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup",
+        abstract: "Add backups to an archive now, and end when they can be restored.",
+        discussion: """
+            It works beside a running writer and without one, and deletes nothing.
+
+              martlet archive backup /mnt/shop --raw-only
+            """)
+
+    @OptionGroup var place: ArchivePlace
+    @Flag(help: "Save only the raw keys and the new commits, unless the archive needs more.")
+    var rawOnly = false
+    @Flag(help: "Also save the digests and rights of the tokens; needs an admin.")
+    var withTokens = false
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+        var schedule = ArchiveSchedule()
+        schedule.savesTokens = withTokens
+        let writer = try ArchiveWriter(
+            place.location, place.options, schedule: schedule, connection: connection)
+        printLine(try await writer.backUpNow(onlyRaw: rawOnly))
     }
 }
 
@@ -148,8 +180,12 @@ struct ArchiveListCommand: ParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() throws {
+        let archive = try place.open()
+        let catalog = try ArchiveCatalog(of: archive, cluster: only.cluster)
+        let summary = ArchiveReport(of: archive, catalog, listedAt: .current)
+        defer { for warning in summary.warnings { report(warning, format: .text) } }
         var (table, objects) = (TextTable("cluster", "from", "to"), [JSONObject]())
-        for range in try ArchiveCatalog(of: place.open(), cluster: only.cluster).ranges {
+        for range in catalog.ranges {
             table.add(
                 [range.cluster] + [range.from, range.to].map { Moment.time(ofVersion: $0).text })
             var object = JSONObject()
@@ -159,10 +195,14 @@ struct ArchiveListCommand: ParsableCommand {
             objects.append(object)
         }
         guard output.isDocument else {
-            return emit(Bytes(table.text(aligned: output.isAligned).utf8))
+            emit(Bytes(table.text(aligned: output.isAligned).utf8))
+            // Scripts take each line of standard output for a range.
+            if let encryption = summary.encryption { writeLine(encryption, to: STDERR_FILENO) }
+            return
         }
         var document = JSONObject()
         document.add("ranges", objects)
+        document.add("encryption_key_ids", summary.keys)
         try output.emitDocument(Bytes((document.text + "\n").utf8))
     }
 }
@@ -170,16 +210,25 @@ struct ArchiveListCommand: ParsableCommand {
 struct ArchiveVerifyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "verify", abstract: "Read and check every object; needs no node.",
-        discussion: "  martlet archive verify /mnt/shop")
+        discussion: "  martlet archive verify /mnt/shop --max-age 10m")
 
     @OptionGroup var place: ArchivePlace
     @OptionGroup var only: ArchivedCluster
+    @Option(
+        help: ArgumentHelp(
+            "Exit with 1 if the newest restorable moment is older.", valueName: "time"),
+        transform: ArchiveRunCommand.period)
+    var maxAge: Duration?
 
     func run() throws {
-        let (segments, backups) = try place.open().verify(cluster: only.cluster)
+        let (segments, backups, summary) = try place.open().verify(cluster: only.cluster)
         printLine(
             "\(TextTable.printable(place.location)): \(backups) backups and "
                 + "\(counted(segments, "segment", "segments")) are intact")
+        if let encryption = summary.encryption { printLine(encryption) }
+        for line in summary.lines { printLine(line) }
+        for warning in summary.warnings { report(warning, format: .text) }
+        if let maxAge { try summary.require(maxAge: maxAge) }
     }
 }
 

@@ -1,0 +1,40 @@
+/// Compares the cluster's time with the clock of the writer, so that neither makes objects
+/// look old by itself. `ArchiveRetention` covers the case that both come from one wrong clock.
+internal import Base
+internal import Transactions
+
+struct ArchiveClocks: Sendable {
+    /// A smaller difference may be a slow response or a clock without NTP, and does no harm.
+    static let tolerance = Duration.seconds(60)
+
+    private var differSince: ContinuousClock.Instant?
+
+    /// Returns true if the clocks have just begun to differ.
+    mutating func compare(
+        cluster: WallTime, own: WallTime, at now: ContinuousClock.Instant
+    ) -> Bool {
+        let hasAgreed = differSince == nil
+        let isApart = max(cluster.age(at: own), own.age(at: cluster)) > Self.tolerance
+        differSince = isApart ? differSince ?? now : nil
+        return hasAgreed && isApart
+    }
+
+    /// The earlier of both times, from which `keep` counts back.
+    ///
+    /// Once they have differed for that whole period, everything from before is old by any clock.
+    /// History without this end: (1) the cluster's time jumps ten years ahead, (2) it never goes
+    /// back, (3) the archive fills its volume.
+    func present(
+        cluster: Timestamp, own: WallTime, keep: Duration, at now: ContinuousClock.Instant
+    ) -> Timestamp {
+        if let differSince, differSince + keep <= now { return cluster }
+        return min(cluster, .last(of: own))
+    }
+}
+
+extension WallTime {
+    /// Zero if this time is later than `now`.
+    func age(at now: WallTime) -> Duration {
+        .milliseconds(now.milliseconds - min(milliseconds, now.milliseconds))
+    }
+}
