@@ -2,29 +2,28 @@
 ///
 /// A child inherits neither the signal mask of a Dispatch thread nor the ignored SIGPIPE of this
 /// program.
-internal import Base
-internal import CommandSupport
-internal import Glibc
+package import Base
+package import Glibc
 private import Terminal
 
-struct ChildProcess {
-    enum State: Hashable {
+package struct ChildProcess {
+    package enum State: Hashable, Sendable {
         case exited(Int32)
         case killed(signal: Int32)
         case stopped(signal: Int32)
 
         /// Decodes a status of waitpid(2).
-        init(_ status: Int32) {
+        package init(_ status: Int32) {
             let (low, high) = (status & 0x7F, status >> 8 & 0xFF)
             self =
                 low == 0
                 ? .exited(high) : low == 0x7F ? .stopped(signal: high) : .killed(signal: low)
         }
 
-        var hasEnded: Bool { if case .stopped = self { false } else { true } }
+        package var hasEnded: Bool { if case .stopped = self { false } else { true } }
 
         /// The number that a shell reports.
-        var shellStatus: Int32 {
+        package var shellStatus: Int32 {
             switch self {
             case .exited(let status): status
             case .killed(let signal), .stopped(let signal): 128 + signal
@@ -37,15 +36,25 @@ struct ChildProcess {
     /// The file to run, if it is not the first word.
     var path: String?
     /// Variables that are added to those of this process.
-    var variables: [String: String] = [:]
+    var variables: [String: String]
     /// The descriptor that becomes the standard input.
     var input: Int32?
+    /// The descriptor that becomes the standard output. The child then inherits no other.
+    var soleOutput: Int32?
     /// The process group to join; 0 begins a new one.
     var group: pid_t?
-    var blocksSignals = false
+    var blocksSignals: Bool
+
+    package init(
+        words: [String], path: String? = nil, variables: [String: String] = [:],
+        input: Int32? = nil, group: pid_t? = nil, blocksSignals: Bool = false
+    ) {
+        (self.words, self.path, self.variables) = (words, path, variables)
+        (self.input, self.group, self.blocksSignals) = (input, group, blocksSignals)
+    }
 
     /// Runs a program to its end. It may leave its input unread.
-    static func run(_ words: [String], input: Bytes) throws(SystemError) -> State {
+    package static func run(_ words: [String], input: Bytes) throws(SystemError) -> State {
         var ends: [Int32] = [0, 0]
         guard pipe(&ends) == 0 else { throw .last }
         for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
@@ -63,7 +72,7 @@ struct ChildProcess {
         return State(status)
     }
 
-    func start() throws(SystemError) -> pid_t {
+    package func start() throws(SystemError) -> pid_t {
         // While SIGCHLD is ignored, the kernel discards exit statuses.
         var onChild = sigaction()
         sigaction(SIGCHLD, nil, &onChild)
@@ -73,6 +82,15 @@ struct ChildProcess {
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }
         if let input { posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO) }
+        if let soleOutput {
+            posix_spawn_file_actions_adddup2(&actions, soleOutput, STDOUT_FILENO)
+            for stream in [STDIN_FILENO, STDERR_FILENO] {
+                posix_spawn_file_actions_addopen(&actions, stream, "/dev/null", O_RDWR, 0)
+            }
+            for descriptor in numbers(in: "/proc/self/fd") where descriptor > STDERR_FILENO {
+                posix_spawn_file_actions_addclose(&actions, descriptor)
+            }
+        }
         var attributes = makeAttributes()
         defer { posix_spawnattr_destroy(&attributes) }
         var arguments = words.map { strdup($0) } + [nil]
@@ -125,7 +143,7 @@ struct ChildProcess {
 }
 
 extension sigset_t {
-    init(of signals: [Int32]) {
+    package init(of signals: [Int32]) {
         self.init()
         sigemptyset(&self)
         for number in signals { sigaddset(&self, number) }
@@ -133,7 +151,7 @@ extension sigset_t {
 }
 
 extension sigaction {
-    var isIgnoring: Bool {
+    package var isIgnoring: Bool {
         unsafeBitCast(__sigaction_handler.sa_handler, to: Int.self)
             == unsafeBitCast(SIG_IGN, to: Int.self)
     }

@@ -1,15 +1,14 @@
 /// Finds and kills all processes below one, whichever process groups and sessions they have begun.
-internal import CommandSupport
-internal import Glibc
+package import Glibc
 
-enum Descendants {
+package enum Descendants {
     /// A process that waits for a hung disk does not end, and must not keep its killer for ever.
     private static let roundsMax = 200
     private static let pauseMicroseconds: UInt32 = 5_000
 
     /// Returns when they have ended. `root` has to adopt orphans, or else the children that are
     /// started meanwhile escape. A process of another user, as under `sudo`, cannot be killed.
-    static func kill(below root: pid_t) {
+    package static func kill(below root: pid_t) {
         // One search may miss a process whose parent ends at that moment.
         var emptyRounds = 0
         for _ in 0..<roundsMax where emptyRounds < 2 {
