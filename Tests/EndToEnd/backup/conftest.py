@@ -1,9 +1,22 @@
 """The fixtures: clusters with small regions, lone nodes, and places for archives."""
 
+import os
+
 import pytest
 from archives import Archive
 from s3_servers import ScriptedS3
 from sizes import OPTIONS, REGION_SIZE
+
+
+@pytest.fixture(autouse=True)
+def home(monkeypatch, tmp_path_factory):
+    """No command finds the credentials, the endpoints or the proxy of the developer."""
+    for name in list(os.environ):
+        if name.startswith("AWS_") or name.lower().endswith("_proxy"):
+            monkeypatch.delenv(name)
+    monkeypatch.setenv("HOME", str(folder := tmp_path_factory.mktemp("home")))
+    (folder / ".aws").mkdir()
+    return folder
 
 
 @pytest.fixture

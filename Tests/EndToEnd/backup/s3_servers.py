@@ -10,6 +10,7 @@ import json
 import os
 import re
 import shutil
+import ssl
 import subprocess
 import threading
 import time
@@ -23,6 +24,9 @@ from archives import Archive
 from harness import ROOT, WAIT_SECONDS, Programs, free_port, send
 
 KEY_ID, SECRET, REGION = "test-key", "test/secret+1", "test-region"
+SSE = "x-amz-server-side-encryption"
+#: micromamba needs the HOME and the proxy that each test removes.
+INHERITED = dict(os.environ)
 
 
 def write_credentials(folder: Path, secret: str = SECRET, **more: str) -> Path:
@@ -56,21 +60,38 @@ def error(status: int, code: str) -> tuple[int, bytes]:
     return status, f"<Error><Code>{code}</Code></Error>".encode()
 
 
+def new_certificate(programs: Programs) -> tuple[Path, Path]:
+    """A self-signed certificate for 127.0.0.1, and its key."""
+    certificate, key = programs.folder / "certificate.pem", programs.folder / "key.pem"
+    subject = ["-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1"]
+    files = ["-out", certificate, "-keyout", key]
+    programs.run("openssl", "req", "-x509", "-nodes", "-newkey", "rsa:2048", *subject, *files)
+    return certificate, key
+
+
 class ScriptedS3(http.server.ThreadingHTTPServer):
     """It has the folder `shop` of one bucket. Pages are short, and a listing's first is empty."""
 
     request_queue_size = 64
     PAGE = 7
 
-    def __init__(self, programs: Programs) -> None:
+    def __init__(self, programs: Programs, tls: ssl.SSLContext | None = None) -> None:
         super().__init__(("127.0.0.1", 0), ScriptedRequest)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
+        #: The method, the target and the fields of each request.
+        self.requests: list[tuple[str, str, dict[str, str]]] = []
+        self.confirms_encryption = True
+        #: The session tokens that are accepted beside `session_token`.
+        self.other_tokens: set[str] = set()
         self.objects: dict[str, bytes] = {}
         self.lock = threading.Lock()
         self.secret = SECRET
         self.session_token: str | None = None
         #: Sees each method and name, and may replace the response. Status 0 closes the connection.
         self.fault: Callable[[str, str], tuple[int, bytes] | None] = lambda *_: None
-        self.archive = bucket(programs, f"http://127.0.0.1:{self.server_port}")
+        self.archive = bucket(programs, self.url)
         threading.Thread(target=self.serve_forever, args=[0.01], daemon=True).start()
 
     def respond(self, method: str, target: str, body: bytes) -> tuple[int, bytes]:
@@ -112,14 +133,18 @@ class ScriptedRequest(http.server.BaseHTTPRequestHandler):
         given = self.headers["Authorization"]
         names = re.findall("SignedHeaders=([^,]*)", given)[0].split(";")
         signed = {name: self.headers[name] for name in names}
+        tokens = {self.server.session_token, *self.server.other_tokens}
         return (
             given == signature(self.command, self.path, signed, self.server.secret)
             and signed["x-amz-content-sha256"] == hashlib.sha256(body).hexdigest()
-            and signed.get("x-amz-security-token") == self.server.session_token
+            and signed.get("x-amz-security-token") in tokens
+            and all(n in signed for n in map(str.lower, self.headers) if re.match("host|x-amz-", n))
         )
 
     def answer(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        fields = {name.lower(): value for name, value in self.headers.items()}
+        self.server.requests.append((self.command, self.path, fields))
         status, content = error(403, "SignatureDoesNotMatch")
         md5 = base64.b64encode(hashlib.md5(body).digest()).decode()
         if self.command == "PUT" and self.headers["Content-MD5"] != md5:
@@ -133,6 +158,8 @@ class ScriptedRequest(http.server.BaseHTTPRequestHandler):
             self.send_response(status)
             self.send_header("Content-Length", str(len(content)))
             self.send_header("Location", "/backups/shop/redirected")
+            if SSE in fields and self.server.confirms_encryption:
+                self.send_header(SSE.title(), fields[SSE])
             self.end_headers()
             self.wfile.write(content)
 
@@ -150,7 +177,7 @@ def find_weed() -> Path:
             pytest.skip("Install micromamba, or set WEED to the program of SeaweedFS.")
         command = ["micromamba", "create", "--quiet", "--yes", "--prefix", str(program.parents[1])]
         command += ["--override-channels", "--channel", "conda-forge", "seaweedfs=4"]
-        subprocess.run(command, check=True, timeout=20 * WAIT_SECONDS)
+        subprocess.run(command, check=True, env=INHERITED, timeout=20 * WAIT_SECONDS)
     return program
 
 
@@ -163,10 +190,7 @@ class SeaweedFS:
         credentials = [{"accessKey": KEY_ID, "secretKey": SECRET}]
         identity = {"name": "test", "credentials": credentials, "actions": ["Admin"]}
         (data / "s3.json").write_text(json.dumps({"identities": [identity]}))
-        self.certificate, key = data / "certificate.pem", data / "key.pem"
-        subject = ["-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1"]
-        files = ["-out", self.certificate, "-keyout", key]
-        programs.run("openssl", "req", "-x509", "-nodes", "-newkey", "rsa:2048", *subject, *files)
+        self.certificate, key = new_certificate(programs)
         parts = ("master", "volume", "filer", "s3")
         options = {f"{part}.port{kind}": free_port() for part in parts for kind in ("", ".grpc")}
         options |= {

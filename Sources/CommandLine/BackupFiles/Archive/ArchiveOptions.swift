@@ -13,26 +13,14 @@ package struct ArchiveOptions: ParsableArguments {
             "The keys of an encrypted archive, 64 hexadecimal digits per line. "
                 + "[MARTLET_ARCHIVE_KEY_FILE]", valueName: "file"), completion: .file())
     var archiveKeyFile: String?
-    @Option(
-        help: ArgumentHelp(
-            "The S3 server, without the bucket. [MARTLET_S3_ENDPOINT]", valueName: "url"))
-    var s3Endpoint: String?
-    @Option(help: ArgumentHelp("The bucket's region. [MARTLET_S3_REGION]", valueName: "name"))
-    var s3Region: String?
-    @Option(
-        help: ArgumentHelp(
-            "A TOML file with access_key_id, secret_access_key and perhaps session_token. "
-                + "[MARTLET_S3_CREDENTIALS_FILE]", valueName: "file"), completion: .file())
-    var s3CredentialsFile: String?
-    @Option(
-        help: ArgumentHelp(
-            "The authorities to trust for S3, in PEM form. [MARTLET_S3_CA, else the system's]",
-            valueName: "file"), completion: .file())
-    var s3Ca: String?
-    @Flag(help: "Allow an http:// endpoint on another machine. [MARTLET_S3_INSECURE]")
-    var s3Insecure = false
+    @OptionGroup var s3: S3Options
 
     package init() {}
+
+    /// The names of the options on the command line.
+    package var givenFlags: [String] {
+        (archiveKeyFile == nil ? [] : ["--archive-key-file"]) + s3.givenFlags
+    }
 
     /// - Parameter location: a directory, or `s3://BUCKET/PATH`.
     package func open(_ location: String) throws(CommandFailure) -> Archive {
@@ -57,6 +45,7 @@ package struct ArchiveOptions: ParsableArguments {
 
     private func store(at location: String) throws(CommandFailure) -> any ObjectStore {
         guard location.isEmpty || location.contains("://") || location.hasPrefix("s3:") else {
+            s3.warnOfDirectory()
             return DirectoryStore(root: location)
         }
         let path = location.trimmingPrefix("s3://").dropLast(location.hasSuffix("/") ? 1 : 0)
@@ -66,47 +55,7 @@ package struct ArchiveOptions: ParsableArguments {
                 "an archive is a directory, or s3://BUCKET/PATH with letters, digits and -_./",
                 advice: "s3://backups/shop")
         }
-        let endpoint = try checked(endpoint: required(s3Endpoint, .s3Endpoint))
-        let region = try required(s3Region, .s3Region)
-        guard region.isObjectName, !region.contains("/") else {
-            throw .s3NotConfigured("\(region) is no region", advice: "--s3-region us-east-1")
-        }
-        let connections = try S3Connections(
-            endpoint: endpoint, region: region, authorities: s3Ca ?? ClientFile.value(of: .s3CA),
-            credentialsPath: required(s3CredentialsFile, .s3CredentialsFile))
-        let (bucket, folder) = String(path).splitOnce("/")
-        return S3Store(
-            connections: connections, bucket: bucket, prefix: folder.map { $0 + "/" } ?? "")
-    }
-
-    private func required(_ given: String?, _ setting: ClientSetting) throws(CommandFailure)
-        -> String
-    {
-        if let text = given ?? ClientFile.value(of: setting), !text.isEmpty { return text }
-        let option = "--" + setting.rawValue.replacing("_", with: "-")
-        throw .s3NotConfigured(
-            "an archive in S3 needs \(option), which has no default",
-            advice: "give \(option), \(setting.variable), or \(setting.rawValue) in martlet.toml")
-    }
-
-    private func checked(endpoint: String) throws(CommandFailure) -> String {
-        let form = /((https?):\/\/([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(?::[0-9]{1,5})?)\/?/
-        guard let (_, origin, scheme, host) = endpoint.wholeMatch(of: form)?.output else {
-            throw .s3NotConfigured(
-                "--s3-endpoint needs a scheme and a host, and has no user or path",
-                advice: "--s3-endpoint https://HOST[:PORT]")
-        }
-        var address = in_addr()
-        let isLoopback =
-            host == "localhost" || host == "[::1]"
-            || host.hasPrefix("127.") && inet_pton(AF_INET, String(host), &address) == 1
-        let isInsecure = s3Insecure || ["true", "1"].contains(ClientFile.value(of: .s3Insecure))
-        guard scheme == "https" || isLoopback || isInsecure else {
-            throw .s3NotConfigured(
-                "\(origin) would get the archive without TLS",
-                advice: "use https://, or --s3-insecure in a network that you trust")
-        }
-        return String(origin)
+        return try s3.store(at: String(path))
     }
 }
 

@@ -6,9 +6,12 @@ internal import CommandSupport
 internal import Glibc
 internal import MartletClient
 internal import Settings
+internal import Terminal
 
 struct S3Store: ObjectStore {
     let connections: S3Connections
+    let credentials: S3CredentialSource
+    let encryption: S3Encryption?
     let bucket: String
     /// Empty, or ends with a slash.
     let prefix: String
@@ -24,12 +27,18 @@ struct S3Store: ObjectStore {
     }
 
     func put(_ name: String, _ bytes: Bytes) throws(CommandFailure) {
-        _ = try call("PUT", path(name), body: bytes)
+        let fields = encryption?.fields ?? [:]
+        let request = S3Request(method: "PUT", target: path(name), body: bytes, fields: fields)
+        if let response = try call(request) { encryption?.checkConfirmation(in: response) }
     }
 
-    func get(_ name: String) throws(CommandFailure) -> Bytes? { try call("GET", path(name)) }
+    func get(_ name: String) throws(CommandFailure) -> Bytes? {
+        try call(S3Request(method: "GET", target: path(name)))?.body
+    }
 
-    func delete(_ name: String) throws(CommandFailure) { _ = try call("DELETE", path(name)) }
+    func delete(_ name: String) throws(CommandFailure) {
+        _ = try call(S3Request(method: "DELETE", target: path(name)))
+    }
 
     /// Only `IsTruncated` ends a listing. A page may be short, and even empty in a bucket with many
     /// delete markers. Its token then replaces `start-after`, as it does after a foreign name.
@@ -57,51 +66,75 @@ struct S3Store: ObjectStore {
     private func page(_ parameters: [String: String]) throws(CommandFailure) -> S3Document {
         let query = parameters.filter { !$1.isEmpty }.map { "\($0)=\(percentEncoded($1))" }
         let target = "/\(bucket)?" + (query + ["list-type=2"]).sorted().joined(separator: "&")
-        return S3Document(try call("GET", target, isListing: true) ?? [])
+        let response = try call(S3Request(method: "GET", target: target), isListing: true)
+        return S3Document(response?.body ?? [])
     }
 
     /// Repeats the request after throttling and passing failures, with random pauses that double.
     /// - Returns: nil if there is no such object.
     private func call(
-        _ method: String, _ target: String, body: Bytes = [], isListing: Bool = false
-    ) throws(CommandFailure) -> Bytes? {
+        _ request: S3Request, isListing: Bool = false
+    ) throws(CommandFailure) -> S3Response? {
         var pauses = Self.pauseMicroseconds[...]
         let end = ContinuousClock.now + Self.outageMax
+        var hasRenewed = false
         while true {
+            var used: S3Credentials?
             do throws(CommandFailure) {
-                let (status, body) = try connections.send(method, target, body: body)
-                if status == 200 || status == 204 && method != "GET" {
-                    // S3 may fail after it has sent the status 200.
-                    guard !isListing || S3Document(body).ends("ListBucketResult") else {
-                        throw unexpected("an incomplete listing")
-                    }
-                    connections.noteSuccess()
-                    return body
-                }
-                let code = S3Document(body).texts(of: "Code").first ?? ""
-                if status == 404, code == "NoSuchKey", method != "PUT", !isListing { return nil }
-                throw refusal(of: "\(method) \(connections.endpoint)\(target)", status, code)
+                let current = try credentials.current()
+                used = current
+                return try attempt(request, as: current, isListing: isListing)
             } catch {
-                if pauses.isEmpty, connections.hasSucceeded, ContinuousClock.now < end {
-                    pauses = Self.pauseMicroseconds.suffix(1)
+                if let used, error.status == .notAllowed, !hasRenewed,
+                    credentials.noteRefusal(of: used)
+                {
+                    hasRenewed = true
+                    continue
                 }
-                guard error.status == .unreachable || error.status == .tryAgain,
-                    let pause = pauses.popFirst()
-                else { throw error }
+                let isOutage = connections.hasSucceeded && ContinuousClock.now < end
+                if pauses.isEmpty, isOutage { pauses = Self.pauseMicroseconds.suffix(1) }
+                // A source that has worked may fail for a moment: `aws configure` empties its file
+                // before it writes.
+                let mayPass =
+                    used == nil ? isOutage : [.unreachable, .tryAgain].contains(error.status)
+                guard mayPass, let pause = pauses.popFirst() else { throw error }
                 usleep(.random(in: pause / 2...pause))
             }
         }
     }
 
+    private func attempt(
+        _ request: S3Request, as used: S3Credentials, isListing: Bool
+    ) throws(CommandFailure) -> S3Response? {
+        let response = try connections.send(request, as: used)
+        let (method, status) = (request.method, response.status)
+        if status == 200 || status == 204 && method != "GET" {
+            // S3 may fail after it has sent the status 200.
+            guard !isListing || S3Document(response.body).ends("ListBucketResult") else {
+                throw unexpected("an incomplete listing")
+            }
+            connections.noteSuccess()
+            return response
+        }
+        let code = S3Document(response.body).texts(of: "Code").first ?? ""
+        if status == 404, code == "NoSuchKey", method != "PUT", !isListing { return nil }
+        throw refusal(of: request, as: used, status, code)
+    }
+
     /// The rest of the body is left out, because it may repeat the session token.
-    private func refusal(of request: String, _ status: Int, _ code: String) -> CommandFailure {
-        let fact = "\(request): status \(status) \(code.prefix(64))"
+    private func refusal(
+        of request: S3Request, as used: S3Credentials, _ status: Int, _ code: String
+    ) -> CommandFailure {
+        let url = connections.endpoint + request.target
+        let fact = "\(request.method) \(url): status \(status) \(code.prefix(64))"
+        let policy = request.method == "PUT" ? ", which may require --s3-sse or its KMS key" : ""
         func failure(_ exit: ExitStatus, _ advice: String) -> CommandFailure {
             CommandFailure(exit, "s3_refused", fact, advice: advice)
         }
         return switch (status, code) {
         case (408, _), (429, _), (500, _), (502...504, _), (_, "RequestTimeout"),
-            (_, "OperationAborted"), (_, "IncompleteBody"), (_, "BadDigest"):
+            (_, "OperationAborted"), (_, "IncompleteBody"), (_, "BadDigest"),
+            (_, "ThrottlingException"), (_, "KMS.ThrottlingException"):
             failure(.tryAgain, "repeat the command in a moment")
         case (507, _), (_, "QuotaExceeded"), (_, "XMinioAdminBucketQuotaExceeded"):
             failure(.disk, "give the bucket more space, or lower --keep")
@@ -111,8 +144,15 @@ struct S3Store: ObjectStore {
         case (300..<400, _), (_, "AuthorizationHeaderMalformed"):
             .s3NotConfigured(fact, advice: "give the bucket's own --s3-endpoint and --s3-region")
         case (401, _), (403, _), (_, "ExpiredToken"), (_, "InvalidToken"):
-            failure(.notAllowed, "check --s3-credentials-file, and its rights for this bucket")
+            failure(
+                .notAllowed,
+                "check the credentials from \(TextTable.printable(used.origin)), "
+                    + "and their rights for this bucket\(policy)")
         case (_, "NoSuchBucket"): .s3NotConfigured(fact, advice: "create the bucket \(bucket)")
+        case _ where code.hasPrefix("KMS."):
+            failure(.configuration, "check that the KMS key is enabled, and in the bucket's region")
+        case _ where request.method == "PUT" && encryption != nil:
+            failure(.configuration, "check that the server supports this --s3-sse and its key")
         default: failure(.configuration, "check --s3-endpoint, and the settings of the bucket")
         }
     }
