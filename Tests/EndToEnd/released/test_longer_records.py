@@ -1,7 +1,6 @@
 """The program of level 10, 07664069, reads the reports and records that have gained fields."""
 
 import os
-import re
 
 import pytest
 from harness import MIB, PROGRAM, Cluster, patience, until
@@ -42,12 +41,15 @@ def test_the_debt_of_the_cleanup(start):
     node.succeed("PATCH", "/v1/settings", {"history_seconds": 60})
     for number in range(12):
         node.succeed("PUT", f"/v1/kv/{number}", os.urandom(MIB))
+    until(lambda: "oldest_version" in node.get("/v1/settings"), "the first cleanup")
+    # Only a large region has debts, and only its tables count.
+    node.stop()
+    node.start()
 
     def has_debt():
         node.succeed("PUT", "/v1/kv/counter", b"1")
-        # In the log, the length of the record follows its key. Only a debt brings it to 90 bytes.
-        logs = [file.read_bytes() for file in node.data.rglob("*.log")]
-        return any(re.search(rb"cleanup[\x5a-\x64]", log) for log in logs)
+        # In the log, a tag and the record's length follow its key. It has 91 bytes with a debt.
+        return any(b"cleanup\x22\x5b" in file.read_bytes() for file in node.data.rglob("*.log"))
 
     until(has_debt, "a record with a debt", patience(240), 1)
     node.kill()
