@@ -51,9 +51,9 @@ extension Archive {
     /// - Returns: the number of segments and of complete backups, and what they can restore.
     package func verify(
         cluster: String?
-    ) throws(CommandFailure) -> (segments: Int, backups: Int, report: ArchiveReport) {
+    ) throws(CommandFailure) -> (segments: Int, backups: Int, report: ArchiveSummary) {
         let catalog = try ArchiveCatalog(of: self, cluster: cluster)
-        var summary = ArchiveReport(of: self, catalog, listedAt: .current)
+        var summary = ArchiveSummary(of: self, catalog, listedAt: .current)
         let segmentCount = catalog.timelines.reduce(0) { $0 + $1.segments.count }
         let ends = catalog.timelines.flatMap(\.backups).filter { $0.end != nil }
         var bar = ProgressBar("verifying", total: ends.reduce(segmentCount) { $0 + $1.parts.count })

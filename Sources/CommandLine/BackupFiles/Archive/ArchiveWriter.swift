@@ -161,7 +161,7 @@ package final class ArchiveWriter: Sendable {
         log(
             "warning", "archive_clocks_differ",
             "the cluster's time is \(present.wall.text), and this machine's is \(own.text); "
-                + "--keep counts from the earlier one", ["try": ArchiveReport.clockAdvice])
+                + "--keep counts from the earlier one", ["try": ArchiveSummary.clockAdvice])
     }
 
     private func keepPruning() async {

@@ -182,7 +182,7 @@ struct ArchiveListCommand: ParsableCommand {
     func run() throws {
         let archive = try place.open()
         let catalog = try ArchiveCatalog(of: archive, cluster: only.cluster)
-        let summary = ArchiveReport(of: archive, catalog, listedAt: .current)
+        let summary = ArchiveSummary(of: archive, catalog, listedAt: .current)
         defer { for warning in summary.warnings { report(warning, format: .text) } }
         var (table, objects) = (TextTable("cluster", "from", "to"), [JSONObject]())
         for range in catalog.ranges {

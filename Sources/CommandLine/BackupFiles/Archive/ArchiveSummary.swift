@@ -7,7 +7,7 @@ package import Settings
 internal import Terminal
 internal import Transactions
 
-package struct ArchiveReport {
+package struct ArchiveSummary {
     private let archive: Archive
     private let catalog: ArchiveCatalog
     /// The time of the listing. The hours that a verification takes must not add to the ages.
