@@ -77,7 +77,8 @@ struct SurvivalView {
             return "the archive has no restorable moment yet"
         }
         let gap = archive.text("gap_after").map { "; it has a gap after \($0)" }
-        return "the archive restores the state of \(StatusScreen.span(age)) ago" + (gap ?? "")
+        return "the archive restores the state of \(Duration.seconds(age).roughText) ago"
+            + (gap ?? "")
     }
 
     private var plain: String {

@@ -42,7 +42,8 @@ struct StatusScreen {
             ("program", "Martlet \(text("version")), revision \(text("revision"))"),
             (
                 "running",
-                "\(Self.span(status.count("uptime_seconds") ?? 0)), since \(text("started_at"))"
+                "\(Duration.seconds(status.count("uptime_seconds") ?? 0).roughText), "
+                    + "since \(text("started_at"))"
             ),
         ]
         if let free = size("disk_free_bytes"), let capacity = size("disk_capacity_bytes") {
@@ -73,15 +74,5 @@ struct StatusScreen {
         if !store.isReachable { return "unreachable" }
         if store.isDiskFull { return "disk full" }
         return store.placement?.state ?? (store.role == "learner" ? "joining" : "up")
-    }
-
-    /// The two largest units, as in `2 h 5 min`.
-    static func span(_ seconds: Int) -> String {
-        let parts = [
-            (seconds / 86_400, "d"), (seconds / 3_600 % 24, "h"), (seconds / 60 % 60, "min"),
-            (seconds % 60, "s"),
-        ]
-        let shown = parts.drop { $0.0 == 0 }.prefix(2).map { "\($0) \($1)" }
-        return shown.isEmpty ? "0 s" : shown.joined(separator: " ")
     }
 }
