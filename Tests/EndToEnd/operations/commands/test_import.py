@@ -115,7 +115,8 @@ def test_cells_stay_text_without_the_option(title, node, shell, tmp_path):
 )
 def test_json_keeps_every_digit(text, options, node, shell, tmp_path):
     (tmp_path / "f").write_text(text, "utf-8")
-    assert shell(f"{IMPORT} f {options}").messages == ""
+    messages = shell(f"{IMPORT} f {options}").messages
+    assert "--types has no effect" in messages if "--types" in options else messages == ""
     assert stored(node, 1) == RECORD
 
 
