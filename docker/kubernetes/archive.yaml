@@ -37,7 +37,8 @@ spec:
             - {name: MARTLET_S3_REGION, value: eu-central-1}
             - {name: MARTLET_S3_CREDENTIALS_FILE, value: /etc/martlet-archive/s3.toml}
             - {name: MARTLET_ARCHIVE_KEY_FILE, value: /etc/martlet-archive/archive.key}
-            # With tokens, add one with the role backup to the Secret.
+            # With tokens, add one with the role backup to the Secret. To save the tokens too,
+            # give it the role admin, and add --with-tokens above.
             # - {name: MARTLET_TOKEN_FILE, value: /etc/martlet-archive/token}
           resources:
             requests: {cpu: 100m, memory: 256Mi}

@@ -1,14 +1,30 @@
-"""The Deployment of the archive against the schema of Kubernetes, and against the program."""
+"""The manifests of the archive and its restore against the schema of Kubernetes and the program."""
 
 import kubernetes_validate
 import yaml
 from harness import ROOT
 
 MANIFEST = yaml.safe_load((ROOT / "docker/kubernetes/archive.yaml").read_text())
+JOB = yaml.safe_load((ROOT / "docker/kubernetes/restore.yaml").read_text())
 
 
 def test_it_keeps_to_the_schema():
-    assert kubernetes_validate.validate(MANIFEST, "1.28", strict=True) == "1.28"
+    for manifest in MANIFEST, JOB:
+        assert kubernetes_validate.validate(manifest, "1.28", strict=True) == "1.28"
+
+
+def test_the_job_has_the_access_of_the_writer_and_room_to_sort(programs):
+    writer, job = (each["spec"]["template"]["spec"] for each in (MANIFEST, JOB))
+    (writing,), (restoring,) = writer["containers"], job["containers"]
+    assert restoring["env"] == writing["env"]
+    assert all(volume in job["volumes"] for volume in writer["volumes"])
+    assert all(mount in restoring["volumeMounts"] for mount in writing["volumeMounts"])
+    assert JOB["spec"]["template"]["metadata"]["labels"]["martlet-client"] == "true"
+    options = dict(word.partition("=")[::2] for word in restoring["args"])
+    assert options["--archive"] == writing["command"][-1]
+    mounts = {mount["mountPath"]: mount["name"] for mount in restoring["volumeMounts"]}
+    assert {"name": mounts[options["--temp-dir"]], "emptyDir": {}} in job["volumes"]
+    assert set(options) <= set(programs.run(*restoring["command"], "--help").text.split())
 
 
 def test_the_command_knows_its_variables(programs):

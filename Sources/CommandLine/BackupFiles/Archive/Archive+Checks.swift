@@ -10,12 +10,11 @@ internal import Terminal
 internal import Transactions
 
 extension Archive {
-    /// - Returns: the cursor with which the segment ends.
-    @discardableResult
+    /// - Returns: the cursor with which the segment ends, and the configuration that it names.
     func read(
         _ segment: ArchivedSegment, of timeline: ArchiveTimeline, stored: Bytes?,
         _ visit: @escaping (Change) -> Void = { _ in }
-    ) throws(CommandFailure) -> ArchiveCursor {
+    ) throws(CommandFailure) -> (cursor: ArchiveCursor, mark: ConfigurationMark?) {
         let name = segment.name(in: timeline.folder)
         let body = try content(of: name, stored: stored)
         let cursor: ArchiveCursor
@@ -30,7 +29,7 @@ extension Archive {
         }
         guard cursor.cluster == timeline.cluster, cursor.version == segment.to, first > segment.from
         else { throw .damage(of: name, "has the content of another segment") }
-        return cursor
+        return (cursor, try ConfigurationMark.read(from: body, named: name))
     }
 
     @discardableResult
@@ -80,6 +79,7 @@ extension Archive {
         _ bar: inout ProgressBar
     ) throws(CommandFailure) -> Set<UInt64> {
         var keyIDs: Set<UInt64> = []
+        var configurations: Set<String> = []
         for moment in timeline.startsOfDamage {
             do { _ = try ArchivePlan(timeline, of: catalog, at: moment) } catch {
                 try failures.add(error)
@@ -91,7 +91,16 @@ extension Archive {
             bar.show(bar.done + 1)
             if stored == nil, try !isNeeded(segment, of: timeline) { return }
             if let id = stored.flatMap(KeyRing.keyID(of:)) { keyIDs.insert(id) }
-            do throws(CommandFailure) { try read(segment, of: timeline, stored: stored) } catch {
+            do throws(CommandFailure) {
+                guard let mark = try read(segment, of: timeline, stored: stored).mark,
+                    !configurations.contains(mark.object)
+                else { return }
+                do throws(CommandFailure) { try configuration(mark, of: timeline) } catch {
+                    guard try isNeeded(segment, of: timeline) else { return }
+                    try failures.add(error)
+                }
+                configurations.insert(mark.object)
+            } catch {
                 try failures.add(catalog.explain(error, of: timeline.cluster, after: segment.from))
             }
         }

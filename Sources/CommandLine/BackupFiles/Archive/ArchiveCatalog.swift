@@ -105,14 +105,16 @@ private struct ArchiveNames {
         if isLeftover { path[path.count - 1] = path[path.count - 1].prefix { $0 != "." } }
         let pair = path[3].split(separator: "-", omittingEmptySubsequences: false)
         guard pair.count == 2, let version = Timestamp(padded: pair[0]) else { return }
-        let isBackup = path.count == 5 && UInt64(pair[1], radix: 16) != nil && name.isObjectName
+        let hasRandomPart = UInt64(pair[1], radix: 16) != nil && name.isObjectName
+        let isBackup = path.count == 5 && hasRandomPart
+        let isConfiguration =
+            path.count == 4 && hasRandomPart && path[2] == ArchivedConfiguration.folder
         let space = isBackup ? KeySpace(rawValue: String(path[2])) : nil
         let part =
             space == nil ? nil : UInt32(path[4]).flatMap { "\($0)" == path[4] ? Int($0) : nil }
         let to = path.count == 4 && path[2] == "log" ? Timestamp(padded: pair[1]) : nil
-        guard to.map({ version <= $0 }) ?? (part != nil || space != nil && path[4] == "end") else {
-            return
-        }
+        let isOfBackup = part != nil || space != nil && path[4] == "end"
+        guard to.map({ version <= $0 }) ?? (isOfBackup || isConfiguration) else { return }
 
         let key = "\(path[0])/\(path[1])"
         if timelines[key] == nil {
@@ -121,6 +123,8 @@ private struct ArchiveNames {
         }
         if isLeftover {
             if heads == nil { timelines[key]?.leftovers.append((name, version)) }
+        } else if isConfiguration {
+            if heads == nil { timelines[key]?.configurations.append((name, version)) }
         } else if let to, to <= heads?[key] ?? .newest {
             timelines[key]?.segments.append(ArchivedSegment(from: version, to: to))
         } else if let space {

@@ -14,8 +14,11 @@ package final class ArchiveExport: BackupSource {
     private let archive: Archive
     private let plan: ArchivePlan
     private let changes: SortedChanges
-    /// Its settings and tokens are those of the raw backup.
+    /// Its `history_seconds` is that of the raw backup.
     package private(set) var header = BackupHeader()
+    package private(set) var configuration = MomentConfiguration()
+    /// Whether the stream lacks the versioned keys, from the next `rewind` on.
+    package var hasOnlyRawKeys = false
     /// The entries of both backups and the changes, of which some replace each other.
     private var entryCount = 0
 
@@ -25,6 +28,8 @@ package final class ArchiveExport: BackupSource {
     /// A block whose range has further changes.
     private var unfinished: (block: BackupReader.Block, rest: KeyRange)?
     private var mergedCount = 0
+    /// What the first line gains, until that is written.
+    private var unwrittenMembers: JSONObject?
 
     /// - Parameter skipsDamagedRaw: accepts earlier raw keys if their backup is damaged.
     package init(
@@ -49,6 +54,7 @@ package final class ArchiveExport: BackupSource {
                     advice: "martlet archive list \(shellQuoted(archive.location))"), format: .text)
         }
         try load(from: catalog)
+        try configuration.load(plan, of: archive, into: &header)
         rewind()
     }
 
@@ -64,9 +70,11 @@ package final class ArchiveExport: BackupSource {
             } take: { (link, stored) throws(CommandFailure) in
                 unaffected = link.segment.from
                 let wanted = plan.kv.version.successor...link.through
-                try archive.read(link.segment, of: timeline, stored: stored) { [changes] in
+                let found = try archive.read(link.segment, of: timeline, stored: stored) {
+                    [changes] in
                     if wanted.contains($0.position.version) { changes.add($0) }
                 }
+                configuration.note(found.mark, for: plan.version)
                 try changes.write()
                 bar.show(bar.done + 1)
             }
@@ -85,10 +93,27 @@ package final class ArchiveExport: BackupSource {
             + plan.raw.version.wall.text
     }
 
+    package var firstLine: FirstLine? {
+        var writer = BackupWriter(header)
+        writer.add(VersionedPage(), count: 0, end: nil)
+        guard case .part(let lines)? = writer.next() else { return nil }
+        return FirstLine(of: FirstLine.adding(addedMembers, to: lines))
+    }
+
+    private var addedMembers: JSONObject {
+        var members = configuration.saved?.members ?? JSONObject()
+        members.add("raw_time", plan.raw.version.wall.text)
+        return members
+    }
+
     // MARK: The stream
 
     package func rewind() {
-        readers = [plan.kv, plan.raw].map { BackupPartReader($0, of: archive) }
+        let backups = hasOnlyRawKeys ? [plan.raw] : [plan.kv, plan.raw]
+        var header = header
+        header.spaces = backups.map(\.space)
+        readers = backups.map { BackupPartReader($0, of: archive) }
+        unwrittenMembers = addedMembers
         (writer, unfinished, mergedCount) = (BackupWriter(header), nil, 0)
     }
 
@@ -105,7 +130,8 @@ package final class ArchiveExport: BackupSource {
         while writer != nil {
             switch writer?.next() {
             case nil: guard try addPage() else { return [] }
-            case .part(let lines): return lines
+            case .part(let lines):
+                return unwrittenMembers.take().map { FirstLine.adding($0, to: lines) } ?? lines
             case .complete(let line):
                 writer = nil
                 return line

@@ -16,6 +16,7 @@ struct ArchiveFollower {
 
     private let writer: ArchiveWriter
     private let server: NodeClient
+    private var recorder: ConfigurationRecorder
     /// False for a single backup, which must not make the cluster expect further flushes.
     private let reportsToNode: Bool
     /// The version at which the last timeline has ended, if this writer has seen that.
@@ -36,6 +37,7 @@ struct ArchiveFollower {
 
     init(_ writer: ArchiveWriter, server: NodeClient, reportsToNode: Bool) {
         (self.writer, self.server, self.reportsToNode) = (writer, server, reportsToNode)
+        recorder = ConfigurationRecorder(writer, server: server)
     }
 
     /// - Returns: whether all commits from before the stop are stored.
@@ -125,7 +127,8 @@ struct ArchiveFollower {
         let cursor = segment.content.cursor
         if !isRepeated, !segment.content.hasMore { writer.compareClock(with: cursor.version) }
         let name = ArchivedSegment(from: known.cursor.version, to: cursor.version)
-        try await writer.archive.write(name.name(in: known.timeline), segment.body)
+        let body = try await recorder.mark(segment, of: known)
+        try await writer.archive.write(name.name(in: known.timeline), body)
         unwritten = nil
         let nextCheck = checkedAt + writer.schedule.flushEvery
         if !segment.content.hasMore || nextCheck <= ContinuousClock.now {
@@ -230,7 +233,7 @@ struct ArchiveFollower {
                 [archive = writer.archive] () throws(CommandFailure) in
                 let stored = try archive.store.get(last.name(in: timeline.folder))
                 return ArchiveProgress(
-                    timeline, at: try archive.read(last, of: timeline, stored: stored))
+                    timeline, at: try archive.read(last, of: timeline, stored: stored).cursor)
             }
         } catch {
             guard error.isDamage else { throw error }

@@ -18,7 +18,8 @@ struct ArchiveRetention {
 
     /// Their ends go first and in this order, so that a kill leaves no backup without its objects.
     private var backups: [ArchivedBackup] = []
-    private var segments: [(timeline: String, segment: ArchivedSegment)] = []
+    /// Segments and configurations, each with the last version that needs it.
+    private var logged: [(timeline: String, name: String, last: Timestamp)] = []
     private var leftovers: [String] = []
 
     /// Drops one backup that has failed.
@@ -51,7 +52,10 @@ struct ArchiveRetention {
             }
             let folder = timeline.folder
             for segment in timeline.segments where segment.to < kv {
-                segments.append((timeline: folder, segment: segment))
+                logged.append((folder, segment.name(in: folder), segment.to))
+            }
+            for (name, until) in timeline.configurations where until < kv {
+                logged.append((folder, name, until))
             }
             leftovers += timeline.leftovers.filter { $0.version < abandoned }.map(\.name)
         }
@@ -77,7 +81,7 @@ struct ArchiveRetention {
         }
     }
 
-    var count: Int { backups.reduce(segments.count + leftovers.count) { $0 + 1 + $1.parts.count } }
+    var count: Int { backups.reduce(logged.count + leftovers.count) { $0 + 1 + $1.parts.count } }
 
     /// Goes on after an object that cannot be deleted, and throws the first failure at the end.
     func delete(from store: any ObjectStore) async throws(CommandFailure) {
@@ -100,11 +104,11 @@ struct ArchiveRetention {
                 names += backup.parts.sorted().map(backup.name(ofPart:))
             }
         }
-        for (timeline, segment) in segments {
+        for (timeline, name, last) in logged {
             let isNeeded = staying.contains { (backup: ArchivedBackup) -> Bool in
-                backup.version <= segment.to && backup.folder.hasPrefix(timeline)
+                backup.version <= last && backup.folder.hasPrefix(timeline)
             }
-            if !isNeeded { names.append(segment.name(in: timeline)) }
+            if !isNeeded { names.append(name) }
         }
         try BlockingCall<CommandFailure?>.forEach(names) { (name) throws(CommandFailure) in
             store.attemptDeletion(of: name)

@@ -55,6 +55,8 @@ struct ArchiveTimeline: Sendable {
     var segments: [ArchivedSegment] = []
     /// In the order of their versions.
     var backups: [ArchivedBackup] = []
+    /// The objects of `ArchivedConfiguration`, which no segment after `until` names.
+    var configurations: [(name: String, until: Timestamp)] = []
     /// The files that killed writers have left, each with the version in its name.
     var leftovers: [(name: String, version: Timestamp)] = []
 

@@ -23,6 +23,8 @@ package final class BackupFile: BackupSource {
     private let descriptor: Int32
     /// Where the backup begins. Standard input may be in the middle of a file.
     private let start: off_t
+    /// The bytes that `firstLine` has read, which are the next piece.
+    private var readAhead: Bytes?
 
     /// Large enough to make system calls cheap, and one window of the node.
     private static let pieceBytes = Limits.streamWindowBytes
@@ -53,7 +55,20 @@ package final class BackupFile: BackupSource {
         path == "-" ? "standard input" : TextTable.printable(path)
     }
 
+    /// Looks at the first line without checking it. A pipe must not have been read before.
+    package func firstLine() throws(CommandFailure) -> FirstLine? {
+        try rewind()
+        var bytes = Bytes()
+        while bytes.count < Limits.backupLineBytes, let piece = try nextPiece() {
+            bytes += piece
+            if piece.contains(FirstLine.end) { break }
+        }
+        readAhead = bytes.isEmpty ? nil : bytes
+        return FirstLine(of: bytes)
+    }
+
     package func nextPiece() throws(CommandFailure) -> Bytes? {
+        if let piece = readAhead.take() { return piece }
         var piece = Bytes(repeating: 0, count: Self.pieceBytes)
         while true {
             let count = read(descriptor, &piece, piece.count)
@@ -65,13 +80,14 @@ package final class BackupFile: BackupSource {
     }
 
     package func isReadable(before deadline: ContinuousClock.Instant) -> Bool {
-        awaitReadiness(descriptor, POLLIN, until: deadline)
+        readAhead != nil || awaitReadiness(descriptor, POLLIN, until: deadline)
     }
 
     /// Returns to the beginning of a plain file.
     package func rewind() throws(CommandFailure) {
-        guard byteCount != nil, lseek(descriptor, start, SEEK_SET) < 0 else { return }
-        throw Self.failure(.last, path)
+        guard byteCount != nil else { return }
+        readAhead = nil
+        if lseek(descriptor, start, SEEK_SET) < 0 { throw Self.failure(.last, path) }
     }
 
     /// How far a command is in this file.

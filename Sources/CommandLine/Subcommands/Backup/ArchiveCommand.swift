@@ -248,6 +248,7 @@ struct ArchiveExportCommand: AsyncParsableCommand {
         let output = try BackupOutput("-")
         try await moment.withExport(of: place.open()) { export in
             while let piece = try export.nextPiece() { try output.write(piece) }
+            export.configuration.reportDoubts()
             guard StandardStream.isInteractive(STDERR_FILENO) else { return }
             writeLine(export.times, to: STDERR_FILENO)
         }

@@ -76,9 +76,19 @@ struct BackupCommand: AsyncParsableCommand {
         ]
         let output = try BackupOutput(file)
         defer { output.discard() }
-        var download = Download(server: server, query: query, base: base, output: output)
+        // The keys are worth saving even without the configuration.
+        var (configuration, obstacle) = (nil as SavedConfiguration?, nil as Diagnosis?)
+        do { configuration = try await SavedConfiguration(of: server) } catch {
+            obstacle = error.aboutConfiguration.diagnosis
+        }
+        let sink = ConfiguringSink(output, adding: configuration)
+        var download = Download(server: server, query: query, base: base, output: sink)
         let saved = try await download.run()
         try output.complete()
+        if let obstacle {
+            let fact = "the backup lacks the quotas and most settings: \(obstacle.fact)"
+            report(Diagnosis(.warning, "not_saved", fact, advice: obstacle.advice), format: .text)
+        }
         guard StandardStream.isInteractive(STDERR_FILENO), let header = saved.header else { return }
         writeAll(Bytes((header.summary(saved) + "\n").utf8), to: STDERR_FILENO)
     }

@@ -1,8 +1,4 @@
 /// `martlet restore`: verifies files or an archive, sends them, and lists or abandons restores.
-///
-/// After a failure it sends a plain file again, to the next node. It never repeats a restore that
-/// may be complete. History otherwise: (1) the range opens, and the response is lost, (2) a client
-/// writes a key, (3) the repeated restore replaces that key.
 internal import API
 internal import ArgumentParser
 internal import BackupFiles
@@ -27,6 +23,7 @@ struct RestoreCommand: AsyncParsableCommand {
               martlet restore monday.ndjson --prefix users/ --replace
               zstd -dc monday.ndjson.zst | martlet restore -
               martlet restore --archive /mnt/shop --at 2027-01-05T14:02:00Z
+              martlet restore --archive /mnt/shop --with-configuration --with-tokens
               martlet restore --list
             """)
 
@@ -51,6 +48,9 @@ struct RestoreCommand: AsyncParsableCommand {
     @Flag(help: "Keep the range closed, because another incremental backup follows.")
     var more = false
     @Flag(help: "Also restore history_seconds.") var withSettings = false
+    @Flag(help: "Also restore all settings and the quotas.") var withConfiguration = false
+    @Flag(help: "Change no keys: only add what an earlier restore has left out.")
+    var withoutKeys = false
     @Flag(help: "Also add the tokens of the last file, even those that were revoked since.")
     var withTokens = false
     @Flag(help: "Accept a backup that is newer than the cluster's clock.") var ignoreClock = false
@@ -71,7 +71,8 @@ struct RestoreCommand: AsyncParsableCommand {
         }
         if dryRun, files.count > 1 { throw ValidationError("--dry-run takes one full backup.") }
         if archive == nil, moment.isGiven {
-            throw ValidationError("--at, --cluster and --temp-dir need --archive.")
+            throw ValidationError(
+                "--at, --cluster, --temp-dir and --skip-damaged-raw need --archive.")
         }
         if dryRun, files.isEmpty, archive == nil {
             throw ValidationError("--dry-run needs a file.")
@@ -80,9 +81,33 @@ struct RestoreCommand: AsyncParsableCommand {
             throw ValidationError("--space is kv or raw.")
         }
         if prefix?.isEmpty == true { throw ValidationError("--prefix is empty.") }
+        if more, withConfiguration || withoutKeys {
+            throw ValidationError(
+                "--with-configuration and --without-keys are for the last file. Leave out --more.")
+        }
+    }
+
+    private func warnOfIgnoredOptions() {
+        let ofKeys: KeyValuePairs = [
+            "--replace": replace, "--prefix": prefix != nil, "--space": space != nil,
+            "--more": more, "--ignore-clock": ignoreClock,
+        ]
+        if withoutKeys { warnOfIgnored(ofKeys, "with --without-keys") }
+        if archive == nil, let warning = Diagnosis.ignored(access.givenFlags, "without --archive") {
+            report(warning, format: .text)
+        }
+        guard list || abandon != nil else { return }
+        let circumstance = list ? "with --list" : "with --abandon"
+        warnOfIgnored(ofKeys, circumstance)
+        warnOfIgnored(
+            [
+                "--with-settings": withSettings, "--with-configuration": withConfiguration,
+                "--with-tokens": withTokens, "--without-keys": withoutKeys,
+            ], circumstance)
     }
 
     func run() async throws {
+        warnOfIgnoredOptions()
         let server = try connection.connect(to: .versioned)
         if list { return try await listRestores(at: server) }
         if let abandon {
@@ -96,40 +121,81 @@ struct RestoreCommand: AsyncParsableCommand {
         if withTokens, case let last?? = headers.last, last.tokens == nil {
             throw ValidationError("The last file has no tokens. Leave out --with-tokens.")
         }
+        if withConfiguration, let last = sources.last, last.byteCount != nil {
+            try requireConfiguration(in: last.firstLine())
+        }
         var outage = Outage(of: .transfer, at: server)
         for (index, file) in sources.enumerated() {
             let isLast = index + 1 == sources.count
-            var transfer = try transfer(of: file, headers[index], isLast: isLast, to: server)
+            guard isLast || !withoutKeys else { continue }
+            let line = try file.firstLine()
+            if index == 0, let line { try await warnOfReplacedRawKeys(by: line, nil, at: server) }
+            let header = try headers[index] ?? (withoutKeys ? file.verify().header : nil)
+            var transfer = try transfer(of: file, header, isLast: isLast, to: server)
+            let ending = try await ending(for: isLast ? line : nil, of: transfer)
             emit(try await result(transfer.run(&outage), of: file, from: server))
+            try await ending?.run()
         }
     }
 
     private func restore(_ archive: Archive, at server: NodeClient) async throws {
         // The verification may take hours, so a wrong address or token has to show before it.
         _ = try await server.call("GET", server.target("restores"), json: json)
-        let result = try await moment.withExport(of: archive) { export in
+        let needsObject = withTokens || withConfiguration
+        let (result, ending, configuration) = try await moment.withExport(of: archive) { export in
+            if needsObject, var damage = export.configuration.damage {
+                damage.diagnosis?.advice? +=
+                    ", or restore only the keys, and then an earlier --at with --without-keys"
+                throw damage
+            }
             if withTokens, export.header.tokens == nil {
                 throw ValidationError("This moment has no tokens. Leave out --with-tokens.")
             }
             // A later command would choose another moment, and a kill leaves no time to say so.
             let pinned = "--at \(export.header.versionText)"
             let advice = dryRun ? "" : "\nafter an interruption, repeat this command with \(pinned)"
-            writeLine(export.times + advice, to: STDERR_FILENO)
+            if !withoutKeys { writeLine(export.times + advice, to: STDERR_FILENO) }
+            let line = export.firstLine
+            if let line { try await warnOfReplacedRawKeys(by: line, export, at: server) }
             var outage = Outage(of: .transfer, at: server)
             var transfer = try transfer(of: export, export.header, isLast: true, to: server)
             transfer.pinnedMoment = pinned
-            return try await self.result(transfer.run(&outage), of: export, from: server)
+            let ending = try await self.ending(for: line, of: transfer)
+            let result = try await self.result(transfer.run(&outage), of: export, from: server)
+            return (result, ending, export.configuration)
         }
         emit(result)
+        try await ending?.run()
+        if needsObject { configuration.reportDoubts() }
+    }
+
+    /// - Parameter line: the first line of the last file; nil for the others.
+    private func ending(
+        for line: FirstLine?, of transfer: RestoreTransfer
+    ) async throws -> RestoreEnding? {
+        guard let line, !more else { return nil }
+        try requireConfiguration(in: line)
+        return await RestoreEnding(
+            of: self, line, at: transfer.server, pinnedMoment: transfer.pinnedMoment)
+    }
+
+    private func requireConfiguration(in line: FirstLine?) throws {
+        guard withConfiguration, line?.configuration == nil else { return }
+        throw ValidationError(
+            "This backup has no configuration. Use --with-settings instead of "
+                + "--with-configuration.")
     }
 
     private func transfer(
         of file: any BackupSource, _ header: BackupHeader?, isLast: Bool, to server: NodeClient
-    ) throws(CommandFailure) -> Transfer {
-        Transfer(
-            file: file, header: header, query: try query(isLast: isLast),
-            opensRange: isLast && !more && !dryRun, server: server, json: json,
-            start: try form.bytes(prefix ?? "", "the prefix"))
+    ) throws(CommandFailure) -> RestoreTransfer {
+        let keyless = withoutKeys ? header.map { KeylessBackup(like: $0, name: file.name) } : nil
+        // Without keys, a repetition can overwrite nothing.
+        return RestoreTransfer(
+            file: keyless ?? file, header: keyless?.header ?? header,
+            query: try query(isLast: isLast),
+            opensRange: isLast && !more && !dryRun && !withoutKeys, server: server, json: json,
+            start: withoutKeys ? [] : try form.bytes(prefix ?? "", "the prefix"))
     }
 
     /// What is printed for the node's answer.
@@ -157,11 +223,10 @@ struct RestoreCommand: AsyncParsableCommand {
         let flags = [
             ("replace", replace), ("more", more || !isLast), ("dry_run", dryRun),
             ("with_settings", withSettings), ("with_tokens", withTokens && isLast),
-            ("ignore_clock", ignoreClock),
+            ("ignore_clock", ignoreClock || withoutKeys),
         ]
-        return flags.filter(\.1).map { "\($0.0)=true" } + [
-            try form.parameter("prefix", prefix), space.map { "space=\($0)" } ?? "",
-        ]
+        let keys = [try form.parameter("prefix", prefix), space.map { "space=\($0)" } ?? ""]
+        return flags.filter(\.1).map { "\($0.0)=true" } + (withoutKeys ? [] : keys)
     }
 
     private func summary(_ answer: AnswerObject) -> String {
@@ -173,6 +238,7 @@ struct RestoreCommand: AsyncParsableCommand {
         let tokens = answer.number("added_tokens").map {
             ", \(counted($0, "token", "tokens")) added"
         }
+        guard !withoutKeys else { return "no keys changed\(tokens ?? "")" }
         return "\(counted(restored))\(verb) restored, \(deleted) deleted, "
             + "\(answer.number("expired") ?? 0) expired\(tokens ?? "")\(end)"
     }
@@ -190,133 +256,6 @@ struct RestoreCommand: AsyncParsableCommand {
                 bound("backup_version"), "\(restore.number("keys") ?? 0)", bound("updated_at"))
         }
         emit(Bytes(table.text(aligned: StandardStream.isInteractive(STDOUT_FILENO)).utf8))
-    }
-}
-
-/// The requests that restore one file.
-private struct Transfer {
-    let file: any BackupSource
-    /// nil if the file can be read only once.
-    let header: BackupHeader?
-    let query: [String]
-    let opensRange: Bool
-    let server: NodeClient
-    let json: Bool
-    /// The first key that is restored, unless the backup begins behind it.
-    let start: Bytes
-    /// For an archive: the option with which another command sends the same backup.
-    var pinnedMoment: String?
-    /// The bytes that the last request has sent.
-    var sentBytes = 0
-    /// Whether an earlier request may have completed the restore.
-    var mayBeComplete = false
-    /// The last response, if it was an error.
-    var refusal: ServerProblem?
-    /// The input, while a request that has not begun leaves it unsent.
-    var unsent: SteadyInput?
-
-    /// - Returns: the body of the response.
-    mutating func run(_ outage: inout Outage) async throws(CommandFailure) -> Bytes {
-        var furthest = 0
-        while true {
-            do throws(CommandFailure) {
-                let answer = try await send(continuing: mayBeComplete ? try await ownID() : nil)
-                outage.end()
-                return answer
-            } catch {
-                // A pipe cannot be read again.
-                guard header != nil || sentBytes == 0 else { throw final(error) }
-                if sentBytes > furthest { outage.end() }
-                furthest = max(furthest, sentBytes)
-                do { try await outage.wait(after: error) } catch { throw final(error) }
-            }
-        }
-    }
-
-    private mutating func send(continuing id: String?) async throws(CommandFailure) -> Bytes {
-        var line = ProgressLine()
-        defer { line.clear() }
-        let target = server.target("restore", query + [id.map { "restore_id=\($0)" } ?? ""])
-        let type = ClientHeader("content-type", ContentType.ndjson.rawValue)
-        // The node waits for leaders, and closes and opens each region, without a sign of life.
-        let request = ClientRequest("PUT", target, headers: [type], timeout: server.timeout * 6)
-        (sentBytes, refusal) = (0, nil)
-        if unsent == nil { try file.rewind() }
-        var input = if let unsent { unsent } else { try SteadyInput(file) }
-        unsent = input
-        let upload: Upload
-        do { upload = try await server.nodes.current.upload(request) } catch {
-            throw await server.explain(error)
-        }
-        unsent = nil
-        var isTaken = true
-        while isTaken, let piece = try input.next() {
-            sentBytes += piece.count
-            isTaken = await upload.send(piece)
-            line.show(file.progress("sent", sentBytes))
-        }
-        let response: ClientResponse
-        do {
-            response = try await upload.finish()
-        } catch {
-            if isTaken, opensRange { mayBeComplete = true }
-            throw await server.explain(error)
-        }
-        guard response.status != 200 else { return response.body }
-        let problem = ServerProblem(response)
-        refusal = problem
-        // The status tells `Outage` whether to go on. `final` reports the refusal itself.
-        var failure = problem.failure(of: server, json: false)
-        switch ProblemCode(rawValue: problem.code ?? "") {
-        case .outcomeUnknown: (mayBeComplete, failure.status) = (true, .tryAgain)
-        case .storeOutdated: failure.status = .no
-        default: break
-        }
-        throw failure
-    }
-
-    /// The id of the restore that the last request has left unfinished.
-    private mutating func ownID() async throws(CommandFailure) -> String {
-        let body = try await server.call("GET", server.target("restores")).body
-        let first = max(Key(start), header?.range.start ?? .least).bytes
-        let own = try AnswerObject(body, of: server.origin).objects("restores").first {
-            $0.text("backup_cluster") == header?.cluster && $0.bytes("start") ?? [] == first
-        }
-        if let id = own?.text("restore_id") { return id }
-        refusal = nil
-        throw CommandFailure(
-            Diagnosis(
-                .error, ProblemCode.outcomeUnknown.rawValue,
-                "the restore of \(file.name) is either complete or has not begun",
-                advice: server.command(
-                    "restore --dry-run", pinnedMoment.map { "--archive ARCHIVE \($0)" } ?? "FILE",
-                    because: "compares a full backup with the cluster")
-            ), .outcomeUnknown)
-    }
-
-    private func advice(_ problem: ServerProblem) -> String? {
-        switch ProblemCode(rawValue: problem.code ?? "") {
-        case .rangeNotEmpty: "--dry-run   # counts the differences; --replace overwrites them"
-        case .clockBehind: "--ignore-clock   # if no client relies on rising versions"
-        case .backupChain: "name the full backup first, and then each incremental one in order"
-        case .backupInvalid: "martlet verify FILE   # for each copy of this backup"
-        case .restoreConflict, .restoreNotFound, .outcomeUnknown: server.command("restore --list")
-        default: nil
-        }
-    }
-
-    /// The failure with which the command ends.
-    private func final(_ failure: CommandFailure) -> CommandFailure {
-        if let refusal { return refusal.failure(of: server, advice: advice(refusal), json: json) }
-        guard failure.status != .outcomeUnknown, sentBytes > 0 || mayBeComplete else {
-            return failure
-        }
-        var failure = failure
-        failure.diagnosis?.advice = server.command(
-            "restore --list",
-            because: "if it lists the restore, repeat this command"
-                + (pinnedMoment.map { " with \($0)" } ?? ""))
-        return failure
     }
 }
 

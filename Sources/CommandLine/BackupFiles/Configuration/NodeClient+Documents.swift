@@ -1,0 +1,41 @@
+/// The small reads with which backups and restores learn the configuration of a cluster.
+internal import Base
+package import CommandSupport
+internal import HTTPCore
+
+extension NodeClient {
+    /// How long one read waits for the limits of its token. A segment is unstored meanwhile.
+    private static let limitWaitSecondsMax = 3
+
+    /// Sends a GET, and returns the response whatever its status.
+    func readPatiently(_ route: String) async throws(CommandFailure) -> ClientResponse {
+        var secondsLeft = Self.limitWaitSecondsMax
+        while true {
+            let response = try await exchange("GET", Bytes("/v1/\(route)".utf8))
+            let seconds = max(1, response["retry-after"].flatMap { Int($0) } ?? 1)
+            guard response.status == 429, seconds <= secondsLeft else { return response }
+            secondsLeft -= seconds
+            do { try await Task.sleep(for: .seconds(seconds)) } catch { return response }
+        }
+    }
+
+    package func document(_ route: String) async throws(CommandFailure) -> AnswerObject {
+        try document(await readPatiently(route))
+    }
+
+    func document(_ response: ClientResponse) throws(CommandFailure) -> AnswerObject {
+        try AnswerObject(success(response, changes: .nothing).body, of: origin)
+    }
+
+    /// The tokens of all pages.
+    package func listedTokens() async throws(CommandFailure) -> [AnswerObject] {
+        var (tokens, cursor) = ([AnswerObject](), nil as String?)
+        repeat {
+            let query = cursor.map { "?cursor=\(percentEncoded($0))" } ?? ""
+            let page = try await document("tokens" + query)
+            tokens += page.objects("tokens")
+            cursor = page.text("next_cursor")
+        } while cursor != nil
+        return tokens
+    }
+}

@@ -1,0 +1,131 @@
+/// The settings and quotas of a cluster, as the member `configuration` of a backup has them.
+///
+/// Each has the form of the request that sets it, so a restore accepts exactly what an admin could
+/// send.
+internal import API
+internal import Base
+package import CommandSupport
+internal import HTTPCore
+internal import Settings
+internal import Terminal
+
+package struct SavedConfiguration: Equatable, Sendable {
+    package struct Item: Hashable, Sendable {
+        package let name: String
+        /// The value of a setting or the body of a quota, as JSON.
+        package let json: String
+    }
+
+    package let settings: [Item]
+    package let quotas: [Item]
+    /// Whether requests needed a token. It is known even if the tokens are not saved.
+    package let needsTokens: Bool
+
+    /// In the order of a restore: `replicas` begins moves, which should obey the others.
+    private static let settingNames = [
+        "history_seconds", "balance", "move_bytes_per_second", "replace_after_seconds",
+        "merge_after_seconds", "spread_by", "replicas", "leader_zone", "async_outcomes",
+    ]
+
+    package init(of server: NodeClient) async throws(CommandFailure) {
+        let found = try await server.document("settings")
+        guard found["balance"] != nil else {
+            throw CommandFailure(
+                .tryAgain, "try_again", "the leader of region 1 has not sent its settings",
+                advice: server.command("stores", because: "it may be absent or outdated"))
+        }
+        settings = Self.settingNames.compactMap { name in
+            found[name == "replicas" ? "replica_count" : name].map {
+                Item(name: name, json: $0.encoded)
+            }
+        }
+        // A cluster with a program that knows no quotas has none.
+        let listing = try await server.readPatiently("quotas")
+        let isOutdated = ServerProblem(listing).code == ProblemCode.storeOutdated.rawValue
+        quotas =
+            listing.status == 404 || isOutdated
+            ? [] : try server.document(listing).objects("quotas").map(Self.quota)
+        let token = try await server.readPatiently("token")
+        needsTokens = token.status != 404
+        if needsTokens { _ = try server.document(token) }
+    }
+
+    /// It keeps the members that only a later program knows, for the node to judge.
+    init(saved: AnswerObject) {
+        func items(_ name: String) -> [Item] {
+            saved.object(name)?.members.map { Item(name: $0.name, json: $0.value.encoded) } ?? []
+        }
+        (settings, quotas) = (items("settings"), items("quotas"))
+        needsTokens = saved.flag("needs_tokens") == true
+    }
+
+    private static func quota(_ listed: AnswerObject) -> Item {
+        var body = JSONObject()
+        body.add("space", listed.text("space") ?? "")
+        // With escapes, 200 prefixes might not fit into the first line beside the tokens.
+        if let text = listed.text("prefix"), !text.unicodeScalars.contains(where: \.isControl) {
+            body.add("prefix", text)
+        } else {
+            let encoded = Base64.encode(listed.bytes("prefix") ?? [])
+            body.add("prefix_base64", String(decoding: encoded, as: UTF8.self))
+        }
+        body.add("bytes", Int(clamping: listed.number("bytes") ?? 0))
+        return Item(name: listed.text("name") ?? "", json: body.text)
+    }
+
+    /// What the first line of a backup gains.
+    var members: JSONObject {
+        var own = JSONObject()
+        for (name, items) in [("settings", settings), ("quotas", quotas)] {
+            own.addRaw(name, items.reduce(into: JSONObject()) { $0.addRaw($1.name, $1.json) }.text)
+        }
+        own.add("needs_tokens", needsTokens)
+        var members = JSONObject()
+        members.addRaw("configuration", own.text)
+        return members
+    }
+
+    /// The saved settings that a cluster does not have. `async_outcomes` cannot be turned off.
+    package func settings(missingFrom present: Self) -> [Item] {
+        settings.filter {
+            !present.settings.contains($0) && $0 != Item(name: "async_outcomes", json: "false")
+        }
+    }
+
+    package func quotas(missingFrom present: Self) -> [Item] {
+        quotas.filter { !present.quotas.contains($0) }
+    }
+}
+
+extension SavedConfiguration.Item {
+    /// It compares bytes, because two prefixes may differ only in their Unicode normalization.
+    package static func == (a: Self, b: Self) -> Bool {
+        a.name == b.name && a.json.utf8.elementsEqual(b.json.utf8)
+    }
+}
+
+extension AnswerValue {
+    /// The value as JSON.
+    var encoded: String {
+        switch self {
+        case .text(let bytes): JSONObject.quoted(String(decoding: bytes, as: UTF8.self))
+        case .number(let number): "\(number)"
+        case .fraction(let number): "\(number)"
+        case .boolean(let flag): "\(flag)"
+        case .list(let items): "[" + items.map(\.encoded).joined(separator: ",") + "]"
+        case .object(let members):
+            members.reduce(into: JSONObject()) { $0.addRaw($1.name, $1.value.encoded) }.text
+        case .other: "null"
+        }
+    }
+}
+
+extension CommandFailure {
+    /// A failed read of the configuration, with advice for the role `backup`.
+    package var aboutConfiguration: CommandFailure {
+        guard diagnosis?.code == ProblemCode.permissionDenied.rawValue else { return self }
+        var failure = self
+        failure.diagnosis?.advice = "upgrade the nodes to 0.5.0, or use a token of the role admin"
+        return failure
+    }
+}

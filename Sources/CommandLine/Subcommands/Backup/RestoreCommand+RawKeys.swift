@@ -1,0 +1,70 @@
+/// The warning before `--replace` changes raw keys. They have no history, so nothing takes that
+/// back. An archive even lacks those that were written between their backup and the moment.
+internal import API
+internal import BackupFiles
+internal import Base
+internal import CommandSupport
+internal import Settings
+internal import Terminal
+
+extension RestoreCommand {
+    /// The raw keys of the backup; nil if the command restores none.
+    func rawRange(of backup: FirstLine) -> KeyRange? {
+        space == "kv" || withoutKeys ? nil : backup.rawRange
+    }
+
+    /// - Parameter export: its raw keys are compared first. Those of a file lie behind all others.
+    func warnOfReplacedRawKeys(
+        by backup: FirstLine, _ export: ArchiveExport?, at server: NodeClient
+    ) async throws(CommandFailure) {
+        guard replace, let saved = rawRange(of: backup) else { return }
+        let start = Key(try form.bytes(prefix ?? "", "the prefix"))
+        let range = saved.intersection(KeyRange(prefix: start))
+        guard !range.isEmpty else { return }
+        var effect = "deletes or overwrites the raw keys that differ from their backup"
+        do throws(CommandFailure) {
+            guard try await server.hasRawKeys(in: range) else { return }
+            if let export {
+                let counts = try await compareRawKeys(of: export, at: server)
+                let (deleted, reset) = (counts.count("deleted") ?? 0, counts.count("restored") ?? 0)
+                guard deleted + reset > 0 else { return }
+                effect = "deletes \(counted(deleted, "raw key")), and resets \(reset) to the "
+                effect += "backup of \(backup.rawTime ?? "")"
+            }
+        } catch {
+            // The first attempt of an unfinished restore has warned already.
+            guard error.diagnosis?.code != ProblemCode.restoring.rawValue else { return }
+            effect += " (they could not be compared: \(error.diagnosis?.code ?? "failed"))"
+        }
+        let warning = Diagnosis(
+            .warning, "raw_keys_replaced", TextTable.printable("--replace \(effect), without undo"),
+            advice: "--space kv   # leaves the raw keys as they are")
+        report(warning, format: .text)
+    }
+
+    private func compareRawKeys(
+        of export: ArchiveExport, at server: NodeClient
+    ) async throws(CommandFailure) -> AnswerObject {
+        export.hasOnlyRawKeys = true
+        defer { export.hasOnlyRawKeys = false }
+        var outage = Outage(of: .transfer, at: server)
+        var transfer = RestoreTransfer(
+            file: export, header: export.header,
+            query: ["dry_run=true", try form.parameter("prefix", prefix)], opensRange: false,
+            server: server, json: false, start: [])
+        return try AnswerObject(await transfer.run(&outage), of: server.origin)
+    }
+}
+
+extension NodeClient {
+    fileprivate func hasRawKeys(in range: KeyRange) async throws(CommandFailure) -> Bool {
+        var route = "raw/scan?limit=1&keys_only=true"
+        for case (let name, let key?) in [("start", range.start), ("end", range.end)]
+        where key != .least {
+            route += "&\(name)_base64="
+            route += String(decoding: Base64.encodeForURL(key.bytes), as: UTF8.self)
+        }
+        let page = try await document(route)
+        return !page.objects("entries").isEmpty || page["next_cursor"] != nil
+    }
+}

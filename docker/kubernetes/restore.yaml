@@ -1,0 +1,67 @@
+# Restores the archive of archive.yaml into the new cluster of martlet.yaml. docs/disaster.md is the
+# manual. Name your image, bucket, endpoint and region below, and create the Secret of archive.yaml
+# from your copy of the key.
+#
+#   kubectl delete deployment martlet-archive --ignore-not-found
+#   kubectl create secret generic martlet-restore --from-file=token=rescue.token   # with tokens
+#   kubectl create -f docker/kubernetes/restore.yaml
+#   kubectl logs -f job/martlet-restore     # ends with what is left out
+#   kubectl delete job martlet-restore
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: martlet-restore
+  labels: {app.kubernetes.io/name: martlet-restore}
+spec:
+  # The command itself outlasts the failure of a node. After any other failure, its log says how to
+  # continue: a new pod might choose another moment, or repeat a restore that is complete.
+  backoffLimit: 0
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: martlet-restore, martlet-client: "true"}
+    spec:
+      restartPolicy: Never
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: restore
+          image: martlet:latest
+          imagePullPolicy: IfNotPresent
+          command: [martlet, restore]
+          args:
+            - --archive=s3://backups/shop
+            - --temp-dir=/var/tmp/restore
+            - --with-configuration
+            # With tokens, also these two:
+            # - --with-tokens
+            # - --token-file=/etc/martlet-restore/token
+          env:
+            - {name: MARTLET_URL, value: "http://martlet:7171"}
+            - {name: MARTLET_S3_ENDPOINT, value: "https://s3.example.org"}
+            - {name: MARTLET_S3_REGION, value: eu-central-1}
+            - {name: MARTLET_S3_CREDENTIALS_FILE, value: /etc/martlet-archive/s3.toml}
+            - {name: MARTLET_ARCHIVE_KEY_FILE, value: /etc/martlet-archive/archive.key}
+          resources:
+            requests: {cpu: "1", memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: secrets, mountPath: /etc/martlet-archive, readOnly: true}
+            - {name: token, mountPath: /etc/martlet-restore, readOnly: true}
+            - {name: scratch, mountPath: /var/tmp/restore}
+      volumes:
+        # It needs room for the changes since the last full backup.
+        - name: scratch
+          emptyDir: {}
+        - name: token
+          secret: {secretName: martlet-restore, defaultMode: 0440, optional: true}
+        - name: secrets
+          secret: {secretName: martlet-archive, defaultMode: 0440}
