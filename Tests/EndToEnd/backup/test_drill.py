@@ -171,7 +171,8 @@ def test_replace_counts_the_raw_keys_that_it_deletes(node, archive):
     assert b"raw_keys_replaced" in messages and b"writes of raw keys" in messages
 
 
-def test_events_tell_a_dry_run_and_a_failure_from_a_restore(node):
+def test_events_tell_a_dry_run_and_a_failure_from_a_restore(start):
+    node = start()
     put(node, "kv", {b"a": b"1"})
     data = backup(node)
     for query, status in ({"dry_run": "true"}, 200), ({}, 409), ({"replace": "true"}, 200):
