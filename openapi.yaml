@@ -4713,12 +4713,12 @@ components:
       description: What the cluster would survive beyond `tolerated_failures`. It comes only with `health`.
       required: [zones, warnings]
       properties:
-        copies: { type: integer, format: int32, description: 'The fewest good copies that a region has. Absent if that is not known.' }
+        fewest_copies: { type: integer, format: int32, description: 'The fewest good copies that a region has. Absent if that is not known.' }
         zones: { type: array, items: { $ref: '#/components/schemas/SurvivalZone' } }
         archive: { $ref: '#/components/schemas/SurvivalArchive' }
         backup_sent_at: { type: string, format: date-time, description: 'When a running node has last sent the end of a backup, of any keys.' }
         warnings: { type: array, items: { $ref: '#/components/schemas/SurvivalWarning' } }
-      example: { copies: 3, zones: [], warnings: [] }
+      example: { fewest_copies: 3, zones: [], warnings: [] }
     SurvivalZone:
       type: object
       required: [name, store_ids]

@@ -8,7 +8,7 @@ import { card, empty, state, table } from "./parts.js";
 /** @typedef {[string, import("./parts.js").Level, string]} Row */
 
 /** @param {Cluster} cluster @param {Survival} survival @returns {Row} */
-function lossOfStore(cluster, { copies }) {
+function lossOfStore(cluster, { fewest_copies: copies }) {
   const [loss, spare] = ["A store", spareVoters(cluster)];
   if (spare === undefined) return [loss, "neutral", "Unknown."];
   if (spare > 0) return [loss, "good", `Writes go on. ${counted(spare, "store")} may fail.`];

@@ -197,7 +197,7 @@ struct ClusterVerdict {
     /// How to gain capacity, if more than three stores have the same data.
     private var hint: String? {
         let count = view.stores.count
-        let copies = view.survival?.count("copies") ?? view.placement?.replicas ?? count
+        let copies = view.survival?.count("fewest_copies") ?? view.placement?.replicas ?? count
         guard count > 3, copies >= count else { return nil }
         return command("settings --replicas 3", "more capacity; one store may then fail")
     }
@@ -205,7 +205,8 @@ struct ClusterVerdict {
     private var summary: String {
         if let placement = view.placement {
             let copies =
-                view.survival?.count("copies") ?? min(placement.replicas ?? .max, view.stores.count)
+                view.survival?.count("fewest_copies")
+                ?? min(placement.replicas ?? .max, view.stores.count)
             return "ok: \(counted(view.stores.count, "store")), "
                 + "\(counted(placement.regions, "region")) with \(copies) "
                 + "\(copies == 1 ? "copy" : "copies"); "

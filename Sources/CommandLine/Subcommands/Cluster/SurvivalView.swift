@@ -21,7 +21,7 @@ struct SurvivalView {
     static func check(_ view: ClusterView?, isStrict: Bool) -> Bool {
         let own = view.flatMap { SurvivalView($0) }
         var warnings = own?.warnings ?? []
-        if isStrict, own?.survival.count("copies") == nil {
+        if isStrict, own?.survival.count("fewest_copies") == nil {
             warnings.append(
                 Diagnosis(
                     .warning, "survival_unknown", "it is not known what the cluster would survive",
@@ -51,7 +51,8 @@ struct SurvivalView {
         let tolerated = view.toleratedFailures()
         if tolerated > 0 { return "writes go on; \(counted(tolerated, "store")) may fail" }
         if view.health == .unknown { return "unknown" }
-        return survival.count("copies") == 1 ? "the only copy may be lost" : "writes may stop"
+        return survival.count("fewest_copies") == 1
+            ? "the only copy may be lost" : "writes may stop"
     }
 
     private var lossOfZone: String {

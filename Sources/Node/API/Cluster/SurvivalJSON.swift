@@ -10,7 +10,7 @@ extension JSONWriter {
         let (survival, protection) = (Survival(health), health.copies.protection)
         name("survival")
         beginObject()
-        if let copies = survival.copies { member("copies", copies) }
+        if let copies = survival.copies { member("fewest_copies", copies) }
         name("zones")
         beginArray()
         for zone in survival.zones { write(zone) }
