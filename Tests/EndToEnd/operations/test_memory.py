@@ -80,6 +80,25 @@ def test_clients_that_wait_for_a_commit_share_it(node, connect, route):
     assert peak_bytes(node) < PEAK_BYTES // 2
 
 
+def test_reader_threads_wait_for_a_slow_loop(start, connect):
+    node, count = start("--enable-failpoints"), 300
+    fill(node, 1)
+    # After a restart the value is on the disk, so threads read it.
+    node.stop()
+    node.start()
+    points = "/v1/debug/failpoints"
+    node.succeed("PUT", f"{points}/read.queue", {"actions": "yield"})
+    node.succeed("PUT", f"{points}/read.end", {"actions": "yield"})
+    node.succeed("PUT", f"{points}/read.begin", {"actions": "pause"})
+    for _ in range(count):
+        connect(node, http2_without_window("/v1/kv/k0?timeout_ms=60000"))
+    until(lambda: node.get(f"{points}/read.queue")["hits"] >= count, "the waiting reads")
+    node.succeed("PUT", f"{points}/core.inbox", {"actions": "5*sleep(1000)"})
+    node.succeed("DELETE", f"{points}/read.begin")
+    until(lambda: node.get(f"{points}/read.end")["hits"] >= count, "the results")
+    assert peak_bytes(node) < PEAK_BYTES * 3 // 4
+
+
 SLOW_CLIENTS = {
     "http2": lambda number, _: http2_without_window(f"/v1/kv/k{number % KEYS}"),
     "initial": lambda number, _: http1(f"/v1/watch?initial=true&prefix=k{number % KEYS}"),

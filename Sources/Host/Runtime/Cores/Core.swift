@@ -11,6 +11,7 @@
 internal import API
 internal import Base
 internal import ClusterAdmin
+internal import Commands
 internal import DequeModule
 internal import Failpoints
 internal import HTTP
@@ -24,8 +25,8 @@ internal import Raft
 internal import Replication
 internal import Storage
 
-/// `@unchecked Sendable`: all stored properties except `inbox` are used only on `loop`, which
-/// `assertInEventLoop` checks at each entry; `inbox` has a mutex.
+/// `@unchecked Sendable`: all stored properties are used only on `loop`, which
+/// `assertInEventLoop` checks at each entry. Only `inbox` and `untaken` have a mutex instead.
 final class Core: Serving, @unchecked Sendable {
     let index: Int
     let loop: any EventLoop
@@ -38,6 +39,7 @@ final class Core: Serving, @unchecked Sendable {
     let parser: TransactionParser
     private let accessHost: AccessHost
     let inbox = CoreInbox()
+    private let untaken = UntakenResults()
     let polls = LoopPolls()
     let slice: TimeSlice
 
@@ -181,8 +183,10 @@ final class Core: Serving, @unchecked Sendable {
             let ticket = ReadTicket(of: payer)
             tickets[token] = ticket
             services.failpoints.reached(.readQueue)
-            services.readers.run(read, view, at: time, as: ticket) { [self] result in
+            services.readers.run(read, view, at: time, as: ticket, beside: untaken) {
+                [self] result in
                 post([.shard(.readFinished(token, result, ticket.cost))])
+                if case .success(let outcome) = result { count(outcome.byteCount, postedTo: index) }
             }
         case .stopRead(let token):
             services.failpoints.reached(.readStop)
@@ -192,6 +196,17 @@ final class Core: Serving, @unchecked Sendable {
         case .commandFailpoints(let token, let command):
             let states = services.failpoints.perform(command)
             queue.append(.gateway(.failpoints(token, states)))
+        }
+    }
+
+    /// Counts large results as untaken until that core has stepped them. Any thread may call it.
+    private func count(_ bytes: Int, postedTo index: Int) {
+        guard bytes >= Limits.sharedAnswerBytes else { return }
+        let cores = services.peers.switchboard.all
+        guard index < cores.count else { return }
+        untaken.add(bytes: bytes)
+        cores[index].loop.execute { [untaken] in
+            cores[index].enqueue { _, _ in untaken.remove(bytes: bytes) }
         }
     }
 
@@ -238,6 +253,7 @@ final class Core: Serving, @unchecked Sendable {
         for core in outgoing.indices where !outgoing[core].isEmpty {
             services.failpoints.reached(.corePost)
             services.post(core, outgoing[core].map { .received($0) })
+            if !tickets.isEmpty { count(outgoing[core].replyBytes, postedTo: core) }
             outgoing[core].removeAll(keepingCapacity: true)
         }
         if !leaving.isEmpty {
@@ -272,6 +288,15 @@ final class Core: Serving, @unchecked Sendable {
         if !isServing, units.shard.takesRequests {
             isServing = true
             serving.succeed()
+        }
+    }
+}
+
+extension [Envelope] {
+    fileprivate var replyBytes: Int {
+        reduce(0) { sum, envelope in
+            guard case .reply(let reply) = envelope.body else { return sum }
+            return reply.outcomes.reduce(sum) { $0 + $1.byteCount }
         }
     }
 }

@@ -21,6 +21,7 @@ final class ReaderPool: Sendable {
         let view: (any EngineView)?
         let time: ReadTime
         let ticket: ReadTicket
+        let untaken: UntakenResults
         let done: @Sendable (Result<Outcome, StorageError>) -> Void
 
         var yields: Bool { read.isQueryStep || ticket.payer.isLimited && read.isCount }
@@ -64,9 +65,11 @@ final class ReaderPool: Sendable {
 
     func run(
         _ read: EngineRead, _ view: (any EngineView)?, at time: ReadTime, as ticket: ReadTicket,
+        beside untaken: UntakenResults,
         _ done: @escaping @Sendable (Result<Outcome, StorageError>) -> Void
     ) {
-        let job = Job(read: read, view: view, time: time, ticket: ticket, done: done)
+        let job = Job(
+            read: read, view: view, time: time, ticket: ticket, untaken: untaken, done: done)
         guard !read.isCount else { return divide(job) }
         guard read.isQueryStep else { return submit(job, isLong: false) }
         if let job = wait(job) { submit(job, isLong: true) }
@@ -98,8 +101,10 @@ final class ReaderPool: Sendable {
             guard !pieces.isEmpty else { return submit(job, isLong: false) }
             let results = Mutex<[Result<Outcome, StorageError>]>([])
             for piece in pieces {
-                let part = Job(read: piece, view: view, time: job.time, ticket: job.ticket) {
-                    result in
+                let part = Job(
+                    read: piece, view: view, time: job.time, ticket: job.ticket,
+                    untaken: job.untaken
+                ) { result in
                     let all = results.withLock { all in
                         all.append(result)
                         return all
@@ -116,11 +121,16 @@ final class ReaderPool: Sendable {
         }
     }
 
-    private func submit(_ job: Job, isLong: Bool) {
+    private func submit(_ job: Job, isLong: Bool, isResumed: Bool = false) {
         (job.yields ? queries : readers).submit { [self] state in
+            var isLong = isLong
+            if isResumed {
+                job.untaken.beginResumed()
+            } else if state == .active, holdBack(job, isLong: isLong) {
+                return
+            }
             // After a refusal the read only has the usual priority.
             if job.yields, state == .active { _ = BackgroundPriority.lowerThisThread() }
-            var isLong = isLong
             let stopping = Result<Outcome, StorageError>.failure(
                 .unreadable("the node is stopping"))
             guard let result = state == .active ? attempt(job, isLong: &isLong) : stopping else {
@@ -132,6 +142,10 @@ final class ReaderPool: Sendable {
             job.done(result)
             if isLong, let next = long.withLock({ $0[job].end() }) { submit(next, isLong: true) }
         }
+    }
+
+    private func holdBack(_ job: Job, isLong: Bool) -> Bool {
+        job.untaken.holdBack { [self] in submit(job, isLong: isLong, isResumed: true) }
     }
 
     /// Returns nil if the read has become long and has found no place.
