@@ -103,7 +103,7 @@ def test_another_client_continues_a_listing(db, reverse):
         with pytest.raises(martlet.InvalidRequest, match="cursor_mismatch"):
             db.page(**other, reverse=reverse, cursor=first.cursor)
     assert db.page(reverse=reverse, cursor=first.cursor) == second
-    assert db.page("a/", cursor="").entries == db.page("a/").entries != []
+    assert db.page("b/", cursor="").entries == db.page("b/").entries != []
     assert len(db.page("", cursor=db.page("", limit=1).cursor).entries) == 4
 
 
