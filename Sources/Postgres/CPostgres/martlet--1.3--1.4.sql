@@ -108,29 +108,34 @@ CREATE VIEW martlet.referential_constraints AS
 
 -- An index has no object in PostgreSQL. Its number is a hash between 2^30 and 2^31, which few
 -- servers reach, and which clients can still read as an integer.
+-- The list is made once, also for a subquery that asks for one name after the other. It does not
+-- ask PostgreSQL's pg_class for a name, because the planner would then add this view to itself.
 CREATE VIEW martlet.pg_class AS
-    SELECT (hashtext(r.oid || '.' || i.name) & ((1 << 30) - 1) | (1 << 30))::oid AS oid,
-        i.name::name AS relname, r.relnamespace, r.relowner, 'i'::"char" AS relkind,
+    WITH i AS MATERIALIZED (
+        SELECT r.*, i.name, i.method, cardinality(i.expressions) AS relnatts
+        FROM martlet.indexes i, LATERAL (SELECT relation, relnamespace, relowner
+            FROM martlet.relations WHERE "table" = i."table"
+                AND relnamespace = to_regnamespace(quote_ident(i.schema)) OFFSET 0) r)
+    SELECT (hashtext(relation || '.' || i.name) & ((1 << 30) - 1) | (1 << 30))::oid AS oid,
+        i.name::name AS relname, relnamespace, relowner, 'i'::"char" AS relkind,
         (SELECT oid FROM pg_am WHERE amname = i.method) AS relam,
-        cardinality(i.expressions) AS relnatts, 'p' AS relpersistence, 'n' AS relreplident,
+        relnatts, 'p' AS relpersistence, 'n' AS relreplident,
         0 AS reltype, 0 AS reloftype, 0 AS relfilenode, 0 AS reltablespace, 0 AS relpages,
         0 AS reltuples, 0 AS relallvisible, 0 AS relallfrozen, 0 AS reltoastrelid, 0 AS relchecks,
         0 AS relrewrite, '0'::xid AS relfrozenxid, '0'::xid AS relminmxid, true AS relispopulated,
         false AS relhasindex, false AS relisshared, false AS relhasrules, false AS relhastriggers,
         false AS relhassubclass, false AS relrowsecurity, false AS relforcerowsecurity,
         false AS relispartition
-    FROM martlet.indexes i, LATERAL (SELECT c.oid, relnamespace, relowner FROM pg_catalog.pg_class c
-        WHERE relname = i."table" AND relnamespace = to_regnamespace(quote_ident(i.schema))
-        OFFSET 0) r;
+    FROM i;
 
 GRANT SELECT ON martlet.tables, martlet.check_constraints, martlet.table_constraints,
     martlet.key_column_usage, martlet.constraint_table_usage, martlet.constraint_column_usage,
     martlet.referential_constraints, martlet.pg_class TO PUBLIC;
 
--- The number of an index in a schema, or 0.
-CREATE FUNCTION martlet.index_number(namespace oid, name text) RETURNS oid LANGUAGE sql STABLE
-RETURN (SELECT coalesce(min(oid), 0) FROM martlet.pg_class
-    WHERE relnamespace = namespace AND relname = name);
+-- The numbers of all indexes. Each key is the number of the schema, a dot and the name.
+CREATE FUNCTION martlet.index_numbers() RETURNS jsonb LANGUAGE sql STABLE
+RETURN (SELECT coalesce(jsonb_object_agg(relnamespace || '.' || relname, oid::integer), '{}')
+    FROM martlet.pg_class);
 
 -- The planner calls these in place of PostgreSQL's functions.
 CREATE FUNCTION martlet.to_regclass(text) RETURNS regclass

@@ -7,6 +7,8 @@
 #include "parser/parsetree.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
+#include "utils/jsonb.h"
+#include "utils/snapmgr.h"
 #include "utils/varlena.h"
 
 typedef struct {
@@ -178,6 +180,34 @@ Query *complete_catalogs(Query *query) {
 
 Oid own_to_regclass(void) { return own_function("to_regclass", (Oid[]){TEXTOID}, 1); }
 
+// What one call in a query knows about the indexes.
+typedef struct {
+    Jsonb *numbers;
+    // Every commit, own change and rollback that it could see changes one of these.
+    uint32 moment[4];
+} KnownIndexes;
+
+// A condition calls to_regclass for each row, so the indexes are read only once for a snapshot.
+static Oid index_number(FmgrInfo *call, Oid schema, const char *name) {
+    if (!call->fn_extra)
+        call->fn_extra = MemoryContextAllocZero(call->fn_mcxt, sizeof(KnownIndexes));
+    KnownIndexes *known = call->fn_extra;
+    Snapshot snapshot = GetActiveSnapshot();
+    uint32 moment[] = {snapshot->xmax, snapshot->xcnt + snapshot->subxcnt, snapshot->curcid,
+                       GetCurrentSubTransactionId()};
+    if (!known->numbers || memcmp(known->moment, moment, sizeof moment) != 0) {
+        Jsonb *all = DatumGetJsonbP(OidFunctionCall0(own_function("index_numbers", NULL, 0)));
+        Jsonb *copy = memcpy(MemoryContextAlloc(call->fn_mcxt, VARSIZE(all)), all, VARSIZE(all));
+        if (known->numbers) pfree(known->numbers);
+        known->numbers = copy;
+        memcpy(known->moment, moment, sizeof moment);
+    }
+    const char *key = psprintf("%u.%s", schema, name);
+    JsonbValue *found = getKeyJsonValueFromContainer(&known->numbers->root, key, strlen(key), NULL);
+    if (!found) return InvalidOid;
+    return DatumGetInt32(DirectFunctionCall1(numeric_int4, NumericGetDatum(found->val.numeric)));
+}
+
 // A refresh asks whether a name is free in PostgreSQL.
 PG_FUNCTION_INFO_V1(martlet_to_regclass);
 Datum martlet_to_regclass(PG_FUNCTION_ARGS) {
@@ -187,14 +217,12 @@ Datum martlet_to_regclass(PG_FUNCTION_ARGS) {
         !SplitIdentifierString(text_to_cstring(PG_GETARG_TEXT_PP(0)), '.', &parts) || parts == NIL)
         return local;
     RangeVar *name = makeRangeVarFromNameList(textToQualifiedNameList(PG_GETARG_TEXT_PP(0)));
-    Oid search = own_function("index_number", (Oid[]){OIDOID, TEXTOID}, 2);
     ListCell *cell;
     foreach (cell, schemas_for(name)) {
         if (!OidIsValid(lfirst_oid(cell)) || !schema_cluster(lfirst_oid(cell))) continue;
-        Datum index = OidFunctionCall2(search, ObjectIdGetDatum(lfirst_oid(cell)),
-                                       CStringGetTextDatum(name->relname));
-        fcinfo->isnull = !OidIsValid(DatumGetObjectId(index));
-        if (!fcinfo->isnull) return index;
+        Oid index = index_number(fcinfo->flinfo, lfirst_oid(cell), name->relname);
+        fcinfo->isnull = !OidIsValid(index);
+        if (!fcinfo->isnull) PG_RETURN_OID(index);
     }
     PG_RETURN_NULL();
 }

@@ -84,6 +84,19 @@ def test_queries_of_migrations(sql, local):
         assert rows(sql, query) == rows(local, query) != [], query
 
 
+def test_to_regclass_reads_the_indexes_once_and_sees_each_change(sql):
+    sql.run(TABLES)
+    sql.run("BEGIN")
+    scans = "SELECT pg_stat_get_xact_numscans('pg_foreign_data_wrapper'::regclass)"
+    before = int(sql.value(scans))
+    assert sql.value("SELECT count(to_regclass('by_x')) FROM generate_series(1, 100)") == "100"
+    assert 0 < int(sql.value(scans)) - before < 100
+    sql.run("COMMIT")
+    sql.run("""DO $$BEGIN FOR round IN 1..2 LOOP
+        IF to_regclass('i') IS NULL THEN CREATE INDEX i ON c (x); END IF; END LOOP; END$$""")
+    assert sql.value("SELECT to_regclass('i') > 0") == "t"
+
+
 @pytest.mark.usefixtures("local")
 def test_tools_that_expect_foreign_tables(sql, schema):
     tables = "SELECT count(*) FROM information_schema.tables WHERE table_schema = current_schema"
