@@ -142,10 +142,11 @@ def test_the_cursors_of_a_file_with_a_configuration_continue_it(node):
     put(node, "kv", numbered(b"a/", 1100))
     data = run([node], "backup").stdout
     start = data[: end_of_block(data, 0)]
-    assert set(header(data)["configuration"]["settings"]) == set(SETTINGS)
+    saved = header(data)["configuration"]["settings"]
+    assert set(saved) == set(SETTINGS) - {"replicas"} | {"replica_count"}
     assert start + backup(node, cursor=json.loads(start.splitlines()[-1])["cursor"]) == data
     assert contents(data) == state(node)
-    run([], "verify", "-", given=data.replace(b'"replicas":', b'"replicaz":'), status=65)
+    run([], "verify", "-", given=data.replace(b'"balance":', b'"balanze":'), status=65)
 
 
 def test_a_backup_without_a_configuration_says_so(node, archive):

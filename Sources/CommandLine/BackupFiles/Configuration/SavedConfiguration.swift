@@ -1,7 +1,6 @@
 /// The settings and quotas of a cluster, as the member `configuration` of a backup has them.
 ///
-/// Each has the form of the request that sets it, so a restore accepts exactly what an admin could
-/// send.
+/// A restore sends each in the request that sets it, so it accepts only what an admin could send.
 internal import API
 internal import Base
 package import CommandSupport
@@ -14,6 +13,10 @@ package struct SavedConfiguration: Equatable, Sendable {
         package let name: String
         /// The value of a setting or the body of a quota, as JSON.
         package let json: String
+
+        fileprivate func renaming(_ old: String, to new: String) -> Item {
+            name == old ? Item(name: new, json: json) : self
+        }
     }
 
     package let settings: [Item]
@@ -55,7 +58,8 @@ package struct SavedConfiguration: Equatable, Sendable {
         func items(_ name: String) -> [Item] {
             saved.object(name)?.members.map { Item(name: $0.name, json: $0.value.encoded) } ?? []
         }
-        (settings, quotas) = (items("settings"), items("quotas"))
+        settings = items("settings").map { $0.renaming("replica_count", to: "replicas") }
+        quotas = items("quotas")
         needsTokens = saved.flag("needs_tokens") == true
     }
 
@@ -76,7 +80,9 @@ package struct SavedConfiguration: Equatable, Sendable {
     /// What the first line of a backup gains.
     var members: JSONObject {
         var own = JSONObject()
-        for (name, items) in [("settings", settings), ("quotas", quotas)] {
+        // In all output, `replicas` is a list.
+        let shown = settings.map { $0.renaming("replicas", to: "replica_count") }
+        for (name, items) in [("settings", shown), ("quotas", quotas)] {
             own.addRaw(name, items.reduce(into: JSONObject()) { $0.addRaw($1.name, $1.json) }.text)
         }
         own.add("needs_tokens", needsTokens)
