@@ -264,7 +264,6 @@ package struct Shard {
     private mutating func endTurn(at now: Now) {
         state.conditionBytes = 0
         state.readBytes = 0
-        state.missedRead = nil
         if isCoordinator { endPlacementTurn(at: now) }
         if access.isInUse { endAccessTurn(at: now) }
         if state.isSplit {
@@ -303,6 +302,7 @@ package struct Shard {
 
     private mutating func observe(_ disk: DiskGuard, at now: Now) {
         state.scans.forgetOld(at: now.instant)
+        state.missedReads.forget()
         if isCoordinator { followCluster(at: now) }
         withFirst(at: now) { region, now, state in
             region.observe(disk, on: &state)

@@ -31,8 +31,7 @@ struct ShardState {
 
     /// The replies for local gateways that leave together at the end of the step.
     var replies = Runs()
-    /// The read that `readAtOnce` has not found in memory. Its request follows in the same turn.
-    var missedRead: Command?
+    var missedReads = MissedReads()
     /// The first deadline of requests from other stores, or an earlier time.
     var peerDeadline = Instant.distantFuture
     var peerRequestCount = 0

@@ -120,7 +120,7 @@ extension Region {
         // No apply is in flight, so the data is constant during this turn and needs no view.
         if status.isSettled, waiting.request.commands.count == 1,
             let outcome = readInline(
-                waiting.request.commands[0], looksAgain: true,
+                waiting.request.commands[0], onMiss: .ignore,
                 by: readTime(of: waiting.handle, at: now, on: shard), on: &shard)
         {
             shard.requests[waiting.handle]?.version = status.applied

@@ -37,6 +37,9 @@ enum PendingRead: Sendable {
 }
 
 extension Region {
+    /// What happens if memory lacks a read. Only the last attempt counts that.
+    enum Miss { case count, remember, ignore }
+
     /// Serves a single read from memory under the lease; nil if that is not possible.
     mutating func readAtOnce(
         _ command: Command, at now: Now, on shard: inout ShardState
@@ -45,7 +48,7 @@ extension Region {
         // As an argument, this mutating call would make the next one copy the region.
         let shown = groupTime(now)
         let time = firstTime(at: shown)
-        guard let outcome = readInline(command, looksAgain: true, by: time, on: &shard),
+        guard let outcome = readInline(command, onMiss: .remember, by: time, on: &shard),
             !outcome.isUnrecorded, !outcome.isBlocked, !outcome.isClosed
         else { return nil }
         reads.hasUsedLease = true
@@ -84,7 +87,7 @@ extension Region {
         }
         shard.counters.leaseReads += 1
         if request.commands[0].kind != .feed { reads.hasUsedLease = true }
-        var isCold = request.commands.count == 1 && shard.missedRead.take() == request.commands[0]
+        var isCold = request.commands.count == 1 && shard.missedReads.take(request.commands[0])
         if isCold {
             shard.counters.readsCold += 1
         } else if request.commands.count == 1 {
@@ -173,9 +176,8 @@ extension Region {
     }
 
     /// The outcome if it can be had without waiting.
-    /// - Parameter looksAgain: a request follows after nil, which counts the miss.
     mutating func readInline(
-        _ command: Command, of view: (any EngineView)? = nil, looksAgain: Bool = false,
+        _ command: Command, of view: (any EngineView)? = nil, onMiss: Miss = .count,
         by time: ReadTime, on shard: inout ShardState
     ) -> Outcome? {
         switch command {
@@ -196,7 +198,8 @@ extension Region {
             let workBefore = shard.unbilledWork
             let outcome = try shard.readCached(command.read, view, at: time)
             guard let outcome else {
-                if looksAgain { shard.missedRead = command } else { shard.counters.readsCold += 1 }
+                if onMiss == .count { shard.counters.readsCold += 1 }
+                if onMiss == .remember { shard.missedReads.add(command) }
                 return nil
             }
             if outcome.isUnrecorded { return outcome }
