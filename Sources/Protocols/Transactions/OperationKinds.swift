@@ -29,6 +29,18 @@ extension OperationTraits {
 }
 
 extension Transaction {
+    /// Extends `then`. Unlike a change of the array itself, this keeps the summary.
+    package mutating func append(_ operation: Operation) {
+        let traits = operation.traits
+        summary = summary.map { ($0.kinds.union(traits.kinds), $0.first ?? traits.label) }
+        storage[0].then.append(operation)
+    }
+
+    package mutating func append(otherwise operation: Operation) {
+        summary?.kinds.formUnion(operation.traits.kinds)
+        storage[0].otherwise.append(operation)
+    }
+
     /// Whether either branch has such an operation.
     @inline(__always)
     func has(_ kind: OperationKinds) -> Bool { summary?.kinds.contains(kind) ?? search(for: kind) }

@@ -18,6 +18,18 @@ import Transactions
         }
     }
 
+    @Test func appendedOperationsCountLikeGivenOnes() {
+        let all: [Transaction.Operation] = [.get(key), .insert(Insert(prefix: key, []))]
+        for (first, second) in all.flatMap({ first in all.map { (first, $0) } }) {
+            let given = Transaction(then: [first], otherwise: [second])
+            var built = Transaction(then: [])
+            built.append(otherwise: second)
+            built.append(first)
+            #expect(built == given && built.label == given.label)
+            #expect(built.isWrite == given.isWrite && built.hasNewKeys == given.hasNewKeys)
+        }
+    }
+
     @Test func anInsertNeedsAKeyAndAllStores() {
         let work = Transaction(then: [.insert(Insert(prefix: key, []))])
         #expect(work.hasNewKeys && !work.scansJSON)

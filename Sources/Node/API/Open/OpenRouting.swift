@@ -117,7 +117,7 @@ extension OpenCall {
                 try element.allowOnly(
                     FieldNames(.operation, .key, .keyBase64, .keep), with: "op unlock")
                 modes[index] = try element.mode(.keep)
-                return work.then.append(.unlock(try element.key()))
+                return work.append(.unlock(try element.key()))
             }
             let (_, operation) = try VersionedOperation.read(
                 element, inTransaction: false, isOpen: true)
@@ -130,7 +130,7 @@ extension OpenCall {
             try element.refuseInStep(refused)
             if let mode = try element.lockMode() { lockRead(at: index, as: mode) }
             if try element.flag(.mustBeAbsent) == true { creations.insert(index) }
-            work.then.append(operation)
+            work.append(operation)
         }
     }
 

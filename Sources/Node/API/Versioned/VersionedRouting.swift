@@ -201,10 +201,10 @@ extension Router {
             (body, fields) throws(Problem) in
             var transaction = Transaction(comparisons: try Self.compare(body, fields), then: [])
             try Self.forEachOperation(of: body, .then, fields, inTransaction: true) {
-                (operation, _) in transaction.then.append(operation)
+                (operation, _) in transaction.append(operation)
             }
             try Self.forEachOperation(of: body, .otherwise, fields, inTransaction: true) {
-                (operation, _) in transaction.otherwise.append(operation)
+                (operation, _) in transaction.append(otherwise: operation)
             }
             guard transaction != Transaction(then: []) else {
                 throw fields.mistake(

@@ -161,8 +161,8 @@ enum TransactionRecord {
         while let field = try reader.next() {
             switch field.number {
             case 1: transaction.comparisons.append(try comparison(reader.message(field)))
-            case 2: transaction.then.append(try operation(reader.message(field)))
-            case 3: transaction.otherwise.append(try operation(reader.message(field)))
+            case 2: transaction.append(try operation(reader.message(field)))
+            case 3: transaction.append(otherwise: try operation(reader.message(field)))
             case 4:
                 transaction.asOf = .version(Timestamp(rawValue: try reader.varint(field)))
             case 5:
