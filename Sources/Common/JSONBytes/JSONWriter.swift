@@ -38,10 +38,9 @@ package struct JSONWriter: Sendable {
     // Hot path: twice per entry of a page.
     package mutating func name(_ name: StaticString) {
         startValue()
-        bytes.append(UInt8(ascii: "\""))
-        appendLiteral(name)
-        bytes.append(UInt8(ascii: "\""))
-        bytes.append(UInt8(ascii: ":"))
+        appendQuoted(
+            UnsafeRawBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount),
+            isName: true)
         if isPretty { bytes.append(UInt8(ascii: " ")) }
         isAfterName = true
     }
@@ -175,9 +174,10 @@ package struct JSONWriter: Sendable {
         }
         self.name(name)
         startValue()
+        if rest.isEmpty { return appendQuoted(value, isName: false) }
         bytes.append(UInt8(ascii: "\""))
         bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: value[..<plain]))
-        if !rest.isEmpty { appendEscaped(rest) }
+        appendEscaped(rest)
         bytes.append(UInt8(ascii: "\""))
     }
 
@@ -224,8 +224,20 @@ package struct JSONWriter: Sendable {
                 start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
 
-    /// Bytes of output of one step: the most that Swift keeps on the stack.
-    private static let escapedAtOnce = 1 << 10
+    /// Appends text that needs no escapes, with one check of the capacity. A name gets its colon.
+    @inline(__always)
+    private mutating func appendQuoted(_ text: UnsafeRawBufferPointer, isName: Bool) {
+        bytes.append(addingCapacity: text.count + 3) { room in
+            room.append(UInt8(ascii: "\""))
+            room.withUnsafeMutableBufferPointer { buffer, count in
+                UnsafeMutableRawBufferPointer(UnsafeMutableBufferPointer(rebasing: buffer[1...]))
+                    .copyMemory(from: text)
+                count += text.count
+            }
+            room.append(UInt8(ascii: "\""))
+            if isName { room.append(UInt8(ascii: ":")) }
+        }
+    }
 
     // Hot path: a value of a few MiB may be all escapes, and JSON as a string has one in ten bytes.
     private mutating func appendEscaped(_ text: UnsafeRawBufferPointer) {
@@ -237,10 +249,12 @@ package struct JSONWriter: Sendable {
                 let (taken, written) = (text.count - rest.count, bytes.count - start)
                 reserve(rest.count * (taken == 0 ? 1 : (written + taken - 1) / taken))
             }
-            withUnsafeTemporaryAllocation(byteCount: Self.escapedAtOnce, alignment: 1) { buffer in
-                let (taken, written) = JSONEscapes.escape(rest, into: buffer)
-                bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: buffer[..<written]))
-                rest = UnsafeRawBufferPointer(rebasing: rest[taken...])
+            bytes.append(addingCapacity: max(bytes.capacity - bytes.count, Self.growthMax)) {
+                $0.withUnsafeMutableBufferPointer { room, count in
+                    let step = JSONEscapes.escape(rest, into: UnsafeMutableRawBufferPointer(room))
+                    rest = UnsafeRawBufferPointer(rebasing: rest[step.taken...])
+                    count = step.written
+                }
             }
         }
     }
@@ -250,6 +264,8 @@ package struct JSONWriter: Sendable {
 enum JSONEscapes {
     /// The length of the longest escape, `\u001f`.
     static let longest = 6
+    /// `\"`, which is nearly every escape of a value that is JSON itself.
+    private static var escapedQuote: UInt16 { UInt16(0x225C).littleEndian }
 
     /// Escapes as much of the text as the buffer has room for. It copies eight bytes at a time, and
     /// keeps those before the first escape.
@@ -257,17 +273,28 @@ enum JSONEscapes {
         -> (taken: Int, written: Int)
     {
         guard let source = text.baseAddress, let target = buffer.baseAddress else { return (0, 0) }
-        let (lastWord, room) = (text.count - 8, buffer.count - 8 - longest)
+        // Each byte up to `end` fits with the longest escape, so the loop checks only one bound.
+        let end = min(text.count, buffer.count / longest)
         var (taken, written) = (0, 0)
-        while taken < text.count, written <= room {
-            if taken <= lastWord {
+        while taken < end {
+            while taken <= end &- 8 {
                 let word = source.loadUnaligned(fromByteOffset: taken, as: UInt64.self)
                 target.storeBytes(of: word, toByteOffset: written, as: UInt64.self)
-                let plain = TextScan.escapes(in: word.littleEndian).trailingZeroBitCount >> 3
-                (taken, written) = (taken &+ plain, written &+ plain)
-                if plain == 8 { continue }
+                let marks = TextScan.escapes(in: word.littleEndian)
+                guard marks == 0 else {
+                    let plain = marks.trailingZeroBitCount &>> 3
+                    (taken, written) = (taken &+ plain, written &+ plain)
+                    break
+                }
+                (taken, written) = (taken &+ 8, written &+ 8)
             }
+            guard taken < end else { break }
             let byte = source.load(fromByteOffset: taken, as: UInt8.self)
+            if byte == UInt8(ascii: "\"") {
+                target.storeBytes(of: escapedQuote, toByteOffset: written, as: UInt16.self)
+                (taken, written) = (taken &+ 1, written &+ 2)
+                continue
+            }
             let letter = letter(of: byte)
             target.storeBytes(
                 of: letter == 0 ? byte : UInt8(ascii: "\\"), toByteOffset: written, as: UInt8.self)
