@@ -4,12 +4,14 @@
 /// server are printed unchanged.
 
 package struct JSONObject: Hashable, Sendable {
-    private var members = ""
+    /// The text without its closing brace.
+    private var members = [UInt8(ascii: "{")]
 
     package init() {}
 
     package mutating func add(_ name: String, _ value: String) {
-        addRaw(name, JSONObject.quoted(value))
+        begin(name)
+        appendQuoted(value)
     }
 
     package mutating func add(_ name: String, _ value: Int) { addRaw(name, "\(value)") }
@@ -26,19 +28,39 @@ package struct JSONObject: Hashable, Sendable {
 
     /// Adds a value that is JSON already.
     package mutating func addRaw(_ name: String, _ value: String) {
-        if !members.isEmpty { members += "," }
-        members += JSONObject.quoted(name) + ":" + value
+        begin(name)
+        members.append(contentsOf: value.utf8)
     }
 
-    package var text: String { "{" + members + "}" }
+    package var text: String { String(decoding: members + [UInt8(ascii: "}")], as: UTF8.self) }
+
+    private mutating func begin(_ name: String) {
+        if members.count > 1 { members.append(UInt8(ascii: ",")) }
+        appendQuoted(name)
+        members.append(UInt8(ascii: ":"))
+    }
+
+    // Hot path: an event loop logs its slow requests when it has least time.
+    private mutating func appendQuoted(_ text: String) {
+        var text = text
+        let isPlain = text.withUTF8 { bytes in
+            guard bytes.allSatisfy(Self.isPlain) else { return false }
+            members.append(UInt8(ascii: "\""))
+            members.append(contentsOf: bytes)
+            members.append(UInt8(ascii: "\""))
+            return true
+        }
+        if !isPlain { members.append(contentsOf: Self.quoted(text).utf8) }
+    }
+
+    private static func isPlain(_ byte: UInt8) -> Bool {
+        (0x20..<0x7F).contains(byte) && byte != UInt8(ascii: "\"") && byte != UInt8(ascii: "\\")
+    }
 
     /// A JSON string (RFC 8259 §7). It also escapes DEL and the C1 controls, which a terminal would
     /// interpret, and U+2028/2029.
     package static func quoted(_ text: String) -> String {
-        let isPlain = text.utf8.allSatisfy {
-            (0x20..<0x7F).contains($0) && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\")
-        }
-        if isPlain { return "\"" + text + "\"" }
+        if text.utf8.allSatisfy(isPlain) { return "\"" + text + "\"" }
         var result = "\""
         for scalar in text.unicodeScalars {
             switch scalar {

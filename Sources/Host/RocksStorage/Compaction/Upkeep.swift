@@ -66,12 +66,10 @@ extension RocksEngine {
     /// Reads the size of level 0 from the table "Level Files Size(MB)" and rounds it up. The C
     /// interface provides it only in this text.
     package static func level0Bytes(in text: String) -> UInt64? {
-        for line in text.split(separator: "\n") {
-            let words = line.split(separator: " ")
-            guard words.count == 3, words[0] == "0", let megabytes = UInt64(words[2]) else {
-                continue
-            }
-            return words[1] == "0" ? 0 : (megabytes + 1) << 20
+        for line in Bytes(text.utf8).split(separator: UInt8(ascii: "\n")) {
+            let numbers = line.split(separator: UInt8(ascii: " ")).map { UInt64(decimal: $0) }
+            guard numbers.count == 3, numbers[0] == 0, let megabytes = numbers[2] else { continue }
+            return numbers[1] == 0 ? 0 : (megabytes + 1) << 20
         }
         return nil
     }
