@@ -40,7 +40,8 @@ Every error is a JSON document. Its `code` is stable, and its `detail` is a text
 - `no`: Do not repeat the request automatically.
 
 The table has the usual value, but the one in the response counts. For example, `outcome_unknown`
-[can be repeated](../transactions.md#outcomes-and-retries) if the request had an `Idempotency-Key`.
+[can be repeated](../applications/transactions.md#outcomes-and-retries)
+if the request had an `Idempotency-Key`.
 Later releases may add codes. A node explains each of its own at `/problems/CODE`."""
 
 

@@ -1,5 +1,6 @@
-# A continuous, encrypted backup of the cluster of martlet.yaml into S3. docs/archive.md is the
-# manual. Name your image, bucket, endpoint and region below, and keep a copy of the key elsewhere.
+# A continuous, encrypted backup of the cluster of martlet.yaml into S3.
+# docs/operations/backup.md is the manual.
+# Name your image, bucket, endpoint and region below, and keep a copy of the key elsewhere.
 #
 #   (umask 077; set -C; openssl rand -hex 32 > archive.key)
 #   kubectl create secret generic martlet-archive --from-file=archive.key --from-file=s3.toml

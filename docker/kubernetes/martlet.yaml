@@ -1,4 +1,4 @@
-# A Martlet cluster of three nodes that can be scaled up. docs/scaling.md is the manual.
+# A Martlet cluster of three nodes that can be scaled up. docs/setup/install.md is the manual.
 #
 #   kubectl apply -f docker/kubernetes/martlet.yaml
 #   kubectl exec martlet-0 -- touch /run/martlet/create-cluster    # once, when the pod runs

@@ -1,5 +1,6 @@
-# Restores the archive of archive.yaml into the new cluster of martlet.yaml. docs/disaster.md is the
-# manual. Name your image, bucket, endpoint and region below, and create the Secret of archive.yaml
+# Restores the archive of archive.yaml into the new cluster of martlet.yaml.
+# docs/operations/recovery.md is the manual.
+# Name your image, bucket, endpoint and region below, and create the Secret of archive.yaml
 # from your copy of the key.
 #
 #   kubectl delete deployment martlet-archive --ignore-not-found

@@ -42,7 +42,7 @@ tests:
           - exp_labels: {severity: warning, job: martlet}
             exp_annotations:
               summary: "a store of martlet has 14000 of at most 16384 regions"
-              runbook: "Raise --region-size on all nodes, or use more stores than replicas (docs/scaling.md). martlet region merge joins small regions."
+              runbook: "Raise --region-size on all nodes, or use more stores than replicas (docs/setup/cluster.md#scaling). martlet region merge joins small regions."
   # Ten regions are spread, and node b has fewer than a. Two regions lose their leader for ten
   # minutes. Later region 1 does, and with it the number of regions is unknown.
   - interval: 1m
@@ -273,7 +273,7 @@ tests:
           - exp_labels: {severity: warning, job: martlet}
             exp_annotations:
               summary: "p99 of requests is 450ms"
-              runbook: "Run martlet slow, which shows where the requests have waited, and see docs/operations.md."
+              runbook: "Run martlet slow, which shows where the requests have waited, and see docs/operations/troubleshooting.md."
       - eval_time: 30m
         alertname: MartletSlowFsync
         exp_alerts:
@@ -355,7 +355,7 @@ tests:
           - exp_labels: {severity: warning, job: martlet}
             exp_annotations:
               summary: "keys stay locked, and no large transaction commits"
-              runbook: "Run martlet txn list, and see docs/transactions.md: If a key seems stuck."
+              runbook: "Run martlet txn list, and see docs/applications/transactions.md: If a key seems stuck."
       - {eval_time: 2h, alertname: MartletLocksStuck, exp_alerts: []}
 
   # One coordinator fails at first, which is no alert. Later they fail every minute.

@@ -71,7 +71,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a store of {{ $labels.job }} has {{ $value }} of at most 16384 regions"
-          runbook: "Raise --region-size on all nodes, or use more stores than replicas (docs/scaling.md). martlet region merge joins small regions."
+          runbook: "Raise --region-size on all nodes, or use more stores than replicas (docs/setup/cluster.md#scaling). martlet region merge joins small regions."
 
       # A restart or a repair takes some minutes. With the default replace_after_seconds, a repair
       # begins after ten.
@@ -179,7 +179,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "p99 of requests is {{ $value | humanizeDuration }}"
-          runbook: "Run martlet slow, which shows where the requests have waited, and see docs/operations.md."
+          runbook: "Run martlet slow, which shows where the requests have waited, and see docs/operations/troubleshooting.md."
 
       - alert: MartletSlowFsync
         expr: >-
@@ -244,7 +244,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "keys stay locked, and no large transaction commits"
-          runbook: "Run martlet txn list, and see docs/transactions.md: If a key seems stuck."
+          runbook: "Run martlet txn list, and see docs/applications/transactions.md: If a key seems stuck."
 
       - alert: MartletLocksAbandoned
         expr: >-

@@ -17,7 +17,7 @@ def token(programs, *words, status=0):
 
 
 def test_the_manual_shows_what_happens(programs):
-    check_console("security.md", programs)
+    check_console("setup/security.md", programs)
 
 
 def test_the_options_become_the_terms_of_a_token(admin, programs):

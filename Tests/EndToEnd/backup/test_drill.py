@@ -9,6 +9,7 @@ import yaml
 from archives import Timeline, await_event, present, save, stop
 from backups import backup, contents, end_of_block, header, numbered, put, restore, run, state
 from harness import ROOT, Client, Cluster
+from harness.pages import blocks
 
 EARLIER = os.environ.get("MARTLET_LEVEL_10_PROGRAM")
 SETTINGS = {
@@ -101,7 +102,7 @@ def test_the_manual_gives_back_the_cluster(new_cluster, archive, programs, store
     lost.close()
 
     new = new_cluster(stores, *ZONE)
-    (commands,) = re.findall(r"```sh\n(.*?)```", (ROOT / "docs/disaster.md").read_text(), re.S)
+    (commands,) = blocks("operations/recovery.md#all-nodes-are-lost", "sh")
     programs.variables["MARTLET_URL"] = new[0].url
     drill = programs.run("sh", "-ec", commands.replace("/mnt/shop", str(archive.words[0])))
     new.use_token((programs.folder / "rescue.token").read_text().strip())

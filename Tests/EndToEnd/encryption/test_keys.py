@@ -168,4 +168,4 @@ def test_the_commands_print_what_the_manual_shows(tmp_path):
     address = f"127.0.0.1:{free_port()}"
     with contextlib.closing(Programs(tmp_path, f"http://{address}")) as programs:
         programs.variables["MARTLET_LISTEN"] = address
-        check_console("encryption.md", programs)
+        check_console("setup/encryption.md", programs)

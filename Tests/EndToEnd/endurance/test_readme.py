@@ -14,7 +14,7 @@ from harness.pages import blocks, check_console
 
 def steps():
     """The commands of the console blocks, each with the output that the README shows."""
-    pages = ("docs/getting-started.md", "docs/keys.md", "README.md")
+    pages = ("docs/getting-started.md", "docs/applications/keys.md", "README.md")
     text = "".join((ROOT / page).read_text(encoding="utf-8") for page in pages)
     for block in re.findall(r"^```console\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
         for step in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:

@@ -7,8 +7,16 @@ import sys
 from .settings import ROOT, environment, patience
 
 
+def anchor_of(heading):
+    return re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
+
+
 def blocks(page, *languages):
-    text = (ROOT / "docs" / page).read_text()
+    """With `#anchor` after the page, only the blocks of that second-level section."""
+    path, _, anchor = page.partition("#")
+    text = (ROOT / "docs" / path).read_text()
+    if anchor:
+        (text,) = (part for part in text.split("\n## ") if anchor_of(part.split("\n")[0]) == anchor)
     found = re.findall(r"(?ms)^```(\w*)\n(.*?)^```$", text)
     return [block for language, block in found if language in languages]
 

@@ -50,7 +50,7 @@ def test_the_packed_client_has_types_and_runs_the_examples(node, tmp_path):
 
 
 def open_questions(chromium, site, node):
-    (source,) = blocks("clients/web-application.md", "html")
+    (source,) = blocks("clients/javascript.md#a-web-application", "html")
     (site.folder / "questions.html").write_text(source.replace(ADDRESS, node.url))
     chromium.open(f"{site.url}/questions.html")
     chromium.wait("#status", ["Live"])

@@ -5,7 +5,7 @@ import re
 import pytest
 import yaml
 from harness import ROOT, SMALL, Node
-from harness.pages import check_console, check_examples, first_block
+from harness.pages import anchor_of, check_console, check_examples, first_block
 from harness.tracked import tracked
 
 
@@ -19,18 +19,17 @@ def node(tmp_path_factory):
 @pytest.mark.parametrize(
     "page",
     [
-        "backup.md",
+        "operations/backup.md",
         "clients/command-line.md",
-        "diagnosis.md",
-        "expiry.md",
+        "operations/diagnosis.md",
         "tables/import.md",
-        "json.md",
-        "keys.md",
+        "applications/json.md",
+        "applications/keys.md",
         "reference/limits.md",
-        "locks.md",
+        "applications/locks.md",
         "reference/metrics.md",
-        "operations.md",
-        "reads.md",
+        "operations/troubleshooting.md",
+        "applications/reads.md",
         "reference/settings.md",
     ],
 )
@@ -41,17 +40,19 @@ def test_the_commands_print_what_the_page_shows(page, programs):
 
 def test_the_data_of_the_first_pages_does_not_disturb_later_examples(programs):
     later = ["clients/command-line.md", "tables/import.md", "tables/queries.md"]
-    for page in ["../README.md", "json.md", *later]:
+    for page in ["../README.md", "applications/json.md", *later]:
         check_console(page, programs)
 
 
 def test_the_commit_loop_runs_on_an_empty_node(node, programs):
-    loop = first_block("transactions.md", [("http://127.0.0.1:7171", node.url)])
+    loop = first_block("applications/transactions.md", [("http://127.0.0.1:7171", node.url)])
     programs.run("bash", "-c", loop)
     assert node.send("GET", "/v1/kv/number").text == "2"
 
 
-@pytest.mark.parametrize("page", ["getting-started.md", "keys.md", "locks.md"])
+@pytest.mark.parametrize(
+    "page", ["getting-started.md", "applications/keys.md", "applications/locks.md"]
+)
 def test_the_programs_print_what_the_page_shows(page, node, tmp_path):
     check_examples(page, node.url, tmp_path)
 
@@ -70,7 +71,7 @@ def test_the_limits_are_those_of_the_node(shared_node):
 
 def test_every_alert_has_an_entry():
     rules = (ROOT / "docker/prometheus/martlet.rules.yml").read_text("utf-8")
-    entries = re.findall(r"`(Martlet\w+)`", (ROOT / "docs/alerts.md").read_text("utf-8"))
+    entries = re.findall(r"`(Martlet\w+)`", (ROOT / "docs/reference/alerts.md").read_text("utf-8"))
     assert sorted(entries) == sorted(re.findall(r"- alert: (\w+)", rules))
     for group in yaml.safe_load(rules)["groups"]:
         for rule in group["rules"]:
@@ -83,13 +84,43 @@ def prose(page):
 
 def anchors(page):
     headings = re.findall(r"(?m)^#+ (.*)", prose(page))
-    return [re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings]
+    return [anchor_of(heading) for heading in headings]
+
+
+def links(page):
+    return re.findall(r"\]\((?!https?:)([^)\s]+)\)", prose(page))
+
+
+@pytest.mark.parametrize(
+    ("printed", "present"),
+    [
+        ("operations.md", "operations/troubleshooting.md#requests-are-slow"),
+        ("scaling.md", "setup/cluster.md#scaling"),
+        ("transactions.md", "applications/transactions.md#if-a-key-seems-stuck"),
+        ("backup-format.md", "reference/backup-format.md"),
+        ("limits.md", "reference/limits.md"),
+    ],
+)
+def test_an_address_in_a_released_alert_or_response_leads_to_its_section(printed, present):
+    assert present in links(ROOT / "docs" / printed)
+
+
+def test_the_pages_that_released_packages_name_have_stayed():
+    named = ["clients/python", "clients/javascript", "clients/recipes", "tables/analytics"]
+    named += ["tables/sql", "tables/sql-tools"]
+    assert {f"{name}.md" for name in named} <= set(links(ROOT / "docs/README.md"))
+
+
+def test_the_addresses_in_alerts_manifests_and_packages_exist():
+    for file in [*tracked("docker/*"), *tracked("Sources/*.md"), ROOT / "openapi.yaml"]:
+        for path, anchor in re.findall(r"(docs/[\w/-]+\.md)#?([\w-]*)", file.read_text("utf-8")):
+            assert anchor in ["", *anchors(ROOT / path)], file
 
 
 def test_every_link_has_a_target():
     broken = []
     for page in tracked("*.md"):
-        for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", prose(page)):
+        for link in links(page):
             path, _, anchor = link.partition("#")
             target = page.parent / path if path else page
             if not target.exists() or (anchor and anchor not in anchors(target)):

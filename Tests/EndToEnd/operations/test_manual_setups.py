@@ -30,14 +30,15 @@ def test_an_unpacked_archive_serves(shell):
     pack = f"mkdir {name} && mv bin {name} && tar -czf {name}.tar.gz {name}"
     shell.run("bash", "-ec", f"{pack} && sha256sum {name}.tar.gz > {name}.tar.gz.sha256")
     shell.variables["MARTLET_LISTEN"] = shell.url.removeprefix("http://")
-    script = first_block("install.md", [("sudo ", ""), ("/usr/local", ".")])
+    script = first_block("setup/install.md", [("sudo ", ""), ("/usr/local", ".")])
     node = shell.start("bash", "-ec", script)
     node.await_that(lambda: '"event":"ready"' in node.messages, "a node")
     assert (shell.folder / "bin/martlet").exists() and (shell.folder / "martlet-data").is_dir()
 
 
 def test_the_playground_serves_the_web_page(shell):
-    script = first_block("clients/page.md", [("playground", f"playground --port {port_of(shell)}")])
+    port = ("playground", f"playground --port {port_of(shell)}")
+    script = first_block("operations/troubleshooting.md#the-web-page", [port])
     nodes = shell.start("bash", "-ec", f"exec {script}")
     try:
         nodes.await_that(lambda: f"{shell.url}/ui/" in nodes.text + nodes.messages, "the address")
@@ -49,7 +50,8 @@ def test_the_playground_serves_the_web_page(shell):
 
 def test_three_stores_grow_to_six(shell):
     ports = {"7171": port_of(shell)} | {f"717{n}": str(free_port()) for n in range(2, 7)}
-    script = re.sub(r"717\d", lambda found: ports[found[0]], first_block("scaling.md"))
+    block = first_block("setup/cluster.md#scaling")
+    script = re.sub(r"717\d", lambda found: ports[found[0]], block)
     nodes = shell.start("bash", "-ec", f"trap 'kill -9 $(jobs -p)' EXIT\n{script}echo END; wait")
     nodes.await_that(lambda: "END" in nodes.text, "the end of the commands")
 
@@ -67,7 +69,8 @@ def test_the_survivor_of_three_is_recovered(cluster, shell):
     identity = survivor.get("/v1/stores")["cluster_id"]
     for node in cluster.nodes[::-1]:
         node.kill()
-    script = first_block("recovery.md", [("n1", survivor.data), ("CLUSTER_ID", identity)])
+    names = [("n1", survivor.data), ("CLUSTER_ID", identity)]
+    script = first_block("operations/recovery.md", names)
     look, confirm = script.splitlines()
     assert identity in shell.run("bash", "-ec", f"exec 2>&1; {look}").text
     shell.run("bash", "-ec", confirm)
@@ -77,7 +80,7 @@ def test_the_survivor_of_three_is_recovered(cluster, shell):
 
 def test_an_upgrade_begins_once_the_node_may_stop(cluster, shell):
     shell.url = cluster[1].url
-    script = first_block("upgrades.md", [("sudo ", "echo ")])
+    script = first_block("operations/maintenance.md#upgrades", [("sudo ", "echo ")])
     assert "may be stopped\napt install" in shell.run("bash", "-ec", script).text
 
 
@@ -89,7 +92,7 @@ def test_a_cluster_is_measured(start, shell):
 
 
 def test_prometheus_takes_the_targets_and_the_alerts(shell):
-    settings = blocks("reference/metrics.md", "yaml") + blocks("alerts.md", "yaml")
+    settings = blocks("reference/metrics.md", "yaml") + blocks("reference/alerts.md", "yaml")
     (shell.folder / "prometheus.yml").write_text("".join(settings))
     shutil.copy(ROOT / "docker/prometheus/martlet.rules.yml", shell.folder)
     assert "1 rule files found" in shell.run("promtool", "check", "config", "prometheus.yml").text
@@ -97,7 +100,7 @@ def test_prometheus_takes_the_targets_and_the_alerts(shell):
 
 def test_kubectl_names_what_the_manifests_define():
     """This needs no Kubernetes. scaling/test_kubernetes.py runs the command of the pods."""
-    apply, create, wait = first_block("kubernetes.md").splitlines()
+    apply, create, wait = first_block("setup/install.md#kubernetes").splitlines()
     manifests = yaml.safe_load_all((ROOT / apply.split()[-1]).read_text())
     (pods,) = (each for each in manifests if each["kind"] == "StatefulSet")
     (container,) = pods["spec"]["template"]["spec"]["containers"]

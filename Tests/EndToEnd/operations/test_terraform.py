@@ -47,7 +47,7 @@ def test_terraform_follows_the_manual(node, programs):
     def terraform(*words, status=0):
         return programs.run("env", "CHECKPOINT_DISABLE=1", "terraform", *words, status=status)
 
-    (backend,) = blocks("clients/recipes.md", "hcl")
+    (backend,) = blocks("applications/locks.md", "hcl")
     backend = backend.replace("http://127.0.0.1:7171", node.url)
     (programs.folder / "main.tf").write_text(backend + 'output "answer" { value = 42 }\n')
     terraform("init")

@@ -8,7 +8,7 @@ from open_txns import Txn, holders, lock, ok, problem, put, store, stored
 
 
 def test_the_examples_of_the_manual(programs):
-    check_console("open-transactions.md", programs)
+    check_console("applications/open-transactions.md", programs)
 
 
 @pytest.mark.parametrize("anchor", [{}, {"key": "a"}, {"key": "k"}, {"key": "z" * 4096}])

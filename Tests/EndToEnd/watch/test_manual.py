@@ -1,7 +1,7 @@
-"""The examples of docs/watch.md, as a reader types them."""
+"""The examples of docs/applications/watch.md, as a reader types them."""
 
 from harness.pages import check_console
 
 
 def test_the_page_shows_what_happens(programs):
-    check_console("watch.md", programs)
+    check_console("applications/watch.md", programs)

@@ -53,7 +53,7 @@ def test_the_example_of_the_manual_outlasts_a_lost_majority(new_cluster, tmp_pat
     browser = Browser(tmp_path / "browser")
     try:
         browser.open(f"{node.url}/ui/")
-        (example,) = blocks("watch.md", "js")
+        (example,) = blocks("applications/watch.md", "js")
         browser.run(f"""{example}
             window.seen = [];
             console.log = (changes) => seen.push(changes[0].key);

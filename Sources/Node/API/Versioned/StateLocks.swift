@@ -1,5 +1,5 @@
 /// The locks of Terraform's `http` backend, which can send no conditions.
-/// See docs/clients/recipes.md.
+/// See docs/applications/locks.md.
 ///
 /// The lock of the key `K` is the key `K.lock`, whose value is the id of its holder. `K.lock.info`
 /// has the holder's description. Each step is one transaction that compares the lock. History if

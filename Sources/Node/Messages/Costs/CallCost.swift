@@ -4,7 +4,7 @@
 package import API
 internal import Base
 
-/// What a request waits for. `docs/requests.md` describes each phase.
+/// What a request waits for. `docs/operations/diagnosis.md` describes each phase.
 @usableFromInline
 package enum RequestPhase: UInt8, CaseIterable, Sendable {
     // The raw values of `retry` to `apply` are field numbers between stores.

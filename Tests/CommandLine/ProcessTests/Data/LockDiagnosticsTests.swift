@@ -97,7 +97,7 @@ import Testing
     }
 
     @Test func theManualShowsWhatHappens() throws {
-        let steps = ReadmeTests.steps(in: try ReadmeTests.text("docs/transactions.md"))
+        let steps = ReadmeTests.steps(in: try ReadmeTests.text("docs/applications/transactions.md"))
         #expect(steps.count == 3)
         try RecordedNode.run { node in try ReadmeTests.follow(steps, node) }
     }

@@ -23,7 +23,9 @@ import Testing
     }
 
     @Test func theCommitLoopLosesNoUpdate() throws {
-        let blocks = try Self.text("docs/transactions.md").matches(of: /(?ms)^```sh\n(.*?)^```$/)
+        let page = try Self.text("docs/applications/transactions.md")
+        let blocks = page.matches(
+            of: /(?ms)^```sh\n(.*?)^```$/)
         let loop = try #require(blocks.first { $0.1.contains("for attempt") }).1
         try RecordedNode.run { node in
             let script = """
