@@ -34,7 +34,9 @@ extension Gateway {
         guard !mustWait else { return }
         let start = plan.isSmall ? spare.take(at: now.instant) : nil
         if plan.isSmall, routing.leader(of: .first) != .here { spare.keepFresh(at: now.instant) }
-        stepCommit(handle, start.map { rules.start(at: $0) } ?? .started, at: now, into: &effects)
+        let isOld = rules.spareTimestampsAreOld
+        stepCommit(
+            handle, start.map { .startedAt($0, isOld: isOld) } ?? .started, at: now, into: &effects)
     }
 
     /// Holds a transaction until the regions of all its keys are known. History that this prevents:
@@ -160,8 +162,8 @@ extension Coordinators<TwoPhaseCommit>.Hosted {
     ) {
         if case .answered = event { stepCount -= 1 }
         work.step(event, at: now, into: &effects)
-        rules.keepRevisions(in: &effects, of: &work, at: now)
-        rules.recordFailures(in: &effects, after: event)
+        rules.injectBug(in: &effects, of: &work, at: now)
+        rules.injectBug(in: &effects, after: event)
         effects.removeAll { effect in
             if case .send = effect { stepCount += 1 }
             // A withdrawal searches all parcels, so it is left out if it would find none.

@@ -35,7 +35,8 @@ extension Gateway {
         at now: Now,
         into effects: inout Effects
     ) {
-        let event = rules.reportingFailedPrepare(event)
+        var event = event
+        rules.injectBug(in: &event)
         var wanted: [CrossRegionDeletion.Effect] = []
         let stepped = deletions.step(handle) { hosted in
             hosted.work.step(event, by: routing.regions, at: now.instant, into: &wanted)

@@ -30,7 +30,9 @@ extension Gateway {
             proceed(handle, with: [refusal], at: now, into: &effects)
         } else {
             chooseReplicas(across: run, of: handle)
-            let options = rules.optionsOfReads(hasOracle: routing.leader(of: .first) == .here)
+            var options = CrossRegionRun.ReadOptions(hasOracle: routing.leader(of: .first) == .here)
+            options.checksNamedVersions = rules.checksNamedVersions
+            options.joinsInOrder = rules.joinsPiecesInOrder
             let hosted = runs.begin(
                 run, of: handle, rule: requests[handle]?.reads.rule, options: options)
             requests[handle]?.worker = .run(hosted)

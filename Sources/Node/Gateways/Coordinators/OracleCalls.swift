@@ -71,7 +71,9 @@ package struct OracleCalls: Sendable {
     package mutating func finish(_ number: UInt64, with grant: TimestampGrant?, at now: Instant)
         -> [OracleCall]
     {
-        guard let place = rules.place(ofRequest: number, among: inFlight) else { return [] }
+        var place = inFlight.firstIndex { $0.number == number }
+        rules.injectBug(in: &place, among: inFlight.indices)
+        guard let place else { return [] }
         var ended = inFlight.remove(at: place).calls
         guard var grant else {
             if let oldest = ended.first, oldest.deadline <= now {
@@ -80,11 +82,13 @@ package struct OracleCalls: Sendable {
             }
             return ended.map(\.call)
         }
-        return rules.callsOfGrant(asked: ended, later: &waiting).map { served in
+        rules.injectBug(in: &ended, later: &waiting)
+        return ended.map { served in
             var call = served.call
             call.grant = grant
-            grant.first = Timestamp(
-                rawValue: grant.first.rawValue + rules.timestampsTaken(by: call))
+            if rules.callsGetOwnTimestamps {
+                grant.first = Timestamp(rawValue: grant.first.rawValue + UInt64(call.request.count))
+            }
             return call
         }
     }

@@ -1,5 +1,5 @@
-/// The rules of a gateway that a known bug can break, each as a function that is named after the
-/// correct rule.
+/// The rules of a gateway that a known bug can break, each named after the correct rule. An
+/// `injectBug` does nothing in the released program.
 ///
 /// A test build can switch on one known bug (`Mutation`). Of the gateway's files only this one asks
 /// for these switches, so that the algorithms contain only the correct steps.
@@ -59,24 +59,36 @@ struct GatewayRules: Sendable {
         }.filter { $0 != handle }
     }
 
-    /// A grant serves only the calls that had arrived when its request was sent.
-    func callsOfGrant<Call>(asked: [Call], later: inout Deque<Call>) -> [Call] {
-        guard mutations.has(.lateCallsJoinGrant) else { return asked }
-        defer { later = [] }
-        return asked + later
-    }
+    var checksNamedVersions: Bool { !mutations.has(.namedVersionIsIssued) }
+    var joinsPiecesInOrder: Bool { !mutations.has(.piecesJoinAsTheyArrive) }
+    var callsGetOwnTimestamps: Bool { !mutations.has(.joinedCallsShareTimestamps) }
+    var spareTimestampsAreOld: Bool { !mutations.has(.oldStartDecidesFailure) }
 
-    /// A grant belongs to its own request, although others are in flight.
-    func place<Calls>(ofRequest number: UInt64, among requests: [(number: UInt64, calls: Calls)])
-        -> Int?
-    {
-        mutations.has(.grantServesLaterRequest)
-            ? requests.indices.last : requests.firstIndex { $0.number == number }
-    }
-
-    /// A failure is reported only after the primary part has recorded it.
+    /// A grant serves calls that arrived after its request was sent.
     @inline(__always)
-    func recordFailures(
+    func injectBug<Call>(in asked: inout [Call], later: inout Deque<Call>) {
+        if mutations.has(.lateCallsJoinGrant) { (asked, later) = (asked + later, []) }
+    }
+
+    /// A grant serves the last of the requests in flight.
+    @inline(__always)
+    func injectBug(in place: inout Int?, among requests: Range<Int>) {
+        if mutations.has(.grantServesLaterRequest) { place = requests.last }
+    }
+
+    /// The coordinator of a range delete does not learn that a prepare has failed.
+    @inline(__always)
+    func injectBug(in event: inout CrossRegionDeletion.Event) {
+        guard mutations.has(.failedPrepareIsIgnored), case .answered(let step, _) = event,
+            step.action.isPrepare, let id = step.id
+        else { return }
+        if case .answered(_, .rangeDeletion(.prepared)) = event { return }
+        event = .answered(step, .rangeDeletion(.prepared(id, live: 0, .none)))
+    }
+
+    /// A failure is reported before the primary part has recorded it.
+    @inline(__always)
+    func injectBug(
         in effects: inout [TwoPhaseCommit.Effect], after event: TwoPhaseCommit.Event
     ) {
         if mutations.has(.conflictOvertakesPrimary),
@@ -93,21 +105,10 @@ struct GatewayRules: Sendable {
         }
     }
 
-    func optionsOfReads(hasOracle: Bool) -> CrossRegionRun.ReadOptions {
-        var options = CrossRegionRun.ReadOptions(hasOracle: hasOracle)
-        options.checksNamedVersions = !mutations.has(.namedVersionIsIssued)
-        options.joinsInOrder = !mutations.has(.piecesJoinAsTheyArrive)
-        return options
-    }
-
-    /// The timestamps of the next call follow those of this one.
-    func timestampsTaken(by call: OracleCall) -> UInt64 {
-        mutations.has(.joinedCallsShareTimestamps) ? 0 : UInt64(call.request.count)
-    }
-
-    /// A coordinator keeps its locks while it revises the parts whose values have expired. A new
-    /// attempt would meet the next expiry, and might never commit.
-    func keepRevisions(
+    /// A coordinator begins again instead of revising the parts whose values have expired. The new
+    /// attempt meets the next expiry, and might never commit.
+    @inline(__always)
+    func injectBug(
         in effects: inout [TwoPhaseCommit.Effect], of coordinator: inout TwoPhaseCommit,
         at now: Instant
     ) {
@@ -117,20 +118,6 @@ struct GatewayRules: Sendable {
         // After a lost prewrite, a coordinator rolls back and begins again.
         effects = []
         coordinator.step(.answered(step, Deliveries.unanswered), at: now, into: &effects)
-    }
-
-    /// The coordinator of a range delete learns of every prepare that has failed.
-    func reportingFailedPrepare(_ event: CrossRegionDeletion.Event) -> CrossRegionDeletion.Event {
-        guard mutations.has(.failedPrepareIsIgnored), case .answered(let step, _) = event,
-            step.action.isPrepare, let id = step.id
-        else { return event }
-        if case .answered(_, .rangeDeletion(.prepared)) = event { return event }
-        return .answered(step, .rangeDeletion(.prepared(id, live: 0, .none)))
-    }
-
-    /// A coordinator knows that a spare timestamp is older than its request.
-    func start(at spare: Timestamp) -> TwoPhaseCommit.Event {
-        .startedAt(spare, isOld: !mutations.has(.oldStartDecidesFailure))
     }
 
     var watchesSkipOwnVersions: Bool { !mutations.has(.mergedWatchRepeats) }

@@ -6,14 +6,7 @@ internal import Messages
 internal import Transactions
 
 extension RegionRules {
-    /// A revision replaces the intents, unless its entry is refused. Only the data knows which.
-    func intentsKept(
-        after prewrite: Prewrite, _ decision: StepDecision, among locks: LockTable
-    ) -> KeptIntents? {
-        guard prewrite.revisedAt != nil else { return decision.intents }
-        return mutations.has(.replacedIntentsAreCommitted) ? locks.intents(of: prewrite.id) : nil
-    }
-
+    var asksPrimaryForVerdict: Bool { !mutations.has(.resolverAsksWrongPart) }
     var indexesFinishes: Bool { !mutations.has(.finishTrustsOldGrant) }
     var keepsSecondaryVerdicts: Bool { !mutations.has(.secondaryVerdictGoesEarly) }
 }

@@ -2,7 +2,7 @@
 ///
 /// Every rule is the constant `true` in the released program. The simulator switches one off at a
 /// time (`Mutation`, which describes the resulting bug) to show that its checks notice. Wrong
-/// values are in RegionRules+Values, and wrong steps in Region+WrongSteps.
+/// values are in RegionRules+WrongValues and +Values, and wrong steps in Region+WrongSteps.
 internal import KnownBugs
 
 struct RegionRules {

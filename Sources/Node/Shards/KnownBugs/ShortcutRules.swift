@@ -16,16 +16,8 @@ extension RegionRules {
     var failuresWaitForGroup: Bool { !mutations.has(.failureLeavesGroup) }
     var repetitionsEndGroups: Bool { !mutations.has(.repetitionJoinsGroup) }
     var membersSeePredecessors: Bool { !mutations.has(.membersSeeStoredState) }
+    var boundsStoredResults: Bool { !mutations.has(.storedResultsAreUnbounded) }
     var groupsNameAllKeys: Bool { !mutations.has(.groupNamesFirstMember) }
-
-    var resultBytesPerLock: Int {
-        mutations.has(.storedResultsAreUnbounded) ? .max : Limits.resultBytesPerLock
-    }
-
-    func timeOfGrant(_ now: Now, _ recorded: WallTime) -> Now {
-        mutations.has(.reserveNeedsNoLease)
-            ? Now(instant: now.instant, wall: min(now.wall, recorded)) : now
-    }
 
     /// Every answer without an entry needs the lease or a read index, also a grant.
     func needsLease(toAnswer outcome: Outcome) -> Bool {
@@ -33,11 +25,6 @@ extension RegionRules {
             return false
         }
         return confirmsFailedConditions
-    }
-
-    /// A question waits for the name like the request itself.
-    func names(of transaction: Transaction) -> [Key] {
-        mutations.has(.questionPassesName) && transaction.isQuestion ? [] : transaction.names
     }
 
     @inline(__always)

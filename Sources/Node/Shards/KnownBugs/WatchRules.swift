@@ -18,12 +18,6 @@ extension RegionRules {
         return checks
     }
 
-    /// The keys of all parts. A coordinator of an earlier program names none.
-    func rangesNamed(by prewrite: Prewrite) -> [KeyRange] {
-        let own = mutations.has(.asyncPartNamesOnlyItself) ? prewrite.work.extent : nil
-        return own.map { [$0] } ?? prewrite.writes ?? [.all]
-    }
-
     /// A leader knows nothing of the timestamps that were issued before it began to remember.
     func floorOfRecentWrites(_ last: Timestamp) -> Timestamp {
         mutations.has(.recentWritesBeginEmpty) ? .zero : last

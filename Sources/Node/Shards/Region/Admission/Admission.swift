@@ -145,15 +145,17 @@ package struct Admission: Sendable {
     private mutating func ticket(
         for transaction: Transaction, _ write: WriteTask.Handle
     ) -> TransactionGate.Ticket? {
-        let keys = KeySet(rules.reserved(by: transaction))
+        var (footprint, names) = (transaction.footprint, transaction.names)
+        rules.injectBug(in: &footprint, of: transaction)
+        rules.injectBug(inNames: &names, of: transaction)
+        let keys = KeySet(consume footprint)
         if transaction.hold?.purpose == .take {
             return gate.enter(write, keys, names: [], as: .taker)
         }
         let isWide =
             !keys.ranges.isEmpty || keys.count > Limits.keysDecidedInline && !transaction.isBlind
         guard !isWide || !gate.isFullOfWide else { return nil }
-        return gate.enter(
-            write, keys, names: rules.names(of: transaction), as: isWide ? .wide : .narrow)
+        return gate.enter(write, keys, names: names, as: isWide ? .wide : .narrow)
     }
 
     private mutating func enter(
@@ -191,7 +193,8 @@ package struct Admission: Sendable {
                 }
                 return wait(write, ticket, for: blocker, at: now, on: &work)
             }
-            let claim = rules.claim(of: prewrite)
+            var claim = prewrite.claim
+            rules.injectBug(in: &claim, of: prewrite)
             if splitBorder.map(claim.spans(border:)) == true {
                 return .answered(.refused(.rangeChanging))
             }
@@ -212,7 +215,8 @@ package struct Admission: Sendable {
     private mutating func ticket(
         for prewrite: Prewrite, _ write: WriteTask.Handle
     ) -> TransactionGate.Ticket {
-        let claim = rules.claim(of: prewrite)
+        var claim = prewrite.claim
+        rules.injectBug(in: &claim, of: prewrite)
         return gate.enter(
             write, KeySet(claim.footprint), names: claim.name.map { [$0] } ?? [],
             as: .prewrite(start: prewrite.id.start))

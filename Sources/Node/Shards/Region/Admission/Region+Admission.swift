@@ -148,7 +148,10 @@ extension Region {
     mutating func giveUp(_ write: WriteTask.Handle, on shard: inout ShardState) -> Outcome {
         guard let task = shard.work.writes[write] else { return .refused(.deadlineExceeded) }
         switch task.state {
-        case .atDisk: return .refused(rules.refusalOfWriteAtDisk)
+        case .atDisk:
+            var refusal = Refusal.stillAtDisk
+            rules.injectBug(inRefusalAtDisk: &refusal)
+            return .refused(refusal)
         case .reading where task.isEndingLock && rules.completesBegunSteps:
             return .refused(.outcomeUnknown("the deadline passed while the step was being decided"))
         case .reading: if let read = task.read { shard.effects.append(.stopRead(read.number)) }

@@ -25,11 +25,12 @@ extension Region {
         }
         let end = mayWait ? Admission.endOfWait(before: task.deadline, at: now.instant) : nil
         let turn: KeyLocks.Turn
-        if isTaker, let hold = work.hold, let end {
+        if isTaker, var hold = work.hold, let end {
+            rules.injectBug(in: &hold)
             turn = admission.keyLocks.take(
-                rules.requested(by: hold), for: write, until: end, at: now.instant, on: &shard.work)
+                hold, for: write, until: end, at: now.instant, on: &shard.work)
         } else {
-            let keys = rules.keysThatLocksStop(work)
+            let keys = keysThatLocksStop(work)
             turn = admission.keyLocks.pass(
                 write, keys, of: work.hold?.holder, until: end, on: &shard.work)
         }
@@ -54,11 +55,24 @@ extension Region {
         }
     }
 
-    /// An ordinary write waits only with a ticket of its gateway (`LockWaits`).
+    /// The keys that a transaction may write, and those whose locks its commit needs.
+    private func keysThatLocksStop(_ work: Transaction) -> LockDemand {
+        var demand = LockDemand(writesOf: work)
+        rules.injectBug(in: &demand, of: work)
+        if let hold = work.hold, rules.commitsNeedTheirLocks {
+            for lock in hold.keys { demand.keys.append((lock.key, lock.mode)) }
+        }
+        return demand
+    }
+
+    /// A write waits at the leader only if its transaction has no other locks. An ordinary one also
+    /// needs a ticket of its gateway (`LockWaits`).
     private func mayWaitWithoutLock(_ task: WriteTask) -> Bool {
-        let needsTicket = task.command.kind == .transaction && !task.waitsWithoutTicket
-        return rules.waitsWithoutCoordinator(task.command)
-            && (!needsTicket || task.command.hold != nil)
+        let isPrewrite = task.command.kind != .transaction
+        let isHolder = task.command.holdOfWork?.purpose ?? .wait != .wait
+        if isHolder, rules.returnsStoppedHolders { return false }
+        if isPrewrite, !isHolder, rules.returnsStoppedPrewrites { return false }
+        return isPrewrite || task.waitsWithoutTicket || task.command.hold != nil
     }
 
     /// Called before a write leaves. Returns the outcome that its gateway gets.
@@ -123,7 +137,8 @@ extension Region {
             let uses = lost.map { KeyUse($0.id, $0.range.start) }
             return .open(OpenReport(lost.isEmpty ? .open : .absent, uses: uses))
         case .findBlocker(let waiter):
-            let blockers = admission.keyLocks.blockers(of: waiter.id, limit: rules.blockersSearched)
+            let limit = rules.searchesAllHolders ? Limits.blockersSearched : 1
+            let blockers = admission.keyLocks.blockers(of: waiter.id, limit: limit)
             return .open(OpenReport(.open, uses: blockers))
         case .weaken(let id, _, let keys, let mode):
             admission.keyLocks.release(id, Set(keys), keeping: mode, on: &shard.work)

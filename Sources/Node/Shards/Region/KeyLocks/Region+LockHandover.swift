@@ -33,8 +33,8 @@ extension Region {
         guard let state = leadership?.handover else { return nil }
         releaseKeyLocksOfProposedCommits(on: &shard)
         let keys = child?.versionedRange ?? .all
-        var handover = rules.handedOver(
-            admission.keyLocks.handover(of: keys, at: now.instant, on: shard.work))
+        var handover = admission.keyLocks.handover(of: keys, at: now.instant, on: shard.work)
+        rules.injectBug(in: &handover)
         guard !handover.isEmpty || child == nil && state != .absent else { return nil }
         var record = handover.encodedIfItFits
         // A refusal would lose all locks with the process.

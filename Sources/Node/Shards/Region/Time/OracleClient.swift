@@ -126,7 +126,8 @@ package struct OracleClient: Sendable {
     /// request was sent needs the next.
     package mutating func takeWaiters(of call: OracleCall) -> [Waiter] {
         guard call.number == number else { return [] }
-        let waiters = rules.waitersOfGrant(asked: &asked, later: &next)
+        var waiters = exchange(&asked, with: [])
+        rules.injectBug(in: &waiters, later: &next)
         for waiter in waiters { decidedBytes -= waiter.byteCount ?? 0 }
         return waiters
     }

@@ -15,8 +15,9 @@ extension Region {
         on shard: inout ShardState
     ) {
         if !request.isBackground { keepReserve(at: now, on: shard) }
-        let (first, isRecordOld) = time.grant(
-            request.count, recorded: recordedStart, at: rules.timeOfGrant(now, recordedStart))
+        var moment = now
+        rules.injectBug(inTimeOfGrant: &moment, recorded: recordedStart)
+        let (first, isRecordOld) = time.grant(request.count, recorded: recordedStart, at: moment)
         for use in request.holds where use.version < first { hold(use, at: now) }
         leadership?.cleanup.noteGrant(first.wall)
         noteIssued(first...time.last, for: request.writes)

@@ -143,7 +143,8 @@ extension Region {
 
     /// The time by which the first attempt of a read decides expiry.
     func firstTime(at now: Now) -> ReadTime {
-        var time = ReadTime(now.wall, rules.expiryRule, of: group)
+        var time = ReadTime(now.wall, .record, of: group)
+        rules.injectBug(in: &time)
         time.mayBeClosed = mayBeClosed
         return time
     }

@@ -33,7 +33,9 @@ package struct RegionTime: Sendable {
     /// `now`, with the group's time in the place of the node's wall clock.
     // Hot path: every event and every read.
     package mutating func read(_ now: Now, as part: GroupClock.Part) -> Now {
-        clock.read(now, as: rules.clock(of: part))
+        var part = part
+        rules.injectBug(in: &part)
+        return clock.read(now, as: part)
     }
 
     /// Adopts the time in a message, unless the message is from an earlier term.
@@ -78,7 +80,8 @@ package struct RegionTime: Sendable {
 
     /// The timestamps and the clock of a new leader begin at the recorded time.
     package mutating func beginLeading(after record: TimeRecord) {
-        let start = rules.startOfLeader(after: record)
+        var start = record.start
+        rules.injectBug(inStartOfLeader: &start)
         if isOracle { timestamps = TimestampOracle(after: start) }
         // Timestamps begin in the next millisecond, and what has expired for a read at a version
         // must have expired for every reader.
@@ -123,7 +126,9 @@ package struct RegionTime: Sendable {
     /// The same for a read request.
     package mutating func issueRead(recorded: WallTime, at now: Now) -> Timestamp {
         let wall = ofDecision(recorded: recorded, at: now)
-        return rules.issueRead(at: wall, from: &timestamps)
+        let before = timestamps
+        defer { rules.injectBug(in: &timestamps, beforeRead: before) }
+        return timestamps.readVersion(at: wall)
     }
 
     /// Outside region 1: takes a granted timestamp, for one commit or read.

@@ -22,7 +22,8 @@ extension Region {
         if case .grant(let request) = step { return grant(request, write, at: now, on: &shard) }
         if let id = step.lock {
             let wall = max(time.ofCommit(at: now), id.start.wall)
-            let step = rules.carriedOut(step.atOnce)
+            var step = step.atOnce
+            rules.injectBug(in: &step)
             if decideInMemory(step, write, by: wall, at: now, on: &shard) { return }
             return readElsewhere(.commitStep(step, wall), .decide(write), at: now, on: &shard)
         }
@@ -48,7 +49,9 @@ extension Region {
                 return
             }
         }
-        let outcome = Outcome.commitStep(rules.reportedOutcome(of: step, decision))
+        var reported = decision.outcome
+        rules.injectBug(in: &reported, of: step)
+        let outcome = Outcome.commitStep(reported)
         // A rollback is in the log before a resolver hears of it.
         guard !decision.batch.isEmpty, rules.logsDecision(of: step) else {
             return answerUnchanged(write, outcome, at: now, on: &shard)
@@ -66,9 +69,10 @@ extension Region {
             return abandon(write, refusal, at: now, on: &shard)
         }
         if case .prewrite(let prewrite) = step {
-            admission.noteDecided(
-                id, by: decision,
-                intents: rules.intentsKept(after: prewrite, decision, among: admission.locks))
+            // A revision replaces the intents, unless its entry is refused. Only the data knows.
+            var intents = prewrite.revisedAt == nil ? decision.intents : nil
+            rules.injectBug(in: &intents, of: prewrite, among: admission.locks)
+            admission.noteDecided(id, by: decision, intents: intents)
             // What has expired for the prewrite must have expired at the commit timestamp, even if
             // another leader issues that.
             recordBound(for: time.issuePresent(at: now.wall))
@@ -98,7 +102,8 @@ extension Region {
             case .prepared(let part) = decision.outcome
         {
             let results = PartResults(of: prewrite, part.outcome.results)
-            decision.setResults(results.encoded(within: rules.resultBytesPerLock))
+            let limit = rules.boundsStoredResults ? Limits.resultBytesPerLock : .max
+            decision.setResults(results.encoded(within: limit))
             // The part of the name has no keys that a reader could have seen.
             if prewrite.id.part == 0, decision.needsMinCommit {
                 decision.setMinCommit(prewrite.id.start)
@@ -109,7 +114,9 @@ extension Region {
             awaitTimestamp(for: .decide(write), at: now, on: &shard)
             return false
         }
-        decision.namedRanges = rules.rangesNamed(by: prewrite)
+        // The keys of all parts. A coordinator of an earlier program names none.
+        decision.namedRanges = prewrite.writes ?? [.all]
+        rules.injectBug(inRangesOf: &decision, of: prewrite)
         guard
             isOracle || attempt.hasTimestamp
                 || injectBug(insteadOfAskingOracle: .minCommitIsNotFromOracle)
@@ -179,7 +186,8 @@ extension Region {
     mutating func resolveOverdueLocks(at now: Now, on shard: inout ShardState) {
         guard locksDeadline <= now.instant else { return }
         for lock in admission.takeOverdueLocks(at: now.instant) {
-            shard.tellOwnGateway(.overdueLock(lock.id, primary: rules.decidingPart(of: lock)))
+            let part = rules.asksPrimaryForVerdict ? lock.primary : lock.id
+            shard.tellOwnGateway(.overdueLock(lock.id, primary: part))
         }
     }
 }

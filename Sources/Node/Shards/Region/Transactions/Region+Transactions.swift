@@ -48,9 +48,7 @@ extension Region {
             if shard.work.writes[write]?.heldKey != nil {
                 transaction = transaction.searchForRecord
             }
-            if transaction.readSet != nil {
-                transaction.readSet = rules.checkedReads(of: transaction, above: safePoint)
-            }
+            rules.injectBug(inReadsOf: &transaction, safePoint: safePoint)
             let wall =
                 wall ?? (transaction.isExpiry ? time.ofCommit(at: now) : decisionTime(at: now))
             shard.work.writes[write]?.attempt.noteDecision(by: wall)
@@ -103,7 +101,8 @@ extension Region {
             return try transaction.decide(
                 with: VersionReader(NothingToRead.view, at: .newest, wall: wall, tier: .cached))
         }
-        let state = view ?? rules.view(of: transaction, shard.engine)
+        var state = view ?? transaction.view(of: shard.engine)
+        if view == nil { rules.injectBug(in: &state) }
         let looks = rules.boundsInlineWork ? settings.looksInline : .max
         var looksLeft = looks
         let ruling = try EngineRead.ruling(
