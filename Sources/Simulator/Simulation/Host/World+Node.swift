@@ -149,6 +149,9 @@ extension World {
         leave(output, core, node)
         checkReplicas(of: core, node, touched: output.touched)
         checkKeptLocks(of: core, node)
+        if let found = core.units.shard.inconsistency(in: output.touched) {
+            violate(.consistency, "shard \(core.index) of node \(node.id): \(found)")
+        }
         if !node.isListening, node.cores.allSatisfy({ $0.units.shard.takesRequests }),
             nodes.count > 1 || node.replicas.allSatisfy({ $0.status?.isServing != false })
         {

@@ -185,7 +185,7 @@ package enum CheckerName: String, CaseIterable, Hashable, Sendable {
     case readsAtVersion, electionSafety, logMatching, leaderCompleteness, stateMachineSafety,
         replicasEqual
     case regionCoverage, singleServer, rangeDeletes, programLevels
-    case monotonicProgress, commitment, resends, determinism
+    case monotonicProgress, commitment, resends, determinism, consistency
     case serializability, timestamps, versionCleanup, isolation, exactlyOnce, lockLifetime
     case exclusiveHolders, keptLocks
     case access

@@ -280,6 +280,32 @@ package struct LockTable: Sendable {
     }
 }
 
+extension LockTable {
+    /// See `Shard.inconsistency`.
+    package var inconsistency: String? {
+        var (keys, names, ranges, withRanges, bytes) = (0, 0, 0, 0, 0)
+        for handle in entries.handles {
+            guard let entry = entries[handle] else { continue }
+            guard byID[entry.lock.id] == handle,
+                entry.lock.name.map({ byName[$0] == handle }) != false,
+                entry.keys.keys.allSatisfy({ byKey[$0] == handle })
+            else { return "an index lacks the lock \(entry.lock.id)" }
+            for other in ranged where other != handle {
+                guard let rival = entries[other], rival.keys.overlaps(entry.keys) else { continue }
+                return "the locks \(entry.lock.id) and \(rival.lock.id) conflict"
+            }
+            keys += entry.keys.keys.count
+            names += entry.lock.name == nil ? 0 : 1
+            ranges += entry.keys.ranges.count
+            withRanges += entry.keys.ranges.isEmpty ? 0 : 1
+            bytes += entry.intents?.byteCount ?? 0
+        }
+        let counted = (entries.count, keys, names, ranges, withRanges, bytes)
+        let noted = (byID.count, byKey.count, byName.count, rangeCount, ranged.count, keptBytes)
+        return counted == noted ? nil : "the locks add up to \(counted), their table to \(noted)"
+    }
+}
+
 extension PartLock {
     /// - Parameter border: a stored key of either space.
     func spans(border: Key) -> Bool {

@@ -20,7 +20,9 @@ package struct WriteGroups: Sendable {
 
     private var groups = Slab<Group>()
 
-    mutating func add(_ members: [WriteTask.Handle]) -> Handle {
+    package init() {}
+
+    package mutating func add(_ members: [WriteTask.Handle]) -> Handle {
         groups.insert(Group(waiting: members[...]))
     }
 
@@ -53,6 +55,28 @@ package struct WriteGroups: Sendable {
     fileprivate mutating func beginNext(of group: Handle) -> WriteTask.Handle? {
         groups[group]?.activeCount += 1
         return groups[group]?.waiting.popFirst()
+    }
+}
+
+extension WriteGroups {
+    func waitingCount(of group: Handle) -> Int? { groups[group]?.waiting.count }
+
+    /// See `Shard.inconsistency`.
+    package func inconsistency(among writes: Slab<WriteTask>) -> String? {
+        for handle in groups.handles {
+            guard let group = groups[handle] else { continue }
+            // A round that waits for its timestamps counts as one, and no member has begun then.
+            let begun = writes.handles { $0.pass.group == handle }.count
+            guard group.activeCount == begun || (group.activeCount, begun) == (1, 0) else {
+                return "a group counts \(group.activeCount) active members, and has \(begun)"
+            }
+            for member in group.waiting {
+                guard let pass = writes[member]?.pass else { continue }
+                if pass.group != nil { return "a waiting member of a group has begun" }
+                if pass.latches?.isQueued != false { return "a member of a group lacks a latch" }
+            }
+        }
+        return nil
     }
 }
 

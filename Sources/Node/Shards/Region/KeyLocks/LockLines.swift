@@ -165,3 +165,44 @@ struct LockLines: Sendable {
         }
     }
 }
+
+extension LockLines {
+    /// See `Shard.inconsistency`. The least message is the same in every order of a dictionary.
+    var inconsistency: String? {
+        if let found = all.compactMap(inconsistency(at:of:)).min() { return found }
+        guard all.values.reduce(0, { $0 + $1.queue.count + $1.called.count }) == places.count,
+            placesByWrite.count == places.values.count(where: { $0.write != nil }),
+            placesByWrite.allSatisfy({ places[$0.value]?.write == $0.key }),
+            placesByID.values.joined().count == places.values.count(where: { $0.id != nil }),
+            placesByID.allSatisfy({ id, own in own.allSatisfy { places[$0]?.id == id } })
+        else { return "the places of waiters differ from their indexes" }
+        let bytes = heldKeys.values.joined().reduce(0) {
+            $0 + $1.bytes.count + Limits.bytesPerOpenKey
+        }
+        guard bytes == byteCount,
+            heldKeys.allSatisfy({ id, keys in keys.allSatisfy { all[$0]?.mode(of: id) != nil } })
+        else { return "the held keys differ from their index" }
+        return nil
+    }
+
+    private func inconsistency(at key: Key, of line: LockLine) -> String? {
+        guard line.hasWaiters || !line.grants.isEmpty else { return "\(key) has an empty line" }
+        for grant in line.grants {
+            if line.hasHolder(against: grant.mode, besides: grant.id) {
+                return "two holders of \(key) conflict"
+            }
+            if heldKeys[grant.id]?.contains(key) != true { return "the index lacks \(key)" }
+        }
+        if line.called.contains(where: { line.hasHolder(against: $1, besides: places[$0]?.id) }) {
+            return "a called write conflicts with a holder of \(key)"
+        }
+        let hasPlaces =
+            line.queue.allSatisfy { places[$0.number]?.key == key }
+            && line.called.keys.allSatisfy { places[$0]?.key == key }
+        return hasPlaces ? nil : "a waiter for \(key) has no place"
+    }
+}
+
+extension KeyLocks {
+    package var inconsistency: String? { lines.inconsistency }
+}

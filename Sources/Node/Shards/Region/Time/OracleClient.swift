@@ -166,3 +166,21 @@ package struct OracleClient: Sendable {
         return asked + postponed + next + followers.map(Waiter.read)
     }
 }
+
+extension OracleClient {
+    /// See `Shard.inconsistency`.
+    package func inconsistency(with groups: WriteGroups) -> String? {
+        guard postponed.isEmpty else { return "postponed writes have outlasted their grant" }
+        guard followers.isEmpty || !asked.isEmpty else { return "reads follow no request" }
+        let waiters = asked + next
+        // A further member would take a timestamp that belongs to another write.
+        for case .group(let group, let count, _) in waiters {
+            guard let members = groups.waitingCount(of: group) else {
+                return "a group that has ended waits for timestamps"
+            }
+            if members > count { return "a group of \(members) asks for \(count) timestamps" }
+        }
+        let bytes = waiters.reduce(0) { $0 + ($1.byteCount ?? 0) }
+        return bytes == decidedBytes ? nil : "\(bytes) decided bytes count as \(decidedBytes)"
+    }
+}
