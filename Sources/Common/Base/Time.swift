@@ -65,12 +65,9 @@ package struct Now: Hashable, Sendable {
 extension Duration {
     /// Nanoseconds, negative durations counting as zero, saturating.
     package var wholeNanoseconds: UInt64 {
-        let (seconds, attoseconds) = components
-        guard seconds >= 0, attoseconds >= 0 else { return 0 }
-        let (product, overflow) = UInt64(seconds).multipliedReportingOverflow(by: 1_000_000_000)
-        let (sum, overflowToo) = product.addingReportingOverflow(
-            UInt64(attoseconds / 1_000_000_000))
-        return overflow || overflowToo ? .max : sum
+        // Hot path: every deadline. Up to 18 seconds need no division of 128 bits.
+        if let short = UInt64(exactly: attoseconds) { return short / 1_000_000_000 }
+        return UInt64(clamping: attoseconds / 1_000_000_000)
     }
 
     /// A short text such as `10s` or `500ms`.
