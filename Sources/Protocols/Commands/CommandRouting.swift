@@ -28,6 +28,15 @@ extension Command {
         return nil
     }
 
+    /// The same for the frequent commands, whose keys are compared without a range around them.
+    fileprivate var hull: KeyHull? {
+        switch self {
+        case .transaction(let transaction) where !transaction.hasSettingsOutcome: transaction.hull
+        case .commitStep(.prewrite(let prewrite)): prewrite.hull
+        default: nil
+        }
+    }
+
     /// The stored keys that the command needs; nil for records of the cluster, which region 1 has.
     package var storedExtent: KeyRange? {
         guard !hasSettingsOutcome else { return nil }
@@ -66,7 +75,21 @@ extension RegionMap {
     /// The region that has all keys of a command; nil if the command spans regions.
     package func route(ofAll command: Command) -> RegionRoute? {
         if count > 1, let range = command.rawRange, firstPiece(of: range) != range { return nil }
+        if dividesVersionedKeys, let hull = command.hull { return route(ofAll: hull) }
         guard let extent = dividedExtent(of: command) else { return route(of: command) }
+        return route(ofAllVersioned: extent)
+    }
+
+    private func route(ofAll hull: KeyHull) -> RegionRoute? {
+        guard let (least, greatest) = hull.keys else {
+            guard let extent = hull.range else { return .first }
+            return route(ofAllVersioned: extent)
+        }
+        let first = place(ofVersioned: least)
+        return least == greatest || place(ofVersioned: greatest) == first ? self[first].route : nil
+    }
+
+    private func route(ofAllVersioned extent: KeyRange) -> RegionRoute? {
         let found = places(of: VersionedSpace.range(extent))
         return found.lowerBound == found.upperBound ? self[found.lowerBound].route : nil
     }
@@ -81,8 +104,11 @@ extension RegionMap {
     /// The first keys of the regions in which a transaction has keys, except the first region's.
     package func versionedBorders(in command: Command) -> [Key] {
         guard case .transaction(let transaction) = command, dividesVersionedKeys,
-            route(ofAll: command) == nil
+            !(transaction.hasSettingsOutcome && last.isSystem)
         else { return [] }
+        let hull = transaction.hull
+        if let (least, greatest) = hull.keys, least == greatest { return [] }
+        guard route(ofAll: hull) == nil else { return [] }
         return visits(of: transaction).dropFirst()
             .map { KeySpace.position(of: $0.region.range.start).key }
     }
@@ -127,7 +153,12 @@ extension RegionKeys {
         if case .commitStep(let step) = command, step.isRepeatable, let lock = step.lock {
             return versioned.contains(lock.anchor)
         }
-        guard !command.hasSettingsOutcome, let extent = command.versionedExtent else {
+        let hull = command.hull
+        if let (least, greatest) = hull?.keys {
+            return versioned.start <= least && versioned.end.map { greatest < $0 } ?? true
+        }
+        guard !command.hasSettingsOutcome, let extent = hull?.range ?? command.versionedExtent
+        else {
             return group == .first
         }
         return versioned.start <= extent.start

@@ -40,8 +40,8 @@ extension Transaction {
         return ranges.isEmpty ? points : (points + ranges).sorted { $0.start < $1.start }
     }
 
-    fileprivate var hull: Hull {
-        var hull = Hull()
+    package var hull: KeyHull {
+        var hull = KeyHull()
         visit(key: { hull.add($0) }, range: { hull.ofRanges = $0.hull(with: hull.ofRanges) })
         return hull
     }
@@ -53,16 +53,28 @@ extension CommitStep {
         guard case .prewrite(let prewrite) = self else {
             return lock.map { KeyRange(only: $0.anchor) }
         }
-        var hull = prewrite.work.hull
-        hull.add(prewrite.id.anchor)
-        return hull.range
+        return prewrite.hull.range
     }
 }
 
-/// Keeps single keys apart from ranges, because the end of a key's range is an allocation.
-private struct Hull {
-    var ofKeys: (least: Key, greatest: Key)?
-    var ofRanges: KeyRange?
+extension Prewrite {
+    package var hull: KeyHull {
+        var hull = work.hull
+        hull.add(id.anchor)
+        return hull
+    }
+}
+
+/// The extent of some keys and ranges. It keeps the two apart, because the end of a key's range is
+/// an allocation.
+package struct KeyHull {
+    fileprivate var ofKeys: (least: Key, greatest: Key)?
+    fileprivate var ofRanges: KeyRange?
+
+    /// The outermost keys; nil if there are none, or if there are ranges too.
+    package var keys: (least: Key, greatest: Key)? {
+        if case .none = ofRanges { ofKeys } else { nil }
+    }
 
     mutating func add(_ key: Key) {
         guard let known = ofKeys else { return ofKeys = (key, key) }
@@ -75,7 +87,7 @@ private struct Hull {
 
     var least: Key? { ofRanges == nil ? ofKeys?.least : range?.start }
 
-    var range: KeyRange? {
+    package var range: KeyRange? {
         guard let ofKeys else { return ofRanges }
         return KeyRange(start: ofKeys.least, end: ofKeys.greatest.successor).hull(with: ofRanges)
     }

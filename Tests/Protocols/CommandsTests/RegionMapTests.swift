@@ -43,6 +43,32 @@ import Transactions
         #expect(map.route(of: .transaction(transaction)) == .first)
     }
 
+    /// Keys are routed without the range around them, which must not change the result at a border.
+    @Test func keysAndTheirExtentHaveTheSameRegion() {
+        let starts = ["m", "m\0", "p"].map { KeySpace.versioned.border(at: Key(utf8: $0)) }
+        var map = RegionMap()
+        map.learn(
+            (0..<2).map {
+                RegionDescriptor(
+                    route: RegionRoute(region: GroupID(UInt64($0) + 2), epoch: 2),
+                    range: KeyRange(start: starts[$0], end: starts[$0 + 1]))
+            })
+        let keys = ["a", "l~", "m", "m\0", "m\0\0", "oooooooo", "p", "z"].map { Key(utf8: $0) }
+        for least in keys {
+            for greatest in keys where least <= greatest {
+                let range = KeyRange(start: least, end: greatest.successor)
+                let ofKeys = Command.transaction(Transaction(then: [.get(greatest), .get(least)]))
+                let ofRange = Command.transaction(Transaction(then: [.count(range)]))
+                let route = map.route(ofAll: ofRange)
+                #expect(map.route(ofAll: ofKeys) == route)
+                #expect(map.versionedBorders(in: ofKeys).isEmpty == (route != nil))
+                for owned in map.regions.map({ RegionKeys(of: $0) }) {
+                    #expect(owned.contain(ofKeys) == owned.contain(ofRange))
+                }
+            }
+        }
+    }
+
     @Test func tenThousandRegionsAreLearnedInAnyOrder() {
         let all = (10_000..<20_000).map { region($0, epoch: 2, "r\($0)", to: "r\($0 + 1)") }
         var generator = SeededGenerator(seed: 1)
