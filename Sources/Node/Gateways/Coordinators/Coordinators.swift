@@ -33,6 +33,12 @@ package struct Coordinators<Work: Coordinator>: Sendable {
         fileprivate mutating func apply<Value>(_ body: (inout Self) -> Value) -> (Value, Instant?) {
             (body(&self), work.nextDeadline)
         }
+
+        // Hot path: it is `mutating` only so that the coordinator is not copied.
+        @inline(__always)
+        fileprivate mutating func read<Value>(_ body: (inout Self) -> Value) -> Value {
+            body(&self)
+        }
     }
 
     private var hosted = Slab<Hosted>()
@@ -47,7 +53,9 @@ package struct Coordinators<Work: Coordinator>: Sendable {
     package var isEmpty: Bool { hosted.isEmpty }
 
     /// The handle is stale after the answer.
-    func exchange(of handle: Handle) -> CommandExchange.Handle? { hosted[handle]?.exchange }
+    mutating func exchange(of handle: Handle) -> CommandExchange.Handle? {
+        hosted[handle]?.read { $0.exchange } ?? nil
+    }
 
     /// - Returns: nil if there are too many. A later `conclude` returns one that `mustWait`.
     package mutating func admit(
@@ -80,7 +88,8 @@ package struct Coordinators<Work: Coordinator>: Sendable {
     /// - Returns: with it, the queued one that the caller starts now.
     @discardableResult
     package mutating func conclude(_ handle: Handle) -> (work: Work, next: Handle?)? {
-        guard hosted[handle]?.work.isDone == true, let ended = hosted.remove(handle) else {
+        guard hosted[handle]?.read({ $0.work.isDone }) == true, let ended = hosted.remove(handle)
+        else {
             return nil
         }
         if ended.exchange == nil { resolvers[handle] = nil }

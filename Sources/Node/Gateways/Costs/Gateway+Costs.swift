@@ -53,7 +53,7 @@ extension Gateway {
     // MARK: Calls
 
     /// The bill of a step. Steps that follow the response belong to the cluster.
-    func bill(of owner: Parcel.Owner, for step: Command) -> Bill {
+    mutating func bill(of owner: Parcel.Owner, for step: Command) -> Bill {
         if case .feed(let group) = owner, case .feed(.changes) = step {
             return bill(ofPageFor: group)
         }

@@ -7,6 +7,7 @@ package enum NamedRanges {
     /// At most `limit` ascending and disjoint ranges with short bounds, which contain all those.
     package static func covering(_ ranges: [KeyRange], limit: Int) -> [KeyRange] {
         let short = ranges.map { $0.rounded(to: Limits.namedBoundBytes) }
+        if short.count == 1, !short[0].isEmpty { return short }
         let merged = KeySet(Transaction.Footprint(ranges: short)).ranges
         guard merged.count > limit else { return merged }
         let size = (merged.count + limit - 1) / limit

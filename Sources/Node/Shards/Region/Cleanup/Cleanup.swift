@@ -95,7 +95,9 @@ package struct Cleanup: Sendable {
     }
 
     /// - Parameter isShared: whether other regions have versioned keys.
-    package func deadline(isShared: Bool) -> Instant {
+    // Hot path: every turn. A call would copy the rounds and the passes.
+    @inline(__always)
+    package mutating func deadline(isShared: Bool) -> Instant {
         min(roundDeadline(isShared: isShared), passes.deadline)
     }
 
@@ -138,6 +140,7 @@ package struct Cleanup: Sendable {
 
     // MARK: Rounds
 
+    @inline(__always)
     package func roundDeadline(isShared: Bool) -> Instant {
         // Otherwise a new leader would continue holds that ended long ago.
         if recordsHolds, holds.isInherited { return rounds.nextAt }

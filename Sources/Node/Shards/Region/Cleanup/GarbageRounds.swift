@@ -53,6 +53,7 @@ package struct GarbageRounds: Sendable {
 
     /// - Parameter isShared: whether other regions have versioned keys. They delete verdicts only
     ///   below the safe point of this one, so it advances even if the region is idle.
+    @inline(__always)
     package func deadline(for passes: GarbagePasses, isShared: Bool) -> Instant {
         guard let last, !isBusy(passes) else { return nextAt }
         guard let pause = passes.outcomesDueIn ?? (isShared ? settings.outcomePause : nil) else {
@@ -61,6 +62,7 @@ package struct GarbageRounds: Sendable {
         return max(nextAt, last.at + pause)
     }
 
+    @inline(__always)
     private func isBusy(_ passes: GarbagePasses) -> Bool {
         !passes.areVersionsSettled || grantedAt.map { $0 >= safePoint.wall } ?? false
     }

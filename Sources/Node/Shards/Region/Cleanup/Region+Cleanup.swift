@@ -125,7 +125,7 @@ extension Region {
             let entry = proposals.settledThrough
             leadership?.cleanup.settled(through: entry)
         }
-        guard cleansUp else { return }
+        guard isServing, leadsVersions() else { return }
         let (keys, last) = (range.keys.versioned, time.last)
         let unlocked = shard.store.unlockedBelow
         let hasFullFollower = replica?.raft.hasFullFollower == true

@@ -14,6 +14,9 @@ internal import Storage
 package import Transactions
 
 package struct RegionTime: Sendable {
+    /// The longest round trip after which a reply still tells the sender's wall clock.
+    private static let replyDelayMax = Limits.wallClocksApart / 2
+
     private let rules: RegionRules
     private let isOracle: Bool
     private(set) var clock: GroupClock
@@ -63,7 +66,7 @@ package struct RegionTime: Sendable {
         guard let wall = message.time, clock.guide == .voters else { return true }
         // A delayed reply looks like a clock that is behind.
         if case .heartbeatReply(let reply) = message.message.body,
-            now.instant > reply.beat.sentAt + Limits.wallClocksApart / 2
+            now.instant > reply.beat.sentAt + Self.replyDelayMax
         {
             return true
         }

@@ -19,7 +19,11 @@ extension Shard {
         var conditions = table.regions[RegionTable.firstSlot].conditionsOfDirector()
         conditions?.needsMerges = directory.automaticCount >= Limits.regionsBeforeMerging
         conditions?.isSplit = state.isSplit
-        guard let conditions, state.failure == nil else { return placement.seat = nil }
+        guard let conditions, state.failure == nil else {
+            // Hot path: every turn. An assignment of nil writes all bytes of a seat.
+            if placement.seat?.term != nil { placement.seat = nil }
+            return
+        }
         if placement.seat?.term != conditions.term {
             let director = Director(term: conditions.term, options: settings.placement)
             placement.seat = DirectorSeat(director: director, term: conditions.term)
@@ -107,7 +111,7 @@ extension Region {
     /// nil unless this replica leads. It is `mutating` only so that it is read in place.
     // Hot path: the end of every turn.
     fileprivate mutating func conditionsOfDirector() -> DirectorSeat.Conditions? {
-        guard isServing, let status = replica?.status else { return nil }
+        guard isServing else { return nil }
         return DirectorSeat.Conditions(
             term: status.term, membershipNumber: status.membershipNumber, isIdle: changes.isIdle)
     }
