@@ -23,10 +23,13 @@ package struct LogTrail: Hashable, Sendable {
     private var sizes: [UInt32] = []
     /// The membership entries after the base, in ascending order.
     private var memberships: [MembershipEntry] = []
+    /// The membership at the end of the log. It is stored, because nearly every step reads it.
+    package private(set) var membership: Membership
 
     package init(_ snapshot: SnapshotIdentity) {
         base = snapshot.position
         baseMembership = snapshot.membership
+        membership = snapshot.membership
     }
 
     package var first: LogIndex { base.index + 1 }
@@ -44,8 +47,6 @@ package struct LogTrail: Hashable, Sendable {
         return runs.last { $0.first <= index }?.term
     }
 
-    /// The membership at the end of the log.
-    package var membership: Membership { memberships.last?.membership ?? baseMembership }
     /// The index of the entry that contains `membership`; that of the base if it is compacted.
     package var membershipIndex: LogIndex { memberships.last?.index ?? base.index }
 
@@ -128,6 +129,7 @@ package struct LogTrail: Hashable, Sendable {
         sizes.append(UInt32(clamping: entry.byteCount))
         if case .membership(let membership) = entry.content {
             memberships.append(MembershipEntry(index: index, membership: membership))
+            self.membership = membership
         }
     }
 
@@ -137,6 +139,7 @@ package struct LogTrail: Hashable, Sendable {
         sizes.removeLast(Int(lastIndex - index) + 1)
         while let run = runs.last, run.first >= index { runs.removeLast() }
         while let entry = memberships.last, entry.index >= index { memberships.removeLast() }
+        membership = memberships.last?.membership ?? baseMembership
     }
 
     /// Removes the entries up to `index` and makes it the new base.

@@ -88,6 +88,12 @@ package struct Progress: Hashable, Sendable {
         }
     }
 
+    /// Whether a probe is due, or an entry of a log that ends at this index.
+    @inline(__always)
+    func awaitsAppend(through last: LogIndex) -> Bool {
+        wantsProbe || (state == .probing || next <= last) && maySend
+    }
+
     package mutating func sent(_ entries: [Entry]) {
         invariant(state != .awaitingSnapshot, "nothing is sent beside a snapshot")
         isWaiting = state == .probing

@@ -159,7 +159,7 @@ struct FollowerReads: Sendable {
     let incarnation: UInt64
     private var number: UInt64 = 0
     private var waiting: [Waiting] = []
-    private var isRequestDue = false
+    private(set) var isRequestDue = false
     private(set) var retryDeadline: Instant?
 
     init(incarnation: UInt64) { self.incarnation = incarnation }

@@ -58,9 +58,7 @@ extension RaftGroup {
     private func sendAppends(
         to follower: inout Progress, _ beat: Beat, into effects: inout RaftEffects
     ) {
-        while follower.maySend || follower.wantsProbe {
-            let isProbe = follower.wantsProbe || follower.state == .probing
-            guard isProbe || follower.next <= trail.lastIndex else { return }
+        while follower.awaitsAppend(through: trail.lastIndex) {
             // The first entries of a numbered group may write keys that it has given up since.
             let mayReplay = follower.next > 1 || membership.number == 0
             guard mayReplay, let previousTerm = trail.term(at: follower.next - 1) else {

@@ -10,17 +10,16 @@ extension RaftGroup {
         package let hasFollowers: Bool
         package let hasLearners: Bool
         package let membershipNumber: UInt32
-        package let leaseEnd: Instant?
         package let nextDeadline: Instant?
     }
 
+    /// It is `mutating` only so that the group is read in place.
     @inline(never)
-    package func summary(applied: LogIndex) -> Summary {
+    package mutating func summary(applied: LogIndex) -> Summary {
         let isServing = role == .leader && trail.term(at: applied) == term
-        let membership = membership
         return Summary(
             hasAppliedOwnEntry: isServing, isHandingOver: isHandingOver, hasFollowers: hasFollowers,
             hasLearners: !membership.learners.isEmpty, membershipNumber: membership.number,
-            leaseEnd: isServing ? leaseEnd : nil, nextDeadline: nextDeadline)
+            nextDeadline: nextDeadline)
     }
 }

@@ -165,11 +165,25 @@ package struct RaftGroup: Sendable {
         if leadership != nil { advanceCommit(at: now, into: &effects) }
     }
 
+    /// False if `turnEnded` would neither write nor send anything.
+    // Hot path: it is `mutating` only so that the group is not copied.
+    package mutating func awaitsEndOfTurn() -> Bool {
+        if writes.isDirty { return true }
+        guard let isBroadcastDue = leadership?.isBroadcastDue else { return reads.isRequestDue }
+        return isBroadcastDue ? true : owesAppends()
+    }
+
+    private mutating func owesAppends() -> Bool {
+        let last = trail.lastIndex
+        guard let followers = leadership?.followers else { return false }
+        return followers.indices.contains { followers[$0].awaitsAppend(through: last) }
+    }
+
     /// Sends the messages and the single write that result from all events of an event-loop turn.
     private mutating func endTurn(at now: Instant, into effects: inout RaftEffects) {
         if leadership != nil {
             broadcast(at: now, into: &effects)
-            replicate(at: now, into: &effects)
+            if owesAppends() { replicate(at: now, into: &effects) }
         } else {
             sendReads(at: now, into: &effects)
         }

@@ -30,7 +30,7 @@ struct WriteQueue: Sendable {
 
     /// The token of the write at the end of the current turn.
     var nextToken: DurabilityToken { DurabilityToken(number: nextNumber) }
-    private var isDirty: Bool { hasHardState || firstUnwritten != nil }
+    var isDirty: Bool { hasHardState || firstUnwritten != nil }
 
     mutating func hardStateChanged() { hasHardState = true }
 

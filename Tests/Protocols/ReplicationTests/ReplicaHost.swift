@@ -58,7 +58,9 @@ struct ReplicaHost {
 
     mutating func handle(_ event: ReplicaEvent) {
         var effects: [ReplicaEffect] = []
-        replica.step(event, at: now, into: &effects)
+        let cached = replica.step(event, at: now, into: &effects)
+        let fresh = replica.freshStatus()
+        #expect(cached == fresh)
         for effect in effects {
             switch effect {
             case .append(let append): appends.append(append)

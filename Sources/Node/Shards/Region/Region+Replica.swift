@@ -65,8 +65,7 @@ extension Region {
         if !shard.replicaEffects.isEmpty {
             var made: [ReplicaEffect] = []
             swap(&made, &shard.replicaEffects)
-            for effect in made { execute(effect, at: now, on: &shard) }
-            made.removeAll(keepingCapacity: true)
+            made.drain { execute($0, at: now, on: &shard) }
             swap(&made, &shard.replicaEffects)
         }
         updateLeadership(at: now, on: &shard)

@@ -83,7 +83,7 @@ extension Replica {
     /// Drops records that are applied and that no follower needs, or that exceed the size of the
     /// cache.
     mutating func forget() {
-        let needed = raft.followers.map(\.match).min() ?? handedOver
+        let needed = raft.followers.lazy.map(\.match).min() ?? handedOver
         let cacheBytes = Limits.entryCacheBytes / keptLog.regionCount
         while firstItem <= handedOver, firstItem <= needed || itemBytes > cacheBytes {
             guard let item = items.popFirst() else { return }

@@ -75,9 +75,8 @@ extension Replica {
     mutating func release(
         through token: DurabilityToken, into effects: inout [ReplicaEffect]
     ) {
-        while let first = held.first, first.after <= token {
-            effects.append(.send(first.message))
-            held.removeFirst()
+        while !held.isEmpty, held[0].after <= token {
+            effects.append(.send(held.removeFirst().message))
         }
     }
 }

@@ -174,6 +174,7 @@ package struct Replica: Sendable {
     /// Drops a read whose result is no longer needed.
     package mutating func forget(_ read: ReadID) {
         raft.forget(read)
+        cacheStatus()
         guard let place = reads.firstIndex(where: { $0.id == read }) else { return }
         reads.remove(at: place)
     }
@@ -184,7 +185,8 @@ package struct Replica: Sendable {
         _ event: consuming ReplicaEvent, at now: Instant, into effects: inout [ReplicaEffect]
     ) -> CachedStatus {
         if isRetired, !event.concernsRetired { return status }
-        let urgency = event.urgency
+        if case .turnEnded = event, !isRetired, !raft.awaitsEndOfTurn() { return status }
+        let (urgency, concernsLease, commit) = (event.urgency, event.concernsLease, raft.commit)
         if urgency == .before { applyPostponed(into: &effects) }
         switch consume event {
         case .propose(let id, var batch):
@@ -235,7 +237,8 @@ package struct Replica: Sendable {
             applyPostponed(into: &effects)
         }
         if isRetired { giveUpProposalsWhenAtRest(into: &effects) }
-        cacheStatus()
+        // A commit may complete a change of the voters.
+        cacheStatus(keepingLease: !concernsLease && raft.commit == commit)
         return status
     }
 
@@ -243,13 +246,24 @@ package struct Replica: Sendable {
         guard !raftEffects.isEmpty else { return }
         var made: RaftEffects = []
         swap(&made, &raftEffects)
-        for effect in made { execute(effect, into: &effects) }
-        made.removeAll(keepingCapacity: true)
+        made.drain { execute($0, into: &effects) }
         swap(&made, &raftEffects)
     }
 
-    private mutating func cacheStatus() {
+    /// The status without any cached value, for the checks of the simulator.
+    package mutating func freshStatus() -> CachedStatus {
+        let cached = status
+        cacheStatus()
+        return exchange(&status, with: cached)
+    }
+
+    private mutating func cacheStatus(keepingLease: Bool = false) {
         let core = raft.summary(applied: applied)
+        if !core.hasAppliedOwnEntry {
+            status.leaseEnd = nil
+        } else if !keepingLease || !status.isServing {
+            status.leaseEnd = raft.leaseEnd
+        }
         status.isLeader = raft.role == .leader
         status.isServing = core.hasAppliedOwnEntry
         status.isHandingOver = core.isHandingOver
@@ -261,7 +275,7 @@ package struct Replica: Sendable {
         status.membershipNumber = core.membershipNumber == 0 ? 0 : appliedMembership.number
         (status.hasFollowers, status.hasLearners) = (core.hasFollowers, core.hasLearners)
         status.byteCountUnderWay = byteCountUnderWay
-        (status.leaseEnd, status.nextDeadline) = (core.leaseEnd, core.nextDeadline)
+        status.nextDeadline = core.nextDeadline
     }
 
     private mutating func execute(_ effect: RaftEffect, into effects: inout [ReplicaEffect]) {
@@ -316,6 +330,16 @@ package struct Replica: Sendable {
                 + "one: either the other stores were restored from an earlier state, or this one "
                 + "was separated from them. Data that only this store has stays in its directory"
             effects.append(.failed(.truncated(other)))
+        }
+    }
+}
+
+extension ReplicaEvent {
+    /// False for the frequent events that change neither the voters nor their promises.
+    fileprivate var concernsLease: Bool {
+        switch self {
+        case .propose, .persisted, .applied, .turnEnded: false
+        default: true
         }
     }
 }
