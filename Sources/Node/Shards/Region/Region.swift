@@ -128,7 +128,9 @@ struct Region {
         if hasFailed { raft = nil }
         if standing.isCampaignHeld(at: raft) { raft = nil }
         var next = raft ?? .distantFuture
-        Self.forEachPart { if let due = $0.deadline(in: &self) { next = min(next, due) } }
+        Self.forEachPart(leads: hasLeadership) {
+            if let due = $0.deadline(in: &self) { next = min(next, due) }
+        }
         return next
     }
 
@@ -151,7 +153,7 @@ struct Region {
 
     /// Proposes the writes of this turn, and requests a read index for its reads.
     mutating func endTurn(at now: Now, on shard: inout ShardState) {
-        Self.forEachPart { $0.endTurn(in: &self, at: now, on: &shard) }
+        Self.forEachPart(leads: hasLeadership) { $0.endTurn(in: &self, at: now, on: &shard) }
         if isNextDue(), !proposals.waitsForMore { proposeNext(at: now, on: &shard) }
         if leadership?.drain.isOn(at: now.instant) == true { goOnWithDrain(at: now, on: &shard) }
         askWhetherCaughtUp(at: now, on: &shard)

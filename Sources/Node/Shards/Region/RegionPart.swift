@@ -17,25 +17,26 @@ protocol RegionPart {
 }
 
 extension Region {
+    /// - Parameter leads: false leaves out the parts of the `Leadership`.
     // Hot path: every turn and every entry. With calls in place of an array, the compiler knows
     // each part.
     @inline(__always)
-    static func forEachPart(_ visit: (any RegionPart.Type) -> Void) {
+    static func forEachPart(leads: Bool = true, _ visit: (any RegionPart.Type) -> Void) {
         visit(WaitingReads.self)
-        visit(RecordedTime.self)
+        if leads { visit(RecordedTime.self) }
         visit(Succession.self)
-        visit(OracleClient.self)
-        visit(FeedPolls.self)
+        if leads { visit(OracleClient.self) }
+        if leads { visit(FeedPolls.self) }
         visit(Proposals.self)
-        visit(WaitingFinishes.self)
-        visit(ExpiryRounds.self)
-        visit(VersionReads.self)
-        visit(Cleanup.self)
+        if leads { visit(WaitingFinishes.self) }
+        if leads { visit(ExpiryRounds.self) }
+        if leads { visit(VersionReads.self) }
+        if leads { visit(Cleanup.self) }
         visit(Admission.self)
         visit(KeyLocks.self)
-        visit(HandoverState.self)
-        visit(RangeIntent.self)
-        visit(SplitRequest.self)
+        if leads { visit(HandoverState.self) }
+        if leads { visit(RangeIntent.self) }
+        if leads { visit(SplitRequest.self) }
     }
 }
 

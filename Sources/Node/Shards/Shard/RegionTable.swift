@@ -4,6 +4,10 @@
 /// A region keeps its slot until its replica is destroyed. Region 1 has the first slot on every
 /// core, with or without a replica. It is stepped in every turn, so a shard without splits uses
 /// none of the indexes.
+///
+/// The usage and the summary of a region follow each of its steps, and the deadline follows the
+/// turn. History otherwise: (1) a step changes the range of a region, (2) a snapshot arrives in the
+/// same turn, (3) the directory admits or refuses it by the old range.
 internal import Base
 internal import Commands
 internal import Messages
@@ -19,6 +23,8 @@ struct RegionTable {
         /// What the directory was told last.
         var summary: RegionSummary?
         var isTouched = false
+        /// Whether the region has taken a step in this turn.
+        var hasStepped = false
     }
 
     var regions: [Region] = []
@@ -82,15 +88,11 @@ struct RegionTable {
         visits[slot] = nil
     }
 
-    /// Brings the indexes and totals up to date after a step of that region.
+    /// Brings the totals up to date after a step of that region.
     /// - Returns: the region's summary if it has changed.
-    mutating func update(_ slot: RegionSlot, hasFailed: Bool) -> RegionSummary? {
+    mutating func update(_ slot: RegionSlot) -> RegionSummary? {
         let old = entries[slot].summary
         let (used, summary) = Self.read(&regions[slot]) { ($0.usage(), $0.summary(after: old)) }
-        if slot != Self.firstSlot {
-            let deadline = Self.read(&regions[slot]) { $0.nextDeadline(hasFailed: hasFailed) }
-            deadlines.set(deadline, of: slot)
-        }
         usage = usage + used - entries[slot].usage
         entries[slot].usage = used
         guard let new = summary, new != old else { return nil }
@@ -98,6 +100,19 @@ struct RegionTable {
         if let store = old?.leader { leaderCounts[store, default: 0] -= 1 }
         if let store = new.leader { leaderCounts[store, default: 0] += 1 }
         return new
+    }
+
+    /// Names a stored value that does not show the region's last step; nil if there is none.
+    mutating func outdatedValue(of slot: RegionSlot) -> String? {
+        if var fresh = regions[slot].replica?.freshStatus() {
+            fresh.nextDeadline = regions[slot].status.nextDeadline
+            if fresh != regions[slot].status { return "status" }
+        }
+        let entry = entries[slot]
+        guard entry.hasStepped else { return nil }
+        if regions[slot].usage() != entry.usage { return "usage" }
+        let summary = regions[slot].summary(after: entry.summary)
+        return summary == nil || summary == entry.summary ? nil : "summary"
     }
 
     mutating func accepts(_ command: Command, by route: RegionRoute, in slot: RegionSlot) -> Bool {
@@ -109,7 +124,7 @@ struct RegionTable {
     /// Reads a region in place. A method call on an element of an array copies the element, which
     /// took an eighth of the time of a replicated write.
     @inline(never)
-    private static func read<Value>(_ region: inout Region, _ body: (inout Region) -> Value)
+    static func read<Value>(_ region: inout Region, _ body: (inout Region) -> Value)
         -> Value
     {
         body(&region)
@@ -117,17 +132,30 @@ struct RegionTable {
 
     // MARK: The current turn
 
+    func hasStepped(_ slot: RegionSlot) -> Bool { entries[slot].hasStepped }
+
     mutating func touch(_ slot: RegionSlot) {
+        entries[slot].hasStepped = true
         guard slot != Self.firstSlot, !entries[slot].isTouched else { return }
         entries[slot].isTouched = true
         touched.append(slot)
     }
 
+    /// Has to precede each use of `deadlines`.
+    mutating func updateDeadlines(hasFailed: Bool) {
+        for slot in touched {
+            let deadline = Self.read(&regions[slot]) { $0.nextDeadline(hasFailed: hasFailed) }
+            deadlines.set(deadline, of: slot)
+        }
+    }
+
     /// Forgets the touched regions, except for those with work for the next turn.
     mutating func endTurn() {
+        entries[Self.firstSlot].hasStepped = false
         var kept = 0
         for index in touched.indices {
             let slot = touched[index]
+            entries[slot].hasStepped = false
             entries[slot].isTouched = Self.read(&regions[slot]) { $0.hasWorkForNextTurn() }
             guard entries[slot].isTouched else { continue }
             touched[kept] = slot

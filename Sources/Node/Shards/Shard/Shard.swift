@@ -136,9 +136,6 @@ package struct Shard {
         case .turnEnded: endTurn(at: now)
         case .logged(let group, let token):
             if group == state.timedGroup { state.syncPace.ended(token, at: now.instant) }
-            if let slot = table.slot(of: group) {
-                table.regions[slot].proposals.times.noteSynced(token, at: now.instant)
-            }
             stepReplica(of: group, .persisted(token), at: now)
         case .applied(let group, let index):
             stepReplica(of: group, .applied(through: index), at: now)
@@ -220,15 +217,16 @@ package struct Shard {
 
     private mutating func prepareStep(of slot: RegionSlot, at now: Now) {
         state.usageOfOthers = table.usage(besides: slot) + state.usage.others
-        table.regions[slot].replica?.keptLog.regionCount = state.store.regionCount
-        guard slot != RegionTable.firstSlot else { return }
-        table.regions[slot].followStore(at: now, on: &state)
+        if !table.hasStepped(slot) { table.regions[slot].takeShareOfStore(at: now, on: &state) }
+        // In every step. History otherwise: (1) a region takes a step, (2) a connection breaks, (3)
+        // the sweep that should wake the region visits it in the same turn, and never again.
+        if slot != RegionTable.firstSlot { table.regions[slot].followStore(at: now, on: &state) }
     }
 
     private mutating func finishStep(of slot: RegionSlot) {
         table.touch(slot)
         table.visits[slot] = nil
-        guard let summary = table.update(slot, hasFailed: state.failure != nil) else { return }
+        guard let summary = table.update(slot) else { return }
         let membership = table.regions[slot].location?.membership
         state.tellDirectory(.summary(table.regions[slot].descriptor, summary, membership))
     }
@@ -236,6 +234,9 @@ package struct Shard {
     mutating func stepReplica(of group: GroupID, _ event: ReplicaEvent, at now: Now) {
         guard let slot = table.slot(of: group) else {
             return invariant(false, "the host reports only work that region \(group) requested")
+        }
+        if case .persisted(let token) = event {
+            table.regions[slot].proposals.times.noteSynced(token, at: now.instant)
         }
         withRegion(slot, at: now) { $0.stepReplica(event, at: $1, on: &$2) }
     }
@@ -274,9 +275,10 @@ package struct Shard {
                 withRegion(slot, at: now) { $0.endTurn(at: $1, on: &$2) }
                 table.visits[slot] = visit
             }
-            table.endTurn()
+            table.updateDeadlines(hasFailed: state.failure != nil)
         }
         withFirst(at: now) { $0.endTurn(at: $1, on: &$2) }
+        if state.isSplit { table.endTurn() }
         if isCoordinator { tellTime() }
         if !table.retiring.isEmpty { vacateRetired() }
         let hasFailed = state.failure != nil
@@ -326,6 +328,7 @@ package struct Shard {
         guard state.isSplit else { return }
         let limit =
             state.clusterTime.holdsElections(at: now.instant) ? 0 : Limits.regionDeadlinesPerTurn
+        table.updateDeadlines(hasFailed: state.failure != nil)
         for slot in table.deadlines.takeDue(at: now.instant, limit: limit) {
             queueCampaign(of: slot, at: now.instant)
             withRegion(slot, at: now) { $0.handleDeadline(at: $1, on: &$2) }

@@ -9,14 +9,21 @@ internal import Replication
 internal import Storage
 
 extension Region {
-    /// Catches up on changes that concern the whole store. This happens at the region's next step
-    /// or in the next sweep, so that one broken connection does not wake all regions at once.
-    mutating func followStore(at now: Now, on shard: inout ShardState) {
+    /// Called before the first step of a turn. The store's regions share its caches, its disk and
+    /// its heartbeats.
+    mutating func takeShareOfStore(at now: Now, on shard: inout ShardState) {
+        replica?.keptLog.regionCount = shard.store.regionCount
+        guard slot != RegionTable.firstSlot else { return }
         let isCrowded =
             shard.store.regionCount > settings.regionsUncrowded
             && placement.maySleepEarly(at: now.instant)
         replica?.keptLog.hasPlentyOfDisk = shard.disk?.hasPlenty ?? true
         replica?.isCrowded = isCrowded
+    }
+
+    /// Catches up on changes that concern the whole store. This happens at the region's next step
+    /// or in the next sweep, so that one broken connection does not wake all regions at once.
+    mutating func followStore(at now: Now, on shard: inout ShardState) {
         for store in placement.takeLosses(shard.losses, count: shard.lossCount) {
             unreachable(store, at: now, on: &shard)
         }
@@ -30,7 +37,7 @@ extension Region {
 
     /// Whether this replica leads although another voter exists.
     var leadsOtherVoters: Bool {
-        replica?.status.isLeader == true && replica?.raft.membership.voters.ids.count ?? 0 > 1
+        status.isLeader ? replica?.raft.membership.voters.ids.count ?? 0 > 1 : false
     }
 
     /// Transfers the leadership off a store that is drained or leaves.

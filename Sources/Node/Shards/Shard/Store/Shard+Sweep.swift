@@ -67,6 +67,7 @@ extension Shard {
         state.counters.regionVisits += 1
         var record: TimeRecord?
         var (isBusy, isBalanced) = (false, false)
+        var leads = false
         var step = Region.DistanceStep.rests
         withRegion(slot, at: now) { region, now, state in
             record = region.storedTime(on: &state)
@@ -83,12 +84,12 @@ extension Shard {
             isBusy = isBusy || step == .moves
             isBalanced =
                 !isBusy && movesLeft > 0 && region.balance(among: counts, at: now, on: &state)
+            leads = region.leadsOtherVoters
         }
         if isBalanced || step == .moves { movesLeft -= 1 }
         if isBalanced { sweep.roundsUntilBalance = 0 }
         if isBusy { sweep.findings.isBusy = true }
         let isOther = slot != RegionTable.firstSlot
-        let leads = isOther && table.regions[slot].leadsOtherVoters
         let term = table.regions[slot].replica?.raft.term ?? 0
         let isSending = table.regions[slot].replica?.raft.isSendingSnapshot(at: now.instant) == true
         let visit = RegionVisit(
@@ -105,7 +106,7 @@ extension Shard {
             sweep.findings.latestExpiry, min(record.expired, record.lastExpiry))
         let isServing = table.regions[slot].isServing
         if isServing { sweep.findings.load += table.regions[slot].placement.load.rate }
-        if demands.isPlaced, let heat = table.regions[slot].heat {
+        if demands.isPlaced, let heat = RegionTable.read(&table.regions[slot], { $0.heat }) {
             sweep.findings.heat.append(heat)
         }
         // These wait for a time to pass, which is no step of the region.
