@@ -110,6 +110,7 @@ extension RaftGroup {
     func hearsQuorum(at now: Instant) -> Bool {
         guard let leadership else { return false }
         if settings.mutations.has(.overstaysLease) { return true }
+        let id = id
         let heard = membership.reached { voter in
             voter == id ? now : leadership.progress(of: voter)?.heardAt ?? .origin
         }
@@ -302,9 +303,10 @@ extension RaftGroup {
     /// Whether the leader is certain that no other replica leads, so that its commit index contains
     /// everything that any leader has acknowledged.
     func isSureToLead(at now: Instant) -> Bool {
-        guard let leadership else { return false }
-        return commit >= leadership.firstIndex && isConfirmed(at: now)
-            || settings.mutations.has(.claimsUnconfirmedViews)
+        // Without `&&` and `||`, whose closures would copy the whole group.
+        guard let firstIndex = leadership?.firstIndex else { return false }
+        if commit >= firstIndex, isConfirmed(at: now) { return true }
+        return settings.mutations.has(.claimsUnconfirmedViews)
     }
 
     /// The time at which the data of a leader's view was current: when this follower made the mark
