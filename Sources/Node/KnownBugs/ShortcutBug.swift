@@ -8,6 +8,10 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     case clockJumpsToReserve
     /// Region 1 closes the versions up to the end of its reserve.
     case reserveIsClosed
+    /// The stored status of a region keeps a lease that a step has ended.
+    case statusKeepsEndedLease
+    /// The directory learns the range and the leader of a region only at the end of the turn.
+    case summaryWaitsForEndOfTurn
     /// A grant serves the calls of a request that was sent after its own.
     case grantServesLaterRequest
     /// A commit accepts a read version above its own timestamp.

@@ -37,6 +37,8 @@ package struct Units: ~Copyable {
 
     package mutating func touchedGroups() -> [GroupID] { shard.touchedGroups() }
 
+    package mutating func inconsistencyOfLastStep() -> String? { shard.inconsistencyOfLastStep() }
+
     package mutating func setSlowThreshold(nanoseconds: UInt64) {
         gateway.setSlowThreshold(nanoseconds: nanoseconds)
     }

@@ -13,7 +13,24 @@ extension Shard {
             else { continue }
             return "region \(group.number): \(found)"
         }
+        if let late = touched.first(where: missesDeadline) {
+            return "region \(late.number): its deadline is before that of the shard"
+        }
         return state.work.groups.inconsistency(among: state.work.writes)
+    }
+
+    /// Compares the stored values of the region that took the last step with fresh ones. The
+    /// simulator asks after each step, because the end of the turn could hide a late update.
+    package mutating func inconsistencyOfLastStep() -> String? {
+        let slot = state.currentRegion
+        guard let value = table.outdatedValue(of: slot) else { return nil }
+        return "region \(table.regions[slot].group.number): its stored \(value) is out of date"
+    }
+
+    private func missesDeadline(of group: GroupID) -> Bool {
+        guard !isTurnOpen, group != .first, let slot = table.slot(of: group) else { return false }
+        var region = table.regions[slot]
+        return region.nextDeadline(hasFailed: state.failure != nil) < table.deadlines.earliest
     }
 }
 

@@ -226,6 +226,10 @@ package struct Shard {
     private mutating func finishStep(of slot: RegionSlot) {
         table.touch(slot)
         table.visits[slot] = nil
+        if rules.summariesFollowEachStep || slot == RegionTable.firstSlot { summarize(slot) }
+    }
+
+    private mutating func summarize(_ slot: RegionSlot) {
         guard let summary = table.update(slot) else { return }
         let membership = table.regions[slot].location?.membership
         state.tellDirectory(.summary(table.regions[slot].descriptor, summary, membership))
@@ -274,6 +278,7 @@ package struct Shard {
                 let visit = table.visits[slot]
                 withRegion(slot, at: now) { $0.endTurn(at: $1, on: &$2) }
                 table.visits[slot] = visit
+                if !rules.summariesFollowEachStep { summarize(slot) }
             }
             table.updateDeadlines(hasFailed: state.failure != nil)
         }

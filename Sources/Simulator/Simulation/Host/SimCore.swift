@@ -28,6 +28,8 @@ final class SimCore {
         var damage: StorageError?
         /// The groups that have taken a step.
         var touched: [GroupID] = []
+        /// The first value of the shard that was out of date after a step.
+        var inconsistency: String?
         var reads: [Read] = []
         var results: [GatewayTask.Result] = []
         var envelopes: [Envelope] = []
@@ -153,6 +155,9 @@ final class SimCore {
             units.serve(request, exchange, at: now, clock: { now.instant }) { effects.append($0) }
         } else {
             units.step(event, at: now) { effects.append($0) }
+        }
+        if unit == .shard, output.inconsistency == nil {
+            output.inconsistency = units.inconsistencyOfLastStep()
         }
         while let effect = effects.popFirst() {
             if case .send(let envelope) = effect {

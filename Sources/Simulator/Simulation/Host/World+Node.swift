@@ -149,7 +149,7 @@ extension World {
         leave(output, core, node)
         checkReplicas(of: core, node, touched: output.touched)
         checkKeptLocks(of: core, node)
-        if let found = core.units.shard.inconsistency(in: output.touched) {
+        if let found = output.inconsistency ?? core.units.shard.inconsistency(in: output.touched) {
             violate(.consistency, "shard \(core.index) of node \(node.id): \(found)")
         }
         if !node.isListening, node.cores.allSatisfy({ $0.units.shard.takesRequests }),
