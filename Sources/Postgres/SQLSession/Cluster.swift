@@ -60,8 +60,7 @@ package struct TransportFailure: Error {
 package final class Cluster {
     let transport: any Transport
     private let nodes: [NodeAddress]
-    private let tokenFile: Bytes?
-    private var token: Bytes?
+    private let token: SessionToken?
     private var current = 0
     /// The newest version of a write that this session has read.
     var seenVersion: UInt64 = 0
@@ -86,9 +85,10 @@ package final class Cluster {
 
     package init(_ access: ClusterAccess, transport: any Transport) throws(SQLError) {
         nodes = try NodeAddress.list(access)
-        tokenFile = access.tokenFile
         self.transport = transport
-        token = try readToken()
+        token = try access.tokenFile.map { file throws(SQLError) in
+            try SessionToken(file: file, transport: transport)
+        }
     }
 
     var mayHaveOpenTransactions: Bool { transport.milliseconds >= outdatedUntil }
@@ -124,24 +124,25 @@ package final class Cluster {
         }
         try migration?.renewIfDue()
         let replies = try repeatUntilAnswered(calls, on: line)
-        // The token may have been rotated. It never changes while a write is uncertain. History:
-        // (1) a commit with token A succeeds, and its response is lost; (2) the copy with token B
-        // finds no outcome, because outcomes belong to their token; (3) it reports a conflict.
+        // An uncertain write never ends with a denial, so these calls may take any new secret.
         guard replies.contains(where: \.isDenied) else { return replies }
         if line.isOwner { transport.closeOwner() }
-        let refused = token
-        token = try readToken()
-        return token == refused ? replies : try repeatUntilAnswered(calls, on: line)
+        return try token?.renew() == true ? try repeatUntilAnswered(calls, on: line) : replies
     }
 
     /// Sends a call once, for a caller that has another way if there is no response.
     func attempt(_ call: HTTPCall, on line: Line = .pooled) -> Reply? {
-        var request = Bytes()
-        call.append(to: &request, for: nodes[current], token: token)
-        let end = transport.milliseconds + Limits.sqlFirstAttemptMilliseconds
-        // A lasting failure is reported by the next request that has to succeed.
-        return try? transport.exchange(
-            request, count: 1, with: nodes[current], on: line, until: end)[0]
+        func send() -> Reply? {
+            let end = transport.milliseconds + Limits.sqlFirstAttemptMilliseconds
+            // A lasting failure is reported by the next request that has to succeed.
+            return try? transmit([call], to: nodes[current], on: line, until: end)[0]
+        }
+        let (secret, reply) = (token?.secret, send())
+        guard reply?.status == 401, let token else { return reply }
+        // A probe may have renewed the secret while the call was waiting.
+        guard token.secret == secret else { return send() }
+        // The next request that has to succeed reports an error of the file too.
+        return (try? token.renew()) == true ? send() : reply
     }
 
     /// Keeps one request pending. A silent node looks like a long wait, so a probe tests it.
@@ -170,19 +171,15 @@ package final class Cluster {
         return reply
     }
 
-    private func readToken() throws(SQLError) -> Bytes? {
-        guard let tokenFile else { return nil }
-        var error = SQLError(
-            .configFileError, "cannot read a token from \(quoted(tokenFile))",
-            detail: "The file must contain one token and nothing else.",
-            hint: "Write the output of martlet token create into the file, and let the user of "
-                + "the PostgreSQL server read it.")
-        do throws(TransportFailure) {
-            let text = try transport.read(file: tokenFile, limit: Limits.sqlTokenFileBytes + 1)
-            let words = text.split { $0 <= ascii(" ") || $0 > ascii("~") }
-            if words.count == 1, text.count <= Limits.sqlTokenFileBytes { return Bytes(words[0]) }
-        } catch let failure { error.detail = "\(failure.reason)." }
-        throw error
+    private func transmit(_ calls: [HTTPCall], to node: NodeAddress, on line: Line, until end: Int)
+        throws(TransportFailure) -> [Reply]
+    {
+        var requests = Bytes()
+        for call in calls { call.append(to: &requests, for: node, token: token?.secret) }
+        let replies = try transport.exchange(
+            requests, count: calls.count, with: node, on: line, until: end)
+        token?.note(replies)
+        return replies
     }
 
     private func repeatUntilAnswered(_ calls: [HTTPCall], on line: Line) throws(SQLError) -> [Reply]
@@ -195,12 +192,12 @@ package final class Cluster {
         while !transport.isInterrupted, attempt == 0 || transport.milliseconds < deadline {
             let (node, round) = (nodes[current], min(attempt / nodes.count, 10))
             let limit = transport.milliseconds + work + Limits.sqlFirstAttemptMilliseconds << round
-            var requests = Bytes()
-            for call in calls { call.append(to: &requests, for: node, token: token) }
+            let end = nodes.count > 1 ? min(limit, deadline) : deadline
             do throws(TransportFailure) {
-                let replies = try transport.exchange(
-                    requests, count: calls.count, with: node, on: line,
-                    until: nodes.count > 1 ? min(limit, deadline) : deadline)
+                if isWrite {
+                    try token?.prepareWrite(isUncertain: isUncertain, at: node, until: end)
+                }
+                let replies = try transmit(calls, to: node, on: line, until: end)
                 let first = zip(replies, calls).first { Self.isTemporary($0, to: $1, isUncertain) }
                 guard let refusal = first?.0 else { return replies }
                 // The transaction may have begun, and its next copy would wait for it.

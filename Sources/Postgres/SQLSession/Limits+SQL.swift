@@ -151,6 +151,13 @@ extension Limits {
     static let sqlResponseBytes = 128 << 20
     /// Bytes of a token file: many times a token, and a small part of a request's header.
     static let sqlTokenFileBytes = 1 << 10
+    /// Bytes of a file with a JWT: half of a request's header, and a line end.
+    static let sqlJWTFileBytes = (16 << 10) + 2
+    /// How long a token file may lag behind the end of its secret, in milliseconds. `martlet token
+    /// rotate` writes it when the stores have confirmed the change, which takes up to 5 seconds.
+    static let sqlRotationMilliseconds = 6_000
+    /// The pause between two reads of that file, in milliseconds: about one rotation.
+    static let sqlTokenPollMilliseconds = 50
     /// Differences that a check of a table reports. More would not change the remedy.
     static let sqlReportedDifferences = 10_000
     /// Rows from whose length the size of a table is estimated.

@@ -211,23 +211,4 @@ struct CommitTests {
             #expect(state { try transaction.fix(transaction.view()) } == code)
         }
     }
-
-    @Test(arguments: [false, true])
-    func theTokenChangesOnlyWhileNoWriteIsUncertain(isUncertain: Bool) {
-        let script: [Step] = [.problem(401, "unauthorized"), .succeeded()]
-        let nodes = ScriptedTransport(isUncertain ? [.lost] + script : script)
-        nodes.tokens = ["old\n", "new\n"]
-        #expect(commit(on: nodes) == nil)
-        let expected = isUncertain ? ["old", "old", "old"] : ["old", "new"]
-        let sent = nodes.requests.compactMap { $0.header("Authorization") }
-        #expect(sent == expected.map { "Bearer \($0)" })
-    }
-
-    @Test func aTokenFileHoldsExactlyOneToken() {
-        for content in ["\n", "one\r\ntwo", String(repeating: "a", count: 2_000)] {
-            let nodes = ScriptedTransport([])
-            nodes.tokens = [content]
-            #expect(state { try nodes.begin() } == "F0000")
-        }
-    }
 }

@@ -123,6 +123,8 @@ final class ScriptedTransport: Transport {
     var script: [Step]
     /// What successive reads of the token file return.
     var tokens: [String] = []
+    /// The bodies of `GET /v1/token` by `Authorization`. That request is outside the script.
+    var owners: [String: String] = [:]
     private(set) var requests: [Request] = []
     private(set) var milliseconds = 0
     private(set) var isInterrupted = false
@@ -148,7 +150,12 @@ final class ScriptedTransport: Transport {
     ) throws(TransportFailure) -> [Reply] {
         let end = sent.firstRange(of: bytes("\r\n\r\n")) ?? 0..<0
         let head = text(sent[..<end.lowerBound]).split(separator: "\r\n").map(String.init)
-        requests.append(Request(host: node.host, head: head, body: Bytes(sent[end.upperBound...])))
+        let request = Request(host: node.host, head: head, body: Bytes(sent[end.upperBound...]))
+        if head.first == "GET /v1/token HTTP/1.1" {
+            let owner = owners[request.header("Authorization") ?? ""]
+            return [Reply(status: 200, body: bytes(owner ?? "{}"))]
+        }
+        requests.append(request)
         if script.isEmpty { Issue.record("a request after the end of the script: \(head)") }
         if script.count <= 1 { milliseconds += timeoutMilliseconds }
         switch script.isEmpty ? .unreachable : script.removeFirst() {
