@@ -62,6 +62,7 @@ extension Client {
                     among: nodes, RetryPauses(within: nil), timeout: watch.pool.timeout)
                 while true {
                     try Task.checkCancellation()
+                    if nodes.token == nil { nodes.token = try await watch.pool.token(after: nil) }
                     let failure: MartletError
                     do {
                         if position.reader == nil {
@@ -73,7 +74,8 @@ extension Client {
                             continue
                         case .commit(let line), .progress(let line): return try Commit(line)
                         case .refusal(let response):
-                            failure = MartletError(response, from: nodes.current.origin)
+                            failure = MartletError(response, at: nodes)
+                        case .secretEnded: continue
                         }
                     } catch let error as ClientError {
                         failure = MartletError(error)

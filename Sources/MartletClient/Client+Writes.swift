@@ -107,7 +107,12 @@ extension Client {
     @discardableResult
     public func `repeat`(_ error: MartletError) async throws -> Outcome {
         guard let write = error.pending else { throw error }
-        do { return try await send(write, wasSent: true) } catch is CancellationError {
+        do {
+            return try await send(write, after: error)
+        } catch let refusal as MartletError where refusal.status != nil || refusal.pending != nil {
+            throw refusal
+        } catch _ {
+            // After a cancellation or a failed token function, the outcome is still unknown.
             throw error
         }
     }
@@ -124,15 +129,16 @@ extension Client {
         }
     }
 
-    func send(_ write: Write, wasSent: Bool = false) async throws -> Outcome {
+    /// - Parameter unknown: the error of the earlier attempts, if there were any.
+    func send(_ write: Write, after unknown: MartletError? = nil) async throws -> Outcome {
         do {
-            let body = try await pool.send(
-                write.keyed.request, .keyed(write.keyed, wasSent: wasSent)
-            ).body
-            let outcome: Outcome
-            do { outcome = try Outcome(required(ReceivedObject(body))) } catch {
-                // A success that cannot be read may still have come from a node.
-                throw MartletError.unknownOutcome(after: error as? MartletError, isRepeatable: true)
+            let kind = NodePool.Kind.keyed(write.keyed, wasSent: unknown != nil)
+            let outcome = try await pool.send(write.keyed.request, kind, sender: unknown?.sender) {
+                do { return try Outcome(required(ReceivedObject($0.body))) } catch {
+                    // A success that cannot be read may still have come from a node.
+                    throw MartletError.unknownOutcome(
+                        after: error as? MartletError, isRepeatable: true)
+                }
             }
             guard write.mustSucceed, !outcome.succeeded else { return outcome }
             throw MartletError(

@@ -15,13 +15,37 @@ public struct Client: Sendable {
     /// Checks the arguments. The first call connects.
     /// - Parameters:
     ///   - urls: the addresses of the nodes; by default `MARTLET_URL`, or `http://127.0.0.1:7171`.
-    ///   - token: the secret of a token; by default the content of `MARTLET_TOKEN_FILE`.
+    ///   - token: the secret of a token; by default that in `MARTLET_TOKEN_FILE`, as `tokenFile`.
     ///   - tlsCA: a PEM file of trusted authorities; by default `MARTLET_TLS_CA`, or the system's.
     ///   - timeout: the time for a request with all its attempts.
     public init(
         _ urls: [String]? = nil, token: String? = nil, tlsCA: String? = nil,
         timeout: Duration = .seconds(30)
     ) throws {
+        try self.init(
+            urls, given: token.map { try GivenToken(secret: $0) }, tlsCA: tlsCA, timeout: timeout)
+    }
+
+    /// - Parameter tokenFile: a file with the secret. It is read again when a node refuses that.
+    public init(
+        _ urls: [String]? = nil, tokenFile: String, tlsCA: String? = nil,
+        timeout: Duration = .seconds(30)
+    ) throws {
+        let given = try GivenToken(file: tokenFile, name: "tokenFile")
+        try self.init(urls, given: given, tlsCA: tlsCA, timeout: timeout)
+    }
+
+    /// - Parameter token: returns the current secret. It is called for each request and after a
+    ///   refusal, so it should keep a secret while that is valid. It is cancelled at the timeout.
+    public init(
+        _ urls: [String]? = nil, token: @escaping @Sendable () async throws -> String,
+        tlsCA: String? = nil, timeout: Duration = .seconds(30)
+    ) throws {
+        let given = GivenToken(function: token, timeout: timeout)
+        try self.init(urls, given: given, tlsCA: tlsCA, timeout: timeout)
+    }
+
+    private init(_ urls: [String]?, given: GivenToken?, tlsCA: String?, timeout: Duration) throws {
         guard timeout > .zero, timeout <= Limits.requestTimeoutMax else {
             throw MartletError(
                 argument: "The timeout must be positive, and at most \(Limits.requestTimeoutMax).")
@@ -29,12 +53,13 @@ public struct Client: Sendable {
         let environment = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
         var options = ClientOptions()
         options.responseBytesMax = ClientOptions.responseBytesOfNode
-        if let token = try token ?? environment["MARTLET_TOKEN_FILE"].map(Self.secret(inFile:)) {
-            let words = token.split(whereSeparator: \.isWhitespace)
-            guard words.count == 1, String(words[0]).isOneWord else {
-                throw MartletError(argument: "The token must be one word of ASCII: its secret.")
-            }
-            options.authorization = "Bearer \(words[0])"
+        var tokens: TokenSource?
+        let variable = "MARTLET_TOKEN_FILE"
+        switch try given ?? environment[variable].map({ try GivenToken(file: $0, name: variable) })
+        {
+        case .fixed(let secret): options.authorization = "Bearer \(secret)"
+        case .renewable(let source): tokens = source
+        case nil: break
         }
         if let path = tlsCA ?? environment["MARTLET_TLS_CA"] {
             options.trust = .authorities(path: path)
@@ -45,16 +70,9 @@ public struct Client: Sendable {
         let list = urls?.joined(separator: ",") ?? environment["MARTLET_URL"]
         do {
             let origins = try NodeAddresses.origins(in: list ?? NodeAddresses.urlDefault)
-            pool = NodePool(origins, options: options, timeout: timeout)
+            pool = NodePool(origins, options: options, tokens: tokens, timeout: timeout)
         } catch {
             throw MartletError(error)
-        }
-    }
-
-    private static func secret(inFile path: String) throws -> String {
-        do { return try String(contentsOfFile: path, encoding: .utf8) } catch {
-            // The variable may contain the secret by mistake, so the message does not repeat it.
-            throw MartletError(argument: "MARTLET_TOKEN_FILE must name a readable file.")
         }
     }
 

@@ -15,11 +15,13 @@ public struct MartletError: Error, CustomStringConvertible, LocalizedError {
         case moment
     }
 
+    typealias Sender = (source: TokenSource, secret: KnownSecret)
+
     /// A stable name: a problem code of the node, `unreachable`, `certificate_rejected` or
     /// `not_martlet`.
     public let code: String
     /// What is wrong, and what to do next.
-    public let detail: String
+    public private(set) var detail: String
     /// The HTTP status; nil if the error is not a response.
     public private(set) var status: Int?
     /// The key that has caused the failure, if the node names one.
@@ -28,6 +30,8 @@ public struct MartletError: Error, CustomStringConvertible, LocalizedError {
     public private(set) var step: Int?
     /// The write that `Client.repeat` sends again.
     var pending: Client.Write?
+    /// The secret of its last attempt, unless the client has a fixed one.
+    var sender: Sender?
     /// The response, if it reports the keys of a conflict.
     private var conflict: ClientResponse?
     private(set) var scope: Scope
@@ -99,6 +103,13 @@ public struct MartletError: Error, CustomStringConvertible, LocalizedError {
         case 401, 403, 421, 500: scope = .node
         default: scope = problem == nil ? .node : .request
         }
+    }
+
+    /// The refusal of the current node, and the reason if its secret could not be renewed.
+    init(_ response: ClientResponse, at nodes: NodeAddresses) {
+        self.init(response, from: nodes.current.origin)
+        guard status == 401, let cause = nodes.tokenFailure else { return }
+        detail += " No new secret could be read: \(cause)"
     }
 
     /// The keys that other transactions have changed, as far as the node names them.

@@ -16,7 +16,7 @@ private let arguments = ProcessInfo.processInfo.environment["MARTLET_DRIVER_ARGU
 
     @Test(.enabled(if: arguments != nil)) func run() async throws {
         let words = try #require(arguments).split(separator: " ").map(String.init)
-        let db = try Client([words[0]], timeout: .seconds(try #require(Int(words[1]))))
+        let db = try client([words[0]], timeout: .seconds(try #require(Int(words[1]))))
         let outcome: String
         do {
             outcome = "ok \(try await perform(words[2], with: db))"
@@ -24,6 +24,14 @@ private let arguments = ProcessInfo.processInfo.environment["MARTLET_DRIVER_ARGU
             outcome = error.code == "not_martlet" ? "not_from_node" : error.code
         }
         try Self.output.write(contentsOf: Data("\(outcome)\n".utf8))
+    }
+
+    private func client(_ urls: [String], timeout: Duration) throws -> Client {
+        guard let path = ProcessInfo.processInfo.environment["DRIVER_FUNCTION_FILE"] else {
+            return try Client(urls, timeout: timeout)
+        }
+        return try Client(
+            urls, token: { try String(contentsOfFile: path, encoding: .utf8) }, timeout: timeout)
     }
 
     private func perform(_ operation: String, with db: Client) async throws -> String {

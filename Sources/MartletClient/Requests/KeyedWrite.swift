@@ -45,6 +45,8 @@ package struct KeyedWrite: Sendable {
         var repetition = request
         repetition.silence = attemptLimit
         var unknown: ClientResponse?
+        nodes.token?.isWriteUncertain = true
+        defer { nodes.token?.isWriteUncertain = false }
         while await failover.goOn(mayWait: true) {
             repetition.timeout = failover.remaining
             // The caller reports the failure of the first attempt.

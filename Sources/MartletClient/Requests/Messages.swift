@@ -26,6 +26,9 @@ extension ClientRequest {
             "POST", requestTarget(path, query),
             headers: [ClientHeader("content-type", "application/json")], body: body)
     }
+
+    /// Whether it has a field with this lower-case name.
+    func has(_ name: String) -> Bool { headers.contains { $0.name == name } }
 }
 
 extension ClientResponse {

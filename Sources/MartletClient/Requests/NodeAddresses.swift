@@ -10,13 +10,16 @@ package final class NodeAddresses {
     private(set) var index: Int
     /// A write was sent to this node and its outcome is unknown.
     private var isBound = false
+    /// nil if the connections have a fixed secret, or none.
+    var token: TokenRenewal?
 
     package static let urlDefault = "http://127.0.0.1:7171"
 
     /// - Parameter clients: at least one.
-    package init(_ clients: [HTTPClient], first: Int = 0) {
+    package init(_ clients: [HTTPClient], first: Int = 0, tokens: TokenSource? = nil) {
         self.clients = clients
         index = first
+        if let tokens, let secret = tokens.latest { token = TokenRenewal(tokens, secret: secret) }
     }
 
     /// The addresses in a list with commas. Spaces and a comma at the end do not matter.
@@ -62,19 +65,51 @@ package final class NodeAddresses {
         _ request: ClientRequest, failed: (ClientError) async -> Void = { _ in }
     ) async throws(ClientError) -> ResponseReader {
         try await ask(isWrite: false, failed: failed) { () throws(ClientError) in
-            try await ReverseProxy.checkPath(of: request, at: current)
-            return ResponseReader(try await current.stream(request), from: current.origin)
+            try await authorized(request, isStream: true, head: \ResponseReader.head) {
+                (request) throws(ClientError) in
+                try await ReverseProxy.checkPath(of: request, at: current)
+                return ResponseReader(try await current.stream(request), from: current.origin)
+            }
         }
     }
+
+    /// Begins a request to the current node whose body follows in pieces. It takes the newest
+    /// secret, because a refusal may get lost while the body is being sent.
+    package func upload(_ request: ClientRequest) async throws(ClientError) -> Upload {
+        await token?.renew(within: .zero)
+        return try await current.upload(token?.secret.authorize(request) ?? request)
+    }
+
+    /// Returns whether the response has refused the secret of an upload, and a new one has come.
+    package func renewToken(after response: ClientResponse, to upload: ClientRequest) async -> Bool
+    {
+        token?.secret.note(response, to: upload)
+        guard let token, response.status == 401 else { return false }
+        return await token.renew(within: upload.timeout ?? .zero)
+    }
+
+    /// Why no new secret could be read after the last refusal.
+    package var tokenFailure: (any Error)? { token?.sourceFailure }
 
     /// Asks only the current node.
     func sendOnce(_ request: ClientRequest, isWrite: Bool) async throws(ClientError)
         -> ClientResponse
     {
-        try await ReverseProxy.checkPath(of: request, at: current)
-        let response = try await current.send(request)
+        let response = try await authorized(request, isStream: false, head: { $0 }) {
+            (request) throws(ClientError) in
+            try await ReverseProxy.checkPath(of: request, at: current)
+            return try await current.send(request)
+        }
         if isWrite { try ReverseProxy.checkOutcome(ofWrite: response) }
         return response
+    }
+
+    private func authorized<Answer>(
+        _ request: ClientRequest, isStream: Bool, head: (Answer) -> ClientResponse,
+        _ attempt: (ClientRequest) async throws(ClientError) -> Answer
+    ) async throws(ClientError) -> Answer {
+        guard let token, !request.has("authorization") else { return try await attempt(request) }
+        return try await token.send(request, to: current, isStream: isStream, head: head, attempt)
     }
 
     private func ask<Answer>(

@@ -34,6 +34,7 @@ final class NodePool: Sendable {
 
     let timeout: Duration
     private let clients: [HTTPClient]
+    private let tokens: TokenSource?
     /// The index of the node that the next call asks first.
     private let preferred = Atomic(0)
     private let turns = RequestTurns()
@@ -44,7 +45,8 @@ final class NodePool: Sendable {
     /// An exchange needs a finite timeout. This one is long enough for any page on any link.
     private static let longReadTime = Duration.seconds(86_400)
 
-    init(_ origins: [Origin], options: ClientOptions, timeout: Duration) {
+    init(_ origins: [Origin], options: ClientOptions, tokens: TokenSource?, timeout: Duration) {
+        self.tokens = tokens
         self.timeout = timeout
         silence = origins.count > 1 ? timeout / 3 : timeout
         var options = options
@@ -56,6 +58,17 @@ final class NodePool: Sendable {
 
     func addresses() -> NodeAddresses {
         NodeAddresses(clients, first: preferred.load(ordering: .relaxed))
+    }
+
+    /// The secret with which a call begins. The repetition of a write begins with its last one.
+    /// With another client, the caller vouches for the token.
+    func token(after sender: MartletError.Sender?) async throws -> TokenRenewal? {
+        guard let tokens else { return nil }
+        if let sender, sender.source === tokens {
+            return TokenRenewal(tokens, secret: sender.secret)
+        }
+        if tokens.isFile, let secret = tokens.latest { return TokenRenewal(tokens, secret: secret) }
+        return TokenRenewal(tokens, secret: try await tokens.readAgain())
     }
 
     /// Lets the node give up a little before the client does, so that its response arrives in time.
@@ -76,25 +89,41 @@ final class NodePool: Sendable {
 
     /// Returns a response with a status of success.
     func send(_ request: ClientRequest, _ kind: Kind) async throws -> ClientResponse {
+        try await send(request, kind, sender: nil) { $0 }
+    }
+
+    /// - Parameter sender: that of the earlier attempts of a write.
+    func send<Value>(
+        _ request: ClientRequest, _ kind: Kind, sender: MartletError.Sender?,
+        decode: (ClientResponse) throws -> Value
+    ) async throws -> Value {
         // A node would close the connection during a larger body, which looks like a lost response.
         guard request.body?.count ?? 0 <= Limits.bodyBytes else {
             throw MartletError(
                 "request_too_large", "A request has at most \(Limits.bodyBytes) bytes. Divide it.")
         }
+        let token = try await token(after: sender)
         let pauses = RetryPauses(within: timeout, first: .milliseconds(20))
         try await turns.begin()
         let nodes = addresses()
+        nodes.token = token
         let first = nodes.index
         defer {
             if nodes.index != first { preferred.store(nodes.index, ordering: .relaxed) }
             turns.end()
         }
-        if case .keyed(let write, wasSent: true) = kind {
-            return try await settle(write, at: nodes, within: pauses.remaining, cause: nil)
+        do {
+            if case .keyed(let write, wasSent: true) = kind {
+                return try decode(
+                    await settle(write, at: nodes, within: pauses.remaining, cause: nil))
+            }
+            // An attempt with little time could only make the outcome of a write uncertain.
+            guard pauses.remaining > timeout / 3 else { throw MartletError.busyClient }
+            return try decode(await attempt(request, kind, at: nodes, pauses))
+        } catch var error as MartletError where error.code == "outcome_unknown" {
+            error.sender = token.map { ($0.source, $0.secret) }
+            throw error
         }
-        // An attempt with little time could only make the outcome of a write uncertain.
-        guard pauses.remaining > timeout / 3 else { throw MartletError.busyClient }
-        return try await attempt(request, kind, at: nodes, pauses)
     }
 
     private func attempt(
@@ -110,7 +139,7 @@ final class NodePool: Sendable {
             do throws(ClientError) {
                 let response = try await nodes.sendOnce(request, isWrite: kind.isWrite)
                 if kind.isSuccess(response) { return response }
-                failure = MartletError(response, from: nodes.current.origin)
+                failure = MartletError(response, at: nodes)
             } catch {
                 failure = MartletError(error)
             }

@@ -14,11 +14,12 @@ enum ReverseProxy {
         // A node knows neither of these routes, unless the proxy has changed them.
         var probes = slashed.contains("//") ? ["/%2Flivez"] : []
         if slashed.contains(/\/\.\.?(\/|$)/) { probes.append("/./livez") }
+        let headers = request.headers.filter { $0.name == "authorization" }
         for probe in probes {
+            let question = ClientRequest("GET", probe, headers: headers, timeout: request.timeout)
             let status: Int
             do throws(ClientError) {
-                status = try await node.send(ClientRequest("GET", probe, timeout: request.timeout))
-                    .status
+                status = try await node.send(question).status
             } catch {
                 throw error.isConnectFailure ? error : .notProcessed(address: node.origin.authority)
             }

@@ -11,6 +11,8 @@ package struct WatchPosition {
         case progress(Bytes)
         /// The response that has refused or ended the watch.
         case refusal(ClientResponse)
+        /// The secret of a running watch has ended. The next request renews it, or is refused.
+        case secretEnded
     }
 
     /// The version up to which all commits have been returned.
@@ -21,6 +23,8 @@ package struct WatchPosition {
 
     /// A node sends progress every 5 seconds, and reports a missing leader after 10.
     private static let silenceMin = Duration.seconds(15)
+    /// A watch must not spin if each of its secrets ends at once.
+    private static let renewalPause = Duration.milliseconds(100)
     /// A node sends up to 64 MiB of changes in one event, and escapes in JSON enlarge them.
     private static let eventBytesMax = 1 << 30
     /// The name and the version of an event lie within so many bytes of its start.
@@ -48,7 +52,12 @@ package struct WatchPosition {
                 return .refusal(open.head)
             }
             let name = head.text("event")
-            if name == "problem" { return .refusal(Self.response(ofProblemIn: head)) }
+            if name == "problem" {
+                let response = Self.response(ofProblemIn: head)
+                var pause = RetryPauses(within: nil, first: Self.renewalPause)
+                guard response.status == 401, await pause.wait() else { return .refusal(response) }
+                return .secretEnded
+            }
             guard name == "commit" || name == "progress" else { continue }
             version = head.text("version") ?? version
             reader = open

@@ -58,7 +58,8 @@ package struct NodeClient {
         options.responseBytesMax = ClientOptions.responseBytesOfNode
         options.connectTimeout = min(timeout, NodeClient.connectTimeoutMax)
         options.trust = rules.trusted.trust
-        options.authorization = try rules.token.authorization()
+        let tokens = try rules.token.source()
+        if tokens == nil { options.authorization = try rules.token.authorization() }
         do throws(ClientError) {
             let origins = try NodeAddresses.origins(in: text)
             rules.trusted.warnIfUnused(
@@ -69,7 +70,7 @@ package struct NodeClient {
             nodes = NodeAddresses(
                 origins.prefix(isAboutOneNode ? 1 : origins.count).map {
                     HTTPClient($0, options: options)
-                })
+                }, tokens: tokens)
         } catch {
             throw CommandFailure(
                 Diagnosis(
@@ -308,6 +309,8 @@ package struct NodeClient {
     var quotasAdvice: String { command("quota list", because: "shows the quotas") }
 
     package var hasToken: Bool { rules.token.path != nil }
+
+    var isTokenFileUnreadable: Bool { nodes.tokenFailure != nil }
 
     var regionsAdvice: String { command("region list", because: "shows the regions") }
 

@@ -112,6 +112,8 @@ package struct ServerProblem {
         case .outcomeUnknown where changes == .tokens, .tokenNotFound: server.tokensAdvice
         case .outcomeUnknown where changes == .quotas, .quotaNotFound, .quotaExceeded:
             server.quotasAdvice
+        case .unauthenticated where server.isTokenFileUnreadable:
+            server.command("token show", because: "tells why the token file has no secret now")
         case .unauthenticated:
             server.hasToken
                 ? "martlet token rotate NAME   # by an admin; without one: martlet token recover"

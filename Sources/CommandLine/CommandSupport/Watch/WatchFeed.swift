@@ -31,7 +31,7 @@ package struct WatchFeed {
     package mutating func next() async throws(CommandFailure) -> Event {
         while true {
             do throws(CommandFailure) {
-                let event = try await read()
+                guard let event = try await read() else { continue }
                 outage.end()
                 return event
             } catch {
@@ -40,7 +40,8 @@ package struct WatchFeed {
         }
     }
 
-    private mutating func read() async throws(CommandFailure) -> Event {
+    /// Returns nil if the watch has to connect again.
+    private mutating func read() async throws(CommandFailure) -> Event? {
         if position.reader == nil {
             position.reader = try await server.stream(position.request(timeout: server.timeout))
         }
@@ -50,6 +51,7 @@ package struct WatchFeed {
         case .commit(let line): return Event(line: line, isCommit: true)
         case .progress(let line): return Event(line: line, isCommit: false)
         case .refusal(let response): throw failure(ServerProblem(response))
+        case .secretEnded: return nil
         }
     }
 

@@ -64,7 +64,7 @@ struct RestoreTransfer {
         var input = if let unsent { unsent } else { try SteadyInput(file) }
         unsent = input
         let upload: Upload
-        do { upload = try await server.nodes.current.upload(request) } catch {
+        do { upload = try await server.nodes.upload(request) } catch {
             throw await server.explain(error)
         }
         unsent = nil
@@ -89,6 +89,9 @@ struct RestoreTransfer {
         switch ProblemCode(rawValue: problem.code ?? "") {
         case .outcomeUnknown: (mayBeComplete, failure.status) = (true, .tryAgain)
         case .storeOutdated: failure.status = .no
+        case .unauthenticated:
+            let isRenewed = await server.nodes.renewToken(after: response, to: request)
+            if isRenewed { failure.status = .tryAgain }
         default: break
         }
         throw failure

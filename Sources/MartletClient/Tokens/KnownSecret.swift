@@ -1,0 +1,76 @@
+/// One secret of a `TokenSource`, and what the responses of nodes have shown about it.
+internal import Base
+internal import HTTPCore
+private import Synchronization
+
+final class KnownSecret: Sendable, CustomReflectable {
+    private struct State {
+        var owner: [String]?
+        var isOwnerAsked = false
+        var wasAccepted = false
+        /// The first refusal since the last acceptance.
+        var refusedAt: ContinuousClock.Instant?
+    }
+
+    /// The route that describes the token of its caller.
+    static let ownerTarget = Bytes("/v1/token".utf8)
+    /// How long the successor of a refused secret may take. `martlet token rotate` writes its file
+    /// when the stores have confirmed the change, which takes up to 5 seconds.
+    private static let rotationTime = Duration.seconds(6)
+
+    /// The value of `Authorization`.
+    let header: String
+    private let state = Mutex(State())
+
+    init(_ secret: String) { header = "Bearer \(secret)" }
+
+    /// Keeps the secret out of the `dump` of an error.
+    var customMirror: Mirror { Mirror(self, children: [:]) }
+
+    /// The caller to which the outcomes of writes belong; nil if no node has named it.
+    var owner: [String]? { state.withLock { $0.owner } }
+
+    /// Whether a further request for the owner would tell nothing new.
+    var isOwnerAsked: Bool { state.withLock { $0.isOwnerAsked } }
+
+    /// How much longer a successor is worth waiting for. A secret that was never valid has none.
+    var rotationTimeLeft: Duration {
+        state.withLock { state in
+            guard state.wasAccepted, let refusedAt = state.refusedAt else { return .zero }
+            return refusedAt + Self.rotationTime - ContinuousClock.now
+        }
+    }
+
+    func authorize(_ request: ClientRequest) -> ClientRequest {
+        var request = request
+        request.headers.append(ClientHeader("authorization", header))
+        return request
+    }
+
+    func note(_ response: ClientResponse, to request: ClientRequest) {
+        // Health checks pass with any secret.
+        guard response.status < 500, ![408, 429].contains(response.status),
+            request.target.starts(with: "/v1/".utf8)
+        else { return }
+        state.withLock { state in
+            guard response.status != 401 else {
+                state.refusedAt = state.refusedAt ?? .now
+                return
+            }
+            state.wasAccepted = true
+            state.refusedAt = nil
+            guard request.target == Self.ownerTarget, !state.isOwnerAsked else { return }
+            state.isOwnerAsked = true
+            state.owner = Self.owner(in: response)
+        }
+    }
+
+    /// A rotation keeps the id of a token. Callers that share a token differ in their subject.
+    private static func owner(in response: ClientResponse) -> [String]? {
+        guard response.isSuccess, let token = ReceivedObject(response.body),
+            let id = token.text("id")
+        else { return nil }
+        guard let subject = token.text("subject") else { return [id] }
+        return [token.object("jwt")?.text("issuer") ?? id, subject]
+    }
+}

@@ -1,0 +1,109 @@
+/// The secret that one call, watch or command sends, and the rules for taking a new one.
+///
+/// A request that got 401 had no effect, so it may continue with any secret. An uncertain write
+/// takes only a secret of the same owner. History otherwise: (1) an increment commits, and its
+/// response is lost, (2) the file gets another token, (3) the repetition finds no outcome of that
+/// token, and counts again. A node cannot name the owner of a secret that has ended, so it is asked
+/// before the first write.
+internal import HTTPCore
+
+final class TokenRenewal {
+    let source: TokenSource
+    private(set) var secret: KnownSecret
+    /// Why the source had no secret when it was last asked.
+    private(set) var sourceFailure: (any Error)?
+    /// Whether a write is being repeated that may have taken effect.
+    var isWriteUncertain = false
+
+    /// The new secrets that one attempt tries. A function may return invalid ones without end.
+    private static let renewalsMax = 2
+    /// The share of an attempt's time that it may wait for a new secret.
+    private static let waitShare = 0.7
+
+    init(_ source: TokenSource, secret: KnownSecret) {
+        (self.source, self.secret) = (source, secret)
+    }
+
+    /// Makes an attempt with the secret, and after 401 with its successor.
+    /// - Parameter isStream: waits for the successor also if the source is a function, because a
+    ///   rotation ends a stream before any source can have the new secret.
+    func send<Answer>(
+        _ request: ClientRequest, to node: HTTPClient, isStream: Bool,
+        head: (Answer) -> ClientResponse,
+        _ attempt: (ClientRequest) async throws(ClientError) -> Answer
+    ) async throws(ClientError) -> Answer {
+        let start = ContinuousClock.now
+        var rest: ClientRequest {
+            guard !isStream, let timeout = request.timeout else { return request }
+            // Whole tenths keep the timeout that an error names readable.
+            let tenths = Int(start.duration(to: .now) / .milliseconds(100))
+            var rest = request
+            rest.timeout = max(timeout - .milliseconds(100 * tenths), .milliseconds(1))
+            return rest
+        }
+        if isWriteUncertain { try await renewForSameOwner(at: node, like: request) }
+        var renewals = 0
+        while true {
+            if request.has("idempotency-key"), source.beginWrite() {
+                try await askOwner(of: secret, at: node, like: rest)
+            }
+            let answer = try await attempt(secret.authorize(rest))
+            secret.note(head(answer), to: request)
+            guard head(answer).status == 401, !isWriteUncertain, renewals < Self.renewalsMax else {
+                return answer
+            }
+            let limit = [rest.timeout, rest.silence].compactMap(\.self).min() ?? .zero
+            guard await renew(within: isStream || source.isFile ? limit * Self.waitShare : .zero)
+            else { return answer }
+            renewals += 1
+        }
+    }
+
+    /// Takes the secret of the source, and returns whether that is a new one.
+    @discardableResult
+    func renew(within limit: Duration) async -> Bool {
+        var pauses = RetryPauses(
+            within: min(limit, secret.rotationTimeLeft), first: .milliseconds(10))
+        repeat {
+            if let new = await successor() {
+                secret = new
+                return true
+            }
+        } while await pauses.wait()
+        return false
+    }
+
+    private func renewForSameOwner(at node: HTTPClient, like request: ClientRequest)
+        async throws(ClientError)
+    {
+        guard let owner = secret.owner, let new = await successor() else { return }
+        try await askOwner(of: new, at: node, like: request)
+        if new.owner == owner { secret = new }
+    }
+
+    private func successor() async -> KnownSecret? {
+        do {
+            let new = try await source.readAgain()
+            sourceFailure = nil
+            return new.header == secret.header ? nil : new
+        } catch {
+            // A file may be missing or empty while it is replaced.
+            sourceFailure = error
+            return nil
+        }
+    }
+
+    private func askOwner(of secret: KnownSecret, at node: HTTPClient, like write: ClientRequest)
+        async throws(ClientError)
+    {
+        guard !secret.isOwnerAsked else { return }
+        var question = ClientRequest("GET", KnownSecret.ownerTarget, timeout: write.timeout)
+        question.silence = write.silence
+        do throws(ClientError) {
+            secret.note(try await node.send(secret.authorize(question)), to: question)
+        } catch {
+            // The write has not been sent.
+            throw error.isConnectFailure ? error : .notProcessed(address: node.origin.authority)
+        }
+    }
+}
