@@ -82,6 +82,12 @@ extension Client {
         try required(try await write(.increment(key, by: delta, ttl: ttl)).results.first?.number)
     }
 
+    /// Lets a value expire after `ttl`, or never with nil. Returns whether the key has a value.
+    @discardableResult
+    public func touch(_ key: any MartletKey, ttl: Duration?) async throws -> Bool {
+        try required(try await write(.touch(key, ttl: ttl)).results.first?.found)
+    }
+
     /// Runs `then` if all comparisons hold, and `otherwise` if not, as one transaction.
     /// - Parameter idempotencyKey: equal calls with this name take effect once within 24 hours,
     ///   also from different processes.

@@ -34,6 +34,17 @@ extension Client {
             Keys(KeyRange(prefix: Key(prefix.keyBytes)))
         }
 
+        /// The keys with a prefix from `start` up to, but without, `end`. Both are whole keys.
+        public static func prefix(
+            _ prefix: any MartletKey, start: any MartletKey = "", end: (any MartletKey)? = nil
+        ) -> Keys {
+            var range = KeyRange(prefix: Key(prefix.keyBytes))
+                .intersection(Keys.range(start: start, end: end).range)
+            // A node refuses an end before the start.
+            if range.isEmpty { range.end = range.start }
+            return Keys(range)
+        }
+
         public static func only(_ key: any MartletKey) -> Keys {
             let key = Key(key.keyBytes)
             // A key of the greatest length cannot be extended by a byte.
