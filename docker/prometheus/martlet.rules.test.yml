@@ -2,6 +2,20 @@
 rule_files: [martlet.rules.yml]
 evaluation_interval: 1m
 tests:
+  # The job gets another name after ten minutes.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="martlet",instance="a"}', values: "0x10 stale"}
+      - {series: 'up{job="database",instance="a"}', values: "_x10 0x10"}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: MartletJobAbsent, exp_alerts: []}
+      - eval_time: 17m
+        alertname: MartletJobAbsent
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "Prometheus has no target in the job martlet"
+              runbook: "Name the job of the nodes martlet, and check its targets. Until then MartletNodeDown cannot fire."
   # Two of five regions lose their leader.
   - interval: 1m
     input_series:

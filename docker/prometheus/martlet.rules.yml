@@ -24,6 +24,14 @@ groups:
           summary: "node {{ $labels.instance }} does not respond to /metrics"
           runbook: "Read the node's log: its last lines contain the reason and the next step."
 
+      - alert: MartletJobAbsent
+        expr: absent(up{job="martlet"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus has no target in the job martlet"
+          runbook: "Name the job of the nodes martlet, and check its targets. Until then MartletNodeDown cannot fire."
+
       # If no node responds, MartletNodeDown fires instead.
       - alert: MartletNoLeader
         expr: sum by (job) (martlet_raft_regions{role="leader"}) == 0
