@@ -1,12 +1,14 @@
 """The programs in docs/clients/recipes.md, as a reader saves them: alone, at once, when one fails,
-and with hostile input."""
+and with hostile input. Those in the folder `programs` run in the same way."""
 
 import fcntl
 import re
+import shutil
 import signal
 import subprocess
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import martlet
 import pytest
@@ -20,7 +22,8 @@ class Recipes:
         self.url = url
         self.started = []
         programs = blocks("clients/recipes.md", "python", "sh")
-        assert len(programs) == 7
+        assert len(programs) == 5
+        shutil.copytree(Path(__file__).with_name("programs"), folder, dirs_exist_ok=True)
         for program in programs:
             (folder / program.split()[1]).write_text(program)
 
@@ -74,7 +77,7 @@ def test_the_page_shows_what_happens(recipes):
     text = "".join(blocks("clients/recipes.md", "console"))
     text = text.replace("http://127.0.0.1:7171", recipes.url)
     steps = re.findall(r"(?m)^\$ (.*)\n((?:[^$].*\n)*)", text)
-    assert len(steps) == 11
+    assert len(steps) == 9
     variables = ""
     for command, expected in steps:
         if re.fullmatch(r"\w+=\S*", command):

@@ -184,7 +184,7 @@ def random_steps(seed, waiting):
         elif "DELETE" in statement:
             deleted[name].add(row)
         # A waiter takes a row that is deleted and inserted again for updated.
-        # See docs/tables/sql.md.
+        # See docs/reference/sql.md.
         if "INSERT" not in statement or row not in deleted[name]:
             yield name, statement
 

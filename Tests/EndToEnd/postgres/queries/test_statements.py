@@ -40,7 +40,7 @@ def test_example_of_the_manual():
 def test_examples_of_locks_and_migrations(sql, schema):
     sql.run("CREATE TABLE users (email text PRIMARY KEY)")
     sql.run("INSERT INTO users VALUES ('ada')")
-    for page in ("reference/sql-locks.md", "tables/sql-migrations.md"):
+    for page in ("tables/sql.md#locks", "tables/sql-migrations.md"):
         psql(blocks(page, "sql")[0], schema, "-v", "ON_ERROR_STOP=1")
     assert sql.run("SELECT id, address FROM jobs, users WHERE active") == [("2", "ada")]
 
