@@ -34,6 +34,8 @@ extension Command {
         switch self {
         case .raw(let command): command.level
         case .transaction(let transaction): transaction.level
+        // An earlier leader would give the lock its start timestamp as `minCommit`.
+        case .commitStep(.prewrite(let part)) where part.isJoined: max(.release7, part.work.level)
         case .commitStep(.prewrite(let part)): part.work.level
         case .commitStep, .rangeDeletion: .release2
         case .feed(let step): step.isForArchive ? .release6 : .release3

@@ -6,6 +6,8 @@ internal import Replication
 internal import Transactions
 
 struct CommitAttempt: Sendable {
+    typealias Answer = (step: CommitStep, outcome: Outcome)
+
     var start = Timestamp.zero
     /// Whether `start` was issued before the request arrived (`SpareTimestamps`).
     var hasOldStart = false
@@ -22,10 +24,10 @@ struct CommitAttempt: Sendable {
     var isAsync = false
     /// What the prewrites of such an attempt name as the keys of the transaction.
     var writes: [KeyRange]?
-    /// What other parts have answered while the part of the name has not; nil otherwise. History
+    /// The answers so far, while a part with the name or its alias has none; nil otherwise. History
     /// without this wait: (1) a request is repeated after its commit, (2) a part finds that commit
     /// as a conflict, (3) the client hears 409 instead of the recorded outcome.
-    var early: [(step: CommitStep, outcome: Outcome)]?
+    private var early: [Answer]?
     /// The results of an async commit that records its outcome, and in the end that record.
     var results: [PartResults?] = []
     var record: Bytes = []
@@ -46,6 +48,27 @@ struct CommitAttempt: Sendable {
             prepared[part]?.excess = .answer
             prepared[part]?.outcome.results = []
         }
+    }
+
+    var awaitsNames: Bool { early != nil }
+
+    /// Returns the answers that count now, first those of the parts with a name. These parts wait
+    /// for no running transaction while another part has keys.
+    mutating func collect(_ answer: Answer, hasAlias: Bool) -> [Answer] {
+        early?.append(answer)
+        guard moveToFront(answerOf: 0) else { return [] }
+        if hasAlias, nextPart > 1, case .commitStep(.prepared)? = early?[0].outcome {
+            guard moveToFront(answerOf: 1) else { return [] }
+        }
+        return early.take() ?? []
+    }
+
+    private mutating func moveToFront(answerOf part: Int) -> Bool {
+        guard let place = early?.firstIndex(where: { $0.step.lock?.part == part }) else {
+            return false
+        }
+        early?.swapAt(0, place)
+        return true
     }
 
     private var hasPatchedTooMuch: Bool { patchedBytes > Limits.patchedBytes }
@@ -95,5 +118,20 @@ struct CommitAttempt: Sendable {
     /// The parts that have read a value which has expired at this version.
     func partsOutdated(at version: Timestamp) -> [Int] {
         prepared.indices.filter { prepared[$0]?.validUntil.map { $0 <= version.wall } == true }
+    }
+}
+
+extension Outcome {
+    /// Whether a joined primary may owe this outcome to its keys or its level, before its leader
+    /// has looked for a record. History if the client heard it: (1) a request commits, (2) an open
+    /// transaction locks its key, (3) the repetition is refused instead of getting its outcome.
+    var needsSeparateName: Bool {
+        switch refusal {
+        // A name alone would fare no better, or no time is left.
+        case .noLeader?, .staleRoute?, .overloaded?, .deadlineExceeded?, .locked?: false
+        // These follow the search for the record.
+        case .diskFull?, .quotaExceeded?, .versionExpired?: false
+        default: true
+        }
     }
 }

@@ -16,7 +16,8 @@
 /// Transactions cannot deadlock, because a prewrite waits for a lock only while its transaction has
 /// no lock on higher keys. The first attempt sends several prewrites at once, which therefore do
 /// not wait, except for locks that are being removed. If one is blocked, the next attempt locks the
-/// parts one by one in the order of keys.
+/// parts one by one in the order of keys. The name comes before all keys, so it joins a part only
+/// in the first attempt, and that part never waits.
 ///
 /// Each attempt reads and decides anew, so the coordinator may begin again after any rollback. It
 /// never begins again while the verdict of the primary is unknown
@@ -30,7 +31,7 @@ package struct TwoPhaseCommit: Sendable {
 
     /// nil after the answer, which frees the values.
     private var plan: CommitPlan?
-    private let anchors: [Key]
+    private var anchors: [Key]
     /// See `CommitPlan.isSmall`.
     package let isSmall: Bool
     private let allowsAsyncCommit: Bool
@@ -45,8 +46,10 @@ package struct TwoPhaseCommit: Sendable {
     /// Whether the client was answered directly after the prewrites.
     package private(set) var hasCommittedAsync = false
 
-    package init(_ plan: CommitPlan, storesResults: Bool = false) {
+    package init(_ plan: CommitPlan, storesResults: Bool = false, joinsName: Bool = false) {
+        var plan = plan
         allowsAsyncCommit = plan.allowsAsyncCommit(storesResults: storesResults)
+        if allowsAsyncCommit, joinsName { plan.joinName() }
         self.plan = plan
         anchors = plan.anchors
         isSmall = plan.isSmall
@@ -91,14 +94,11 @@ package struct TwoPhaseCommit: Sendable {
         switch (phase, outcome) {
         case (.takingStartTimestamp, .commitStep(.timestamp(let start))):
             beginPrewrites(start, at: now, &effects)
-        case (.prewriting, _) where attempt.early != nil && step.lock?.part != 0:
-            attempt.early?.append((step, outcome))
-        case (.prewriting, _):
-            let early = attempt.early.take() ?? []
-            takePrewrite(outcome, of: step, &effects)
-            for (step, outcome) in early {
-                if case .prewriting = phase { takePrewrite(outcome, of: step, &effects) }
+        case (.prewriting, _) where attempt.awaitsNames:
+            for due in attempt.collect((step, outcome), hasAlias: plan?.hasAlias == true) {
+                if case .prewriting = phase { takePrewrite(due.outcome, of: due.step, &effects) }
             }
+        case (.prewriting, _): takePrewrite(outcome, of: step, &effects)
         case (.takingCommitTimestamp, .commitStep(.timestamp(let version))):
             decide(at: version, &effects)
         case (.takingStartTimestamp, _), (.takingCommitTimestamp, _):
@@ -154,7 +154,8 @@ package struct TwoPhaseCommit: Sendable {
         let window = isAtOnce ? anchors.count : isAlone ? 1 : Limits.partsInFlight
         while let plan, attempt.stepsInFlight < window, attempt.nextPart < anchors.count {
             var prewrite = attempt.nextPrewrite(of: plan, branch)
-            prewrite.canWait = isAtOnce ? attempt.nextPart == anchors.count : isAlone
+            let isHighest = attempt.nextPart == anchors.count && !plan.isPrimaryHighest
+            prewrite.canWait = isAtOnce ? isHighest : isAlone
             effects.append(.send(.prewrite(prewrite)))
         }
     }
@@ -166,7 +167,8 @@ package struct TwoPhaseCommit: Sendable {
         attempt.stepsInFlight -= 1
         if case .commitStep(.prepared(let prepared)) = outcome {
             if case .prewrite(let sent) = step, sent.positions != nil {
-                attempt.results.append(PartResults(of: sent, prepared.outcome.results))
+                let place = part == 0 ? 0 : attempt.results.count
+                attempt.results.insert(PartResults(of: sent, prepared.outcome.results), at: place)
             }
             return take(prepared, ofPart: part, &effects)
         }
@@ -179,6 +181,10 @@ package struct TwoPhaseCommit: Sendable {
             // primary lock expires, (2) a copy of the request commits, (3) part 1 finds its alias.
             if part == 0 || hasMetAlias { answer(.transaction(recorded), &effects) }
             hasMetAlias = true
+        } else if part == 0, plan?.isJoined == true, outcome.needsSeparateName {
+            // Without the name, the highest part may wait although all are sent at once.
+            isInKeyOrder = outcome.isBlocked && plan?.isPrimaryHighest == false
+            return finishParts(.rolledBack, &effects)
         } else if outcome.heldKey != nil {
             // With its other locks it would hold up readers for as long as that client likes.
             answer(outcome, &effects)
@@ -351,7 +357,9 @@ package struct TwoPhaseCommit: Sendable {
             }
         }
         guard attempt.stepsInFlight == 0 else { return }
-        guard plan != nil else { return end(&effects) }
+        plan?.separateName()
+        guard let plan else { return end(&effects) }
+        anchors = plan.anchors
         restartCount += 1
         beginAttempt(&effects)
     }

@@ -17,14 +17,15 @@ import Transactions
     private var finishes: [CommitStep] = []
 
     /// Runs the coordinator up to its response. The primary replies last.
-    init() throws {
+    private mutating func commit(joinsName: Bool = false) throws {
         let request = Transaction(
             then: Self.keys.map { .increment($0, delta: 2, timeToLive: nil) } + [
                 .get(Self.keys[1])
             ], identity: Self.identity)
         let plan = CommitPlan(
             request, limits: CommitLimits(), borders: [Self.keys[0], Self.keys[2]])
-        var coordinator = TwoPhaseCommit(try #require(plan), storesResults: true)
+        var coordinator = TwoPhaseCommit(
+            try #require(plan), storesResults: true, joinsName: joinsName)
         var effects: [TwoPhaseCommit.Effect] = []
         coordinator.step(
             .startedAt(Timestamp(rawValue: 10), isOld: true), at: .origin, into: &effects)
@@ -65,19 +66,26 @@ import Transactions
         return outcome
     }
 
-    @Test(arguments: 0..<16) func theRecordIsTheResponse(finishedParts: Int) throws {
-        try #require(finishes.count == 4 && told.results.count == 5)
-        for part in 0..<4 where finishedParts & 1 << part != 0 { try run(finishes[part]) }
+    @Test(arguments: 0..<16, [false, true])
+    mutating func theRecordIsTheResponse(finishedParts: Int, joinsName: Bool) throws {
+        try commit(joinsName: joinsName)
+        try #require(finishes.count == (joinsName ? 3 : 4) && told.results.count == 5)
+        for part in finishes.indices where finishedParts & 1 << part != 0 {
+            try run(finishes[part])
+        }
         #expect(try resolve() == told)
     }
 
-    @Test func thePrimaryDoesNotCommitWithoutItsOutcome() throws {
+    @Test(arguments: [false, true])
+    mutating func thePrimaryDoesNotCommitWithoutItsOutcome(joinsName: Bool) throws {
+        try commit(joinsName: joinsName)
         let primary = try #require(finishes[0].lock)
         #expect(try run(.finishLater(primary, told.version)) == .undecided)
         #expect(try resolve() == told)
     }
 
-    @Test func resultsThatARecoveryHasLostAreNotInvented() throws {
+    @Test mutating func resultsThatARecoveryHasLostAreNotInvented() throws {
+        try commit()
         try run(finishes[1])
         var loss = WriteBatch()
         loss.delete(.raw, try #require(finishes[3].lock).lockKey)

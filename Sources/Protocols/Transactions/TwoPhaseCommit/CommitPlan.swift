@@ -7,6 +7,9 @@
 /// A request with an `Idempotency-Key` has a first part that locks only its name. History that this
 /// prevents: (1) a payment commits at its primary part, and the coordinator dies, (2) the client
 /// repeats it, and no outcome is recorded yet, (3) both payments take effect.
+///
+/// The name can instead *join* a part of its region, which then becomes the first. That saves a
+/// lock, a verdict and two steps, but the parts no longer ascend.
 package import Base
 
 /// The size of a part, and so of the largest transaction that commits in one phase.
@@ -47,8 +50,12 @@ package struct CommitPlan: Sendable {
     /// The items of each part, in the order of the transaction.
     private let parts: [[Item]]
     private let alias: TransactionIdentity?
-    /// The least key of each part. The keys of the parts ascend; the name comes before all keys.
-    package let anchors: [Key]
+    /// The place in `parts` that the name can join.
+    private let home: Int?
+    /// The same while the name has joined it, and its anchor before that.
+    private var joined: (place: Int, anchor: Key)?
+    /// The anchor of the name, and the least key of each other part. Those ascend.
+    package private(set) var anchors: [Key]
     /// The size of all keys and values.
     package let byteCount: Int
     /// Whether the transaction spans regions, and all its parts may be sent at once.
@@ -62,13 +69,17 @@ package struct CommitPlan: Sendable {
         transaction.readSet != nil || transaction.hold?.purpose == .commit
     }
     package var hasOtherBranch: Bool { !transaction.otherwise.isEmpty }
+    package var hasAlias: Bool { alias != nil }
+    package var isJoined: Bool { joined != nil }
+    /// Whether the name has joined the part with the highest keys.
+    package var isPrimaryHighest: Bool { joined?.place == parts.count - 1 }
 
     /// - Parameter storesResults: whether all stores know `PartResults`. These cannot join the
     ///   pieces of an operation that crosses a border.
     package func allowsAsyncCommit(storesResults: Bool) -> Bool {
         guard isSmall, identity != nil else { return isSmall }
         return storesResults
-            && parts.indices.reduce(0) { $0 + items(.then, $1).count } == transaction.then.count
+            && anchors.indices.reduce(0) { $0 + items(.then, $1).count } == transaction.then.count
     }
 
     /// See `Prewrite.positions`.
@@ -105,11 +116,25 @@ package struct CommitPlan: Sendable {
             named.map { _ in [] }
             + parts.map { $0.sorted { ($0.list, $0.index) < ($1.list, $1.index) } }
         anchors = named + parts.map { $0[0].range.start }
+        let place = isSmall ? Self.home(ofNameOf: transaction, among: parts, borders) : nil
+        // A lock has only one name, and that of the least key has the alias.
+        home = alias != nil && place == 0 ? nil : place.map { $0 + 1 }
+    }
+
+    /// Makes a part in the region of the name the primary, if there is one. Only for a plan that
+    /// allows an async commit, because `outcome` needs the pieces of an operation in key order.
+    package mutating func joinName() {
+        if joined == nil, let home { joined = (home, anchors.remove(at: home)) }
+    }
+
+    /// Gives the name its own part again.
+    package mutating func separateName() {
+        if let (place, anchor) = joined.take() { anchors.insert(anchor, at: place) }
     }
 
     /// What the prewrite of a part carries out.
     package func work(ofPart part: Int, _ branch: Branch) -> Transaction {
-        guard !parts[part].isEmpty else { return Transaction(then: [], identity: identity) }
+        guard !items(of: part).isEmpty else { return Transaction(then: [], identity: identity) }
         let operations = branch == .then ? transaction.then : transaction.otherwise
         var work = Transaction(
             comparisons: indices(.comparisons, part).map { transaction.comparisons[$0] },
@@ -122,7 +147,7 @@ package struct CommitPlan: Sendable {
                     ranges: items(.readRanges, part).map(\.range))
             },
             // The part after the name begins at the least key.
-            identity: part == 1 ? alias : nil)
+            identity: part == 0 ? identity : part == 1 ? alias : nil)
         if let all = transaction.hold {
             work.hold = KeyHold(
                 all.purpose, indices(.locks, part).map { all.keys[$0] }, by: all.holder)
@@ -185,11 +210,33 @@ package struct CommitPlan: Sendable {
     }
 
     private func items(_ list: List, _ part: Int) -> ArraySlice<Item> {
-        let all = parts[part]
+        let all = items(of: part)
         return all[all.partitionPoint { $0.list < list }..<all.partitionPoint { $0.list <= list }]
     }
 
+    private func items(of part: Int) -> [Item] {
+        guard let place = joined?.place else { return parts[part] }
+        return parts[part == 0 ? place : part < place ? part : part + 1]
+    }
+
     // MARK: Cutting
+
+    /// The part at the anchor of the name, or the next one in that region.
+    private static func home(
+        ofNameOf transaction: Transaction, among parts: [[Item]], _ borders: [Key]
+    ) -> Int? {
+        guard parts.count > 1, let anchor = transaction.identity?.anchor else { return nil }
+        let region = borders.partitionPoint { $0 <= anchor }
+        func isAtHome(_ key: Key) -> Bool { borders.partitionPoint { $0 <= key } == region }
+        // Work with a name extends to the prefixes of its inserts, so no region would accept it.
+        for case .insert(let insert) in transaction.then {
+            if isAtHome(insert.key), !isAtHome(insert.prefix) { return nil }
+        }
+        let next = parts.partitionPoint { $0[0].range.start <= anchor }
+        return (next - 1...next).first {
+            parts.indices.contains($0) && isAtHome(parts[$0][0].range.start)
+        }
+    }
 
     private static func mayExceed(_ limits: CommitLimits, _ transaction: Transaction) -> Bool {
         let count =

@@ -34,7 +34,8 @@ package enum FinishRule {
             return isOld ? StepDecision(.undecided) : rollBackUnlocked(id)
         }
         let lock = try PartLock.stored(record)
-        guard !lacksOutcome(id, verdict, lock.results, outcome) else {
+        // A piece that a recovery has cut from the primary has its results, but not its name.
+        guard lock.name == nil || !lacksOutcome(id, verdict, lock.results, outcome) else {
             return StepDecision(.undecided)
         }
         let done = try committedCount(of: lock, in: view, limits)

@@ -43,6 +43,13 @@ package struct Prewrite: Hashable, Sendable {
         self.canWait = canWait
     }
 
+    /// Whether it is the primary part of an async commit, and may lock keys beside the name.
+    package var isJoined: Bool {
+        positions != nil && id.part == 0
+            && (!work.then.isEmpty || !work.comparisons.isEmpty || work.readSet != nil
+                || work.hold != nil)
+    }
+
     /// The lock before the operations have run.
     package var claim: PartLock {
         PartLock(

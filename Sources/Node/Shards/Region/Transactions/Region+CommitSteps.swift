@@ -104,8 +104,8 @@ extension Region {
             let results = PartResults(of: prewrite, part.outcome.results)
             let limit = rules.boundsStoredResults ? Limits.resultBytesPerLock : .max
             decision.setResults(results.encoded(within: limit))
-            // The part of the name has no keys that a reader could have seen.
-            if prewrite.id.part == 0, decision.needsMinCommit {
+            // A name alone has no keys that a reader could have seen.
+            if prewrite.id.part == 0, !prewrite.isJoined, decision.needsMinCommit {
                 decision.setMinCommit(prewrite.id.start)
             }
         }
