@@ -221,13 +221,13 @@ struct VersionedClients {
 
     mutating func answered(
         _ client: Int, _ reply: VersionedReply, cursor: Bytes?, isReplayed: Bool = false,
-        at instant: Instant
+        hasMetHolder: Bool = false, at instant: Instant
     ) {
         let call = clients[client].call
         calls[call].answeredAt = instant
         calls[call].reply = reply
         clients[client].exchange = nil
-        calls[call].isReplayed = isReplayed
+        (calls[call].isReplayed, calls[call].hasMetHolder) = (isReplayed, hasMetHolder)
         let workload = clients[client].workload.take()
         if calls[call].request.name != nil, reply.outcome == nil || generator.chance(1, in: 4) {
             clients[client].next = repeated(calls[call].request)

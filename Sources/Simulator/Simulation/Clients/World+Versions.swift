@@ -40,8 +40,13 @@ extension World {
         do throws(UnreadableResponse) {
             let reply = try VersionedReply(response, to: request, cursor: &cursor)
             let isReplayed = response[.replayed] != nil
+            // Only the detail tells this timeout from the others.
+            let isLate = reply == .refused("deadline_exceeded")
+            let detail = isLate ? try Members(of: response).texts["detail"] : nil
+            let hasMetHolder = detail?.starts(with: "An open transaction".utf8) == true
             versioned.answered(
-                client, reply, cursor: cursor, isReplayed: isReplayed, at: events.now)
+                client, reply, cursor: cursor, isReplayed: isReplayed, hasMetHolder: hasMetHolder,
+                at: events.now)
             let node = versioned.clients[client].node + 1
             record(
                 "client \(client + 1) at \(node), \(request.shown): \(reply.shown)"

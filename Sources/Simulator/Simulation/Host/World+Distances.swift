@@ -7,8 +7,9 @@
 ///     trips                awaits all answers, and shows how many of the longest round trip that
 ///                          has taken; after `trips begin` it counts from there
 ///
-/// `set async-outcomes 0`, `set previous 3` for a node of version 0.3.0, and `set tenure 500`,
-/// without which leaders move only away from slow links, precede `cluster`.
+/// `set async-outcomes 0`, `set previous 3` for a node of version 0.3.0, `set level-10 3` for one
+/// of 0.4.0, and `set tenure 500`, without which leaders move only away from slow links, precede
+/// `cluster`.
 internal import Base
 internal import Node
 internal import Placement

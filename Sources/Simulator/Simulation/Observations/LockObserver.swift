@@ -13,6 +13,7 @@ package struct LockObserver {
     private static let entryLatencyMax = Duration.milliseconds(250)
 
     private var lifetime: LockLifetime
+    var waitOrder = WaitOrder()
     /// For each group, the leader's last entry at an instant, until that entry is applied.
     private var awaited: [GroupID: (index: LogIndex, since: Instant)] = [:]
 

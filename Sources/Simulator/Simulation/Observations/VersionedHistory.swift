@@ -158,6 +158,8 @@ package struct VersionedCall: Sendable {
     package var reply: VersionedReply?
     /// Whether the response had `Martlet-Replayed`.
     package var isReplayed = false
+    /// Whether it was refused because an open transaction has kept one of its keys.
+    package var hasMetHolder = false
     /// The client, if it has sent the cursor of its scan instead of the version.
     package var cursorOwner: Int?
 

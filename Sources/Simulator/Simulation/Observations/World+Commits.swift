@@ -15,6 +15,7 @@ extension World {
     func observeSteps(_ content: Trace.Content, _ node: SimNode) {
         if recorder.isRecording, case .effect(.send(let sent)) = content { observeActivity(sent) }
         if recorder.isRecording, case .effect(let effect) = content { recorder.costs.note(effect) }
+        if case .effect(.send(let sent)) = content { checkPrewrites(in: sent) }
         if node.level < .release3, case .event(.received(let got)) = content {
             checkIsNoFeed(got, node)
         }
@@ -33,6 +34,18 @@ extension World {
         {
             versions.notePrewrite(minCommit: version.rawValue)
         }
+    }
+
+    private func checkPrewrites(in sent: Envelope) {
+        if case .run = sent.body { for member in sent.members { checkPrewrites(in: member) } }
+        guard let step = sent.step?.atOnce else { return }
+        if case .finish(let id, _, _) = step { locks.waitOrder.noteFinish(of: id.start.rawValue) }
+        guard case .prewrite(let prewrite) = step, case let locked = prewrite.work.footprint,
+            let key = (locked.keys + locked.ranges.map(\.start)).min()
+        else { return }
+        let part = CommitPart(start: prewrite.id.start.rawValue, number: prewrite.id.part)
+        let fault = locks.waitOrder.notePrewrite(of: part, at: key, canWait: prewrite.canWait)
+        report(Violation(.progress, fault))
     }
 
     /// Runs before each event.

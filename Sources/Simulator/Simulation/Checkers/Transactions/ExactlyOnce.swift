@@ -1,6 +1,7 @@
 /// A request takes effect at most once. All responses for one `Idempotency-Key` agree, including
 /// those of `GET /v1/txns`, and every repeated success is marked as replayed
-/// (docs/dev/bugs-of-other-systems.md rows 95 and 96).
+/// (docs/dev/bugs-of-other-systems.md rows 95 and 96). No open transaction keeps a repetition from
+/// its outcome.
 internal import Base
 
 struct ExactlyOnce {
@@ -31,6 +32,11 @@ struct ExactlyOnce {
         }
         if originals.count(where: { !$0.isReplayed }) > 1 {
             messages.append("\(call.request.shown) was answered twice without Martlet-Replayed")
+        }
+        if let known = originals.map(\.answeredAt).min(),
+            attempts.contains(where: { $0.hasMetHolder && known < $0.askedAt })
+        {
+            messages.append("\(call.request.shown) was refused for a lock after it had an outcome")
         }
         if let answeredAt = finals.map(\.answeredAt).min() {
             call.reply = (originals + finals)[0].reply

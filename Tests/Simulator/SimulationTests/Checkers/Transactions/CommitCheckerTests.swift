@@ -63,6 +63,21 @@ private func checkers(_ changes: [VersionedChange], _ calls: VersionedCall...) -
         #expect(found == (sum == 5 ? [] : [.serializability]))
     }
 
+    @Test(arguments: [true, false]) func onlyTheHighestPartMayWait(ascends: Bool) {
+        var order = WaitOrder()
+        let first = order.notePrewrite(of: primary, at: ascends ? a : b, canWait: false)
+        let second = order.notePrewrite(of: secondary, at: ascends ? b : a, canWait: true)
+        #expect(first == nil && (second == nil) == ascends)
+    }
+
+    @Test(arguments: [0, 2] as [UInt64]) func noHolderStopsARepetition(askedAt: UInt64) {
+        let first = call(putting: [a], written, name: "K")
+        var second = VersionedCall(
+            first.request, from: at(askedAt), to: at(3), .refused("deadline_exceeded"))
+        second.hasMetHolder = true
+        #expect(checkers([entry(20, [a])], first, second) == (askedAt == 0 ? [] : [.exactlyOnce]))
+    }
+
     @Test func aLockEndsWithinOneResolutionOfItsTimeToLive() {
         var locks = LockLifetime(timeToLive: .seconds(2))
         locks.apply(.locked(secondary), at: at(0))
