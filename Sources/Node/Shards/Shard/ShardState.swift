@@ -48,6 +48,7 @@ struct ShardState {
     var exceeded: ExceededQuotas?
     /// How long the syncs of the store's log take.
     var syncPace = SyncPace()
+    var finishPace = FinishPace()
     /// Whether `refusedForSpace` was sent since the last disk check.
     var hasReportedShortage = false
     /// Set permanently when the store has failed.

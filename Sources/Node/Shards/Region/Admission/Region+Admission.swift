@@ -29,7 +29,8 @@ extension Region {
                 WriteTask(command, at: place, in: slot, until: request.deadline))
             shard.requests[handle]?.commands[index] = .writing(write)
             if request.lacksTickets { shard.work.writes[write]?.waitsWithoutTicket = true }
-            if !letsWait(write, command, at: now) { admit(write, command, at: now, on: &shard) }
+            if letsWait(write, command, at: now, on: &shard) { continue }
+            admit(write, command, at: now, on: &shard)
         }
     }
 

@@ -131,10 +131,13 @@ extension Region {
     }
 
     /// Whether the write is a finish that waits for the next entry (`WaitingFinishes`).
-    mutating func letsWait(_ write: WriteTask.Handle, _ command: Command, at now: Now) -> Bool {
+    mutating func letsWait(
+        _ write: WriteTask.Handle, _ command: Command, at now: Now, on shard: inout ShardState
+    ) -> Bool {
         guard case .commitStep(.finishLater(let id, _, _)) = command,
             admission.locks.intents(of: id) != nil,
-            leadership?.finishes.add(write, at: now.instant) == true
+            leadership?.finishes.add(write, of: id.start, on: &shard.finishPace, at: now.instant)
+                == true
         else { return false }
         admission.noteEnding(id)
         return true
@@ -142,7 +145,7 @@ extension Region {
 
     mutating func noteLockWait(at now: Now, on shard: inout ShardState) {
         shard.counters.lockWaits += 1
-        leadership?.finishes.hurry(at: now.instant)
+        leadership?.finishes.hurry(on: &shard.finishPace, at: now.instant)
     }
 
     /// Called at the end of each turn, before the next entry is proposed.
