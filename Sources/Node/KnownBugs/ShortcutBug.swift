@@ -32,6 +32,12 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     case failureIsNotRecorded
     /// A question about an outcome does not wait for the lock of the name.
     case questionPassesName
+    /// A primary with the name and keys takes its start timestamp as `minCommit`.
+    case joinedPrimaryKeepsStart
+    /// The last part waits for locks although the name has joined a higher one.
+    case partWaitsBelowPrimary
+    /// A request is refused for a held key of its primary before its record was looked for.
+    case repetitionMeetsHolder
     /// A part takes part in an async commit however large its results are.
     case storedResultsAreUnbounded
     /// A key counts as held although its holder may have been told of its commit.

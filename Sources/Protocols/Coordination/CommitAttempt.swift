@@ -128,7 +128,8 @@ extension Outcome {
     var needsSeparateName: Bool {
         switch refusal {
         // A name alone would fare no better, or no time is left.
-        case .noLeader?, .staleRoute?, .overloaded?, .deadlineExceeded?, .locked?: false
+        case .noLeader?, .staleRoute?, .overloaded?, .deadlineExceeded?, .locked?, .keyLocked?:
+            false
         // These follow the search for the record.
         case .diskFull?, .quotaExceeded?, .versionExpired?: false
         default: true

@@ -62,13 +62,15 @@ extension Gateway {
         _ handle: Coordinators<TwoPhaseCommit>.Handle, _ event: TwoPhaseCommit.Event, at now: Now,
         into effects: inout Effects
     ) {
-        let event = spare.receive(event, at: now.instant)
+        var event = spare.receive(event, at: now.instant)
+        rules.injectBug(inAnswerOfPrimary: &event)
         var wanted: [TwoPhaseCommit.Effect] = []
         let stepped = commits.step(handle) { [rules] hosted in
             hosted.step(event, rules, at: now.instant, into: &wanted)
             return (hosted.exchange, hosted.clientDeadline, hosted.work.hasCommittedAsync)
         }
         guard case (let exchange?, let client, let isAsync)? = stepped else { return }
+        rules.injectBug(inWaitsOf: &wanted)
         for effect in wanted {
             switch effect {
             case .send(let step):

@@ -17,6 +17,7 @@ extension RegionRules {
     var repetitionsEndGroups: Bool { !mutations.has(.repetitionJoinsGroup) }
     var membersSeePredecessors: Bool { !mutations.has(.membersSeeStoredState) }
     var boundsStoredResults: Bool { !mutations.has(.storedResultsAreUnbounded) }
+    var joinedPrimariesTakeTimestamps: Bool { !mutations.has(.joinedPrimaryKeepsStart) }
     var groupsNameAllKeys: Bool { !mutations.has(.groupNamesFirstMember) }
 
     /// Every answer without an entry needs the lease or a read index, also a grant.

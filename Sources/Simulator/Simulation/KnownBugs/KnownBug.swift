@@ -128,7 +128,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
 
     /// The scenario files that may find the bug.
     package var scenarioNames: [String] {
-        if case .shortcut = self { return ["distance"] }
+        if case .shortcut = self { return ["distance", "names"] }
         if isOfTokens { return ["tokens"] }
         if isOfQuotas { return ["quotas"] }
         if isOfOpen { return ["open"] }
@@ -176,6 +176,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         var options = WorldOptions(seed: seed, duration: .seconds(seconds))
         // Enough clients for frequent conflicts.
         if isOfVersions { options.versionedClients = 12 }
+        if self == .shortcut(.repetitionMeetsHolder) { options.openClients = 6 }
         // Stopped coordinators would only delay the search for other bugs.
         if !needsTwoPhases { options.keysPerPart = Limits.keysPerPart }
         options.splits = isOfRegions ? SplitShape.countMax : 0

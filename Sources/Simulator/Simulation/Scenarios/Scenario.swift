@@ -79,7 +79,7 @@ package struct Scenario {
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
-        "costs", "shortcuts", "quotas",
+        "costs", "shortcuts", "quotas", "names",
         "regions", "distributed", "async", "placement", "merges", "watches", "backups", "tokens",
         "followers", "open", "distance", "zones",
     ]

@@ -105,7 +105,8 @@ extension Region {
             let limit = rules.boundsStoredResults ? Limits.resultBytesPerLock : .max
             decision.setResults(results.encoded(within: limit))
             // A name alone has no keys that a reader could have seen.
-            if prewrite.id.part == 0, !prewrite.isJoined, decision.needsMinCommit {
+            let hasKeys = prewrite.isJoined && rules.joinedPrimariesTakeTimestamps
+            if prewrite.id.part == 0, !hasKeys, decision.needsMinCommit {
                 decision.setMinCommit(prewrite.id.start)
             }
         }
