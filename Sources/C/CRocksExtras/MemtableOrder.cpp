@@ -104,7 +104,7 @@ bool agree(const KeyComparator &first, const KeyComparator &second) {
     return true;
 }
 
-/// It keeps the name of its base, which is in the options file that earlier releases read.
+/// It keeps the name of its base, so that the options file names a list that RocksDB knows.
 class BytewiseSkipLists : public rocksdb::SkipListFactory {
 public:
     using SkipListFactory::CreateMemTableRep;
@@ -121,13 +121,39 @@ private:
     BytewiseOrder order_;
 };
 
-} // namespace
+/// Each kind of record has its own first byte. A commit writes ascending versions between its
+/// intents, and would otherwise search for each.
+class RecordKinds final : public rocksdb::SliceTransform {
+public:
+    /// Only the options file has this name, and RocksDB opens a database without reading that file.
+    const char *Name() const override { return "martlet.kinds"; }
 
-void crocks_speed_up_memtables(rocksdb_options_t *options) {
+    bool InDomain(const rocksdb::Slice &key) const override { return !key.empty(); }
+
+    /// The memtable keeps the result, so it has to be a part of the key.
+    rocksdb::Slice Transform(const rocksdb::Slice &key) const override {
+        size_t size = key.starts_with("g") ? own_record_bytes : 1;
+        return {key.data(), std::min(size, key.size())};
+    }
+
+private:
+    /// The prefix g, the region, and the first letter of a name (`RegionDescriptor.ownKey`).
+    static constexpr size_t own_record_bytes = 10;
+};
+
+/// The search for a new key begins at the last insertion with the same prefix. Such a hint takes
+/// about 250 bytes until the flush, so no prefix includes bytes that users choose.
+/// Range tombstones would share these hints (facebook/rocksdb#5118), so none is ever written.
+void speed_up(rocksdb_options_t *options, const rocksdb::SliceTransform *prefixes) {
     auto *object = reinterpret_cast<rocksdb::Options *>(options);
     object->memtable_factory = std::make_shared<BytewiseSkipLists>();
-    // Each kind of record has its own first byte, and its search begins at its last insertion. A
-    // commit writes ascending versions between its intents, and would otherwise search for each.
-    // Range tombstones would share these hints (facebook/rocksdb#5118), so none is ever written.
-    object->memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(1));
+    object->memtable_insert_with_hint_prefix_extractor.reset(prefixes);
+}
+
+} // namespace
+
+void crocks_speed_up_memtables(rocksdb_options_t *options) { speed_up(options, new RecordKinds); }
+
+void crocks_speed_up_memtables_by_prefix(rocksdb_options_t *options, size_t prefix_bytes) {
+    speed_up(options, rocksdb::NewCappedPrefixTransform(prefix_bytes));
 }

@@ -42,8 +42,12 @@ void crocks_sink_tables(rocksdb_t *database, rocksdb_column_family_handle_t *fam
 /// checks the place of the C++ object.
 void crocks_filter_groups(rocksdb_options_t *options);
 
-/// Call it after `crocks_set_family_options`, which checks the layout of the options.
+/// Makes insertions into the family `raw` cheaper (MemtableOrder.cpp). It relies on the layout of
+/// the options that `crocks_set_family_options` checks.
 void crocks_speed_up_memtables(rocksdb_options_t *options);
+
+/// The same for a family in which each key lies near the last one with the same prefix.
+void crocks_speed_up_memtables_by_prefix(rocksdb_options_t *options, size_t prefix_bytes);
 
 /// Returns the path of a file that the next start needs and that is gone or too short, or null. It
 /// leaves out the write-ahead log. The result is freed with rocksdb_free. Blocks.

@@ -4,6 +4,7 @@ internal import Base
 private import CHugePages
 private import CRocksDB
 private import CRocksExtras
+private import Replication
 internal import Storage
 
 /// Owns the C objects of the options, which have to exist as long as the database.
@@ -188,6 +189,8 @@ struct RocksTuning: ~Copyable {
         if family == .raw {
             crocks_filter_groups(made)
             crocks_speed_up_memtables(made)
+        } else {
+            crocks_speed_up_memtables_by_prefix(made, AppliedRecord.keyBytes)
         }
         return made
     }

@@ -6,6 +6,8 @@
 /// Tables contain only entries that remain because of a delayed flush of the data or a sleeping
 /// group.
 private import CRocksDB
+private import CRocksExtras
+private import Replication
 package import Sealing
 
 package struct RocksLogOptions: Sendable {
@@ -64,6 +66,7 @@ struct RocksLogTuning: ~Copyable {
         rocksdb_options_set_max_open_files(options, Int32(chosen.openFilesMax))
         rocksdb_options_set_write_buffer_size(options, chosen.memtableBytes)
         rocksdb_options_set_max_write_buffer_number(options, Int32(RocksLogOptions.memtablesMax))
+        crocks_speed_up_memtables_by_prefix(options, LogKey.prefixBytes)
         // No compression: entries in tables are either deleted soon or large, and clients have
         // usually compressed large values. The processor is scarcer than the disk.
         rocksdb_options_set_compression(options, Int32(rocksdb_no_compression))

@@ -22,6 +22,9 @@ package struct LogKey: Hashable, Sendable {
         }
     }
 
+    /// The size of the group and the kind.
+    package static let prefixBytes = 9
+
     package var group: GroupID
     package var kind: Kind
 
@@ -31,8 +34,12 @@ package struct LogKey: Hashable, Sendable {
     }
 
     package var bytes: Bytes {
-        var bytes = Bytes()
-        bytes.reserveCapacity(17)
+        var bytes = Bytes(capacity: Self.prefixBytes + 8)
+        encode(into: &bytes)
+        return bytes
+    }
+
+    package func encode(into bytes: inout Bytes) {
         bytes.appendUInt64(group.number)
         switch kind {
         case .base: bytes.append(1)
@@ -41,7 +48,6 @@ package struct LogKey: Hashable, Sendable {
             bytes.append(3)
             bytes.appendUInt64(index)
         }
-        return bytes
     }
 
     package init(decoding bytes: Bytes) throws(DecodeError) {

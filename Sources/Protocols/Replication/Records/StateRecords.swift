@@ -84,11 +84,14 @@ package struct AppliedRecord: Hashable, Sendable {
         self.init(group: GroupID(number), snapshot: snapshot)
     }
 
+    private static let keyPrefix = Bytes("applied/".utf8)
+    /// The size of a key: its prefix and its group.
+    package static let keyBytes = 16
+
     /// The key in the meta family, which never changes.
     package static func key(of group: GroupID) -> Key {
-        var bytes = Bytes()
-        bytes.reserveCapacity(16)
-        bytes.append(contentsOf: "applied/".utf8)
+        var bytes = Bytes(capacity: keyBytes)
+        bytes.append(contentsOf: keyPrefix)
         bytes.appendUInt64(group.number)
         return Key(bytes)
     }
