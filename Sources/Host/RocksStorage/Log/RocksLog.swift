@@ -29,6 +29,13 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
         /// The entries of erased logs that are not yet deleted, as their garbage.
         var remains: [GroupID: LogExtent]
         var refusal: StorageError?
+        /// The buffer for the key of each operation.
+        var key: Bytes = []
+
+        mutating func setKey(_ new: LogKey) {
+            key.removeAll(keepingCapacity: true)
+            new.encode(into: &key)
+        }
     }
 
     /// Maximum size of a write batch's buffer that is kept after use.
@@ -202,18 +209,18 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
                 {
                     writer.groupsWithGarbage.append(group)
                 }
-                put(LogKey(group, .base), range, of: batch, writer.batch)
+                put(LogKey(group, .base), range, of: batch, &writer)
             case .hardState(let group, let range):
                 invariant(
                     writer.extents[group] != nil, "the log of group \(group) begins with its base")
-                put(LogKey(group, .hardState), range, of: batch, writer.batch)
+                put(LogKey(group, .hardState), range, of: batch, &writer)
             case .erase(let group): erase(group, &writer)
             case .cut(let group, let index):
                 let dropped = change(group, &writer) { $0.cut(from: index) }
-                delete(group, dropped, writer.batch)
+                delete(group, dropped, &writer)
             case .entry(let group, let index, let range):
                 change(group, &writer) { $0.append(index) }
-                put(LogKey(group, .entry(index)), range, of: batch, writer.batch)
+                put(LogKey(group, .entry(index)), range, of: batch, &writer)
             }
         }
     }
@@ -221,9 +228,9 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
     private func change<Result>(
         _ group: GroupID, _ writer: inout Writer, _ body: (inout LogExtent) -> Result
     ) -> Result {
-        invariant(
-            writer.extents[group] != nil, "the log of group \(group) begins with its base")
-        return body(&writer.extents[group]!)
+        let place = writer.extents.index(forKey: group)
+        invariant(place != nil, "the log of group \(group) begins with its base")
+        return body(&writer.extents.values[place!])
     }
 
     private func deleteGarbage(_ writer: inout Writer) {
@@ -236,7 +243,7 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
                 writer.groupsWithGarbage.removeLast()
                 continue
             }
-            delete(group, range, writer.batch)
+            delete(group, range, &writer)
             countLeft -= range.count
         }
     }
@@ -272,7 +279,7 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
     private func deleteRemains(of group: GroupID, countLimit: Int, _ writer: inout Writer) -> Int {
         var count = 0
         while let range = writer.remains[group]?.takeGarbage(countLimit: countLimit - count) {
-            delete(group, range, writer.batch)
+            delete(group, range, &writer)
             count += range.count
         }
         if writer.remains[group]?.garbage.isEmpty == true { writer.remains[group] = nil }
@@ -280,9 +287,11 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
     }
 
     private func put(
-        _ key: LogKey, _ range: Range<Int>, of batch: LogBatch, _ target: OpaquePointer
+        _ key: LogKey, _ range: Range<Int>, of batch: LogBatch, _ writer: inout Writer
     ) {
-        withCChars(key.bytes) { key, keyCount in
+        let target = writer.batch
+        writer.setKey(key)
+        withCChars(writer.key) { key, keyCount in
             batch.arena.withUnsafeBytes { arena in
                 let record = UnsafeRawBufferPointer(rebasing: arena[range])
                 rocksdb_writebatch_put(
@@ -292,11 +301,11 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
         }
     }
 
-    private func delete(_ group: GroupID, _ range: Range<LogIndex>, _ target: OpaquePointer) {
+    private func delete(_ group: GroupID, _ range: Range<LogIndex>, _ writer: inout Writer) {
+        let target = writer.batch
         for index in range {
-            withCChars(LogKey(group, .entry(index)).bytes) { key, keyCount in
-                rocksdb_writebatch_delete(target, key, keyCount)
-            }
+            writer.setKey(LogKey(group, .entry(index)))
+            withCChars(writer.key) { rocksdb_writebatch_delete(target, $0, $1) }
         }
     }
 }

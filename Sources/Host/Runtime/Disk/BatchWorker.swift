@@ -22,7 +22,7 @@ final class BatchWorker<Item: Sendable>: Sendable {
     ///   empty.
     func submit(_ items: [Item], to process: @escaping @Sendable ([Item]) -> Void) {
         let mustWake = state.withLock { state in
-            state.items.append(contentsOf: items)
+            if state.items.isEmpty { state.items = items } else { state.items += items }
             defer { state.isRunning = true }
             return !state.isRunning
         }

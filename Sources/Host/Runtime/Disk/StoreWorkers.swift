@@ -25,6 +25,14 @@ final class StoreWorkers: Sendable {
         /// The tombstone. It passes the queue, so that it follows every write of its replica.
         case destroy(ReplicaDestruction)
 
+        var hasSnapshot: Bool {
+            if case .append(_, let append) = self, case .some = append.write.snapshot {
+                true
+            } else {
+                false
+            }
+        }
+
         /// The directory format that has to be on disk before the write.
         var format: UInt64 {
             switch self {
@@ -138,6 +146,10 @@ final class StoreWorkers: Sendable {
     }
 
     func sort(_ items: [LogItem], _ state: inout State) {
+        // Hot path: sorting would copy each item, and only a snapshot makes one wait.
+        if state.order.isIdle, !items.isEmpty, !items.contains(where: { $0.hasSnapshot }) {
+            return logWorker.submit(items) { [self] in write($0) }
+        }
         let (log, installs) = state.order.sort(items) { item in
             switch item {
             case .append(_, let append): (append.group, append.write.snapshot)
