@@ -23,8 +23,8 @@ package final class HTTP2ClientSession {
     private(set) var slots: [Slot] = []
     /// The request bodies by slot; empty if there is none to send.
     private var bodies: [Bytes] = []
-    /// The outboxes of the slots whose bodies are sent in parts.
-    var outboxes: [Int: Outbox] = [:]
+    /// The outboxes by slot; empty unless the body is sent in parts.
+    var outboxes: [Outbox] = []
     private var freeSlots: [Int] = []
     private(set) var handle: OpaquePointer?
     private var block: HTTP2HeaderBlock
@@ -84,6 +84,7 @@ package final class HTTP2ClientSession {
         if index == slots.count {
             slots.append(Slot())
             bodies.append([])
+            outboxes.append(Outbox())
         }
         exchangesOpen += 1
         var provider = nghttp2_data_provider()
@@ -146,8 +147,7 @@ package final class HTTP2ClientSession {
 
     /// Resets the stream of an exchange whose response is no longer needed.
     package func cancel(_ exchange: Int, _ error: ClientError) {
-        guard let index = slots.firstIndex(where: { $0.isOpen && $0.exchange == exchange })
-        else { return }
+        guard let index = index(of: exchange) else { return }
         let stream = slots[index].stream
         let queued = nghttp2_submit_rst_stream(
             handle, UInt8(NGHTTP2_FLAG_NONE.rawValue), stream, NGHTTP2_CANCEL.rawValue)
@@ -156,10 +156,15 @@ package final class HTTP2ClientSession {
         receiver.failed(exchange, error)
     }
 
-    /// The bytes of a request's complete body that nghttp2 has not yet taken.
-    func unsentBodyBytes(_ exchange: Int) -> Int {
+    /// Bytes of a request's body that nghttp2 has not yet taken.
+    package func unsent(_ exchange: Int) -> Int {
+        guard let index = index(of: exchange) else { return 0 }
+        let slot = slots[index]
+        return slot.isStream ? outboxes[index].byteCount : bodies[index].count - slot.bodyOffset
+    }
+
+    func index(of exchange: Int) -> Int? {
         slots.firstIndex { $0.isOpen && $0.exchange == exchange }
-            .map { bodies[$0].count - slots[$0].bodyOffset } ?? 0
     }
 
     package func goAway() {
@@ -181,7 +186,7 @@ package final class HTTP2ClientSession {
     private func release(_ index: Int) {
         slots[index].isOpen = false
         if !bodies[index].isEmpty { bodies[index] = [] }
-        if slots[index].isStream { outboxes[index] = nil }
+        if slots[index].isStream { outboxes[index] = Outbox() }
         freeSlots.append(index)
         exchangesOpen -= 1
     }
@@ -335,7 +340,7 @@ private let readBody: nghttp2_data_source_read_callback = {
     var isDeferred = false
     with(userData) { session in
         if session.slots[Int(source.pointee.fd)].isStream {
-            let taken = session.takeStreamed(Int(source.pointee.fd), into: out)
+            let taken = session.outboxes[Int(source.pointee.fd)].take(into: out)
             (count, isDeferred) = (taken ?? 0, taken == nil)
             return
         }
