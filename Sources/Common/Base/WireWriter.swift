@@ -63,13 +63,33 @@ extension Bytes {
         append(0)
         let start = count
         write(&self)
-        let length = UInt64(count - start)
-        let more = Self.varintByteCount(length) - 1
+        guard count - start < 0x80 else { return setLength(ofMessageAt: start, room: 1) }
+        self[start - 1] = UInt8(count - start)
+    }
+
+    /// The same for a message of at least `leastBytes`. It is moved only if its length needs a
+    /// longer varint than that number.
+    package mutating func appendMessage(
+        _ number: UInt32, leastBytes: Int, _ write: (inout Bytes) -> Void
+    ) {
+        appendHeader(number, byteCount: leastBytes)
+        let start = count
+        write(&self)
+        invariant(count - start >= leastBytes, "a message has its least size")
+        setLength(ofMessageAt: start, room: Self.varintByteCount(UInt64(leastBytes)))
+    }
+
+    /// - Parameter room: the bytes before the message that were left for its length.
+    private mutating func setLength(ofMessageAt start: Int, room: Int) {
+        var rest = UInt64(count - start)
+        let more = Self.varintByteCount(rest) - room
         if more > 0 { insert(contentsOf: repeatElement(0, count: more), at: start) }
-        for place in 0..<more {
-            self[start - 1 + place] = UInt8(truncatingIfNeeded: length >> (7 * place)) | 0x80
+        let last = start + more - 1
+        for place in start - room..<last {
+            self[place] = UInt8(truncatingIfNeeded: rest) | 0x80
+            rest >>= 7
         }
-        self[start - 1 + more] = UInt8(length >> (7 * more))
+        self[last] = UInt8(rest)
     }
 
     /// The size of a varint.

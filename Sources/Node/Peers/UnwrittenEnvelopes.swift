@@ -50,24 +50,18 @@ package struct UnwrittenEnvelopes: Sendable {
     }
 }
 
-extension PeerEnvelope {
-    /// About the size of its record; nil if it is small.
-    var largeByteCount: Int? {
-        let count =
-            switch body {
-            case .raft(let message): message.valueBytes
-            case .request(let request): request.valueBytes
-            case .reply(let reply): reply.valueBytes
-            default: 0
-            }
-        return count > UnwrittenEnvelopes.smallBytesMax ? count : nil
+extension Bytes {
+    /// Makes room for a record with large values, which growing would copy again. Pages that stay
+    /// unwritten cost nothing.
+    mutating func reserve(valueBytes: Int) {
+        if valueBytes > UnwrittenEnvelopes.smallBytesMax { reserveCapacity(count + 2 * valueBytes) }
     }
 }
 
 extension Envelope {
     fileprivate var valueBytes: Int {
         switch body {
-        case .raft(let message): message.valueBytes
+        case .raft(let message): message.entryBytes
         case .request(let request): request.valueBytes
         case .reply(let reply): reply.valueBytes
         default: 0
@@ -75,16 +69,12 @@ extension Envelope {
     }
 }
 
-extension PeerMessage {
-    fileprivate var valueBytes: Int { entries.reduce(0) { $0 + $1.count } }
-}
-
 extension RegionReply {
-    fileprivate var valueBytes: Int { outcomes.reduce(0) { $0 + $1.byteCount } }
+    var valueBytes: Int { outcomes.reduce(0) { $0 + $1.byteCount } }
 }
 
 extension RegionRequest {
-    fileprivate var valueBytes: Int {
+    var valueBytes: Int {
         var count = 0
         for command in commands {
             switch command {

@@ -114,6 +114,21 @@ private struct Sample: Hashable {
         }
     }
 
+    @Test func theLeastSizeOfAMessageChangesNoByte() {
+        let sizes = [0, 1, 127, 128, 16_383, 16_384, 2_097_152]
+        for size in sizes {
+            let content = Bytes(repeating: 7, count: size)
+            var expected: Bytes = [9]
+            expected.appendHeader(20, byteCount: size)
+            expected += content
+            for least in sizes where least <= size {
+                var bytes: Bytes = [9]
+                bytes.appendMessage(20, leastBytes: least) { $0 += content }
+                #expect(bytes == expected, "\(least) of \(size) bytes")
+            }
+        }
+    }
+
     @Test func unknownFieldsAreSkipped() throws {
         var sample = Sample()
         (sample.number, sample.text) = (5, [1, 2])

@@ -45,8 +45,9 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
     /// number.
     private var answers = [Answer(), Answer(), Answer()]
     private var snapshotStream: Int?
-    /// The records for the next flush of the two permanent streams, by lane.
-    private var collected: [Bytes] = PeerLane.standing.map { _ in [] }
+    /// The records for the next flush of the two permanent streams, by lane. Only encoders run
+    /// during an access.
+    @exclusivity(unchecked) private var collected: [Bytes] = PeerLane.standing.map { _ in [] }
 
     init(_ client: PeerClient, on port: PeerPort, isForSnapshots: Bool = false) {
         self.isForSnapshots = isForSnapshots
@@ -177,15 +178,32 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
     /// - Returns: its size, or nil if too many bytes are already queued.
     func collect(_ envelope: PeerEnvelope, at now: Instant, total: () -> Int) -> Int? {
         let expected = Int(envelope.lane(byteCount: 0).rawValue)
-        let start = collected[expected].count
-        if start == 0 { collected[expected].reserveCapacity(Self.turnBytes) }
-        collected[expected].appendRecord { envelope.encode(into: &$0, at: now) }
-        let count = collected[expected].count - start
+        let count = addRecord(to: expected) { envelope.encode(into: &$0, at: now) }
         let lane = Int(envelope.lane(byteCount: count).rawValue)
         if lane != expected {
-            collected[lane] += collected[expected][start...]
+            collected[lane] += collected[expected].suffix(count)
             takeBack(count, expected)
         }
+        return admit(count, on: lane, total: total)
+    }
+
+    /// The same for a Raft message, whose lane does not depend on its size.
+    func collect(_ message: PeerMessage, core: Int, total: () -> Int) -> Int? {
+        let lane = Int(message.lane.rawValue)
+        let count = addRecord(to: lane) { PeerEnvelope.encode(message, core: core, into: &$0) }
+        return admit(count, on: lane, total: total)
+    }
+
+    /// Returns the size of the record.
+    private func addRecord(to lane: Int, _ write: (inout Bytes) -> Void) -> Int {
+        let start = collected[lane].count
+        if start == 0 { collected[lane].reserveCapacity(Self.turnBytes) }
+        collected[lane].appendRecord(write)
+        return collected[lane].count - start
+    }
+
+    /// Takes the last record back if the queue has no room for it.
+    private func admit(_ count: Int, on lane: Int, total: () -> Int) -> Int? {
         let waiting = collected[lane].count - count + (connection?.unsent(lane) ?? 0)
         guard QueueShare.admits(count, behind: waiting, total: total) else {
             takeBack(count, lane)

@@ -102,6 +102,8 @@ extension PeerPort {
             if case .snapshot = message.message.body { return pass(envelope, line, at: now) }
             let from = UnitAddress(core: 0, unit: .shard, store: store)
             delivery = Envelope(from: from, to: shard, body: .raft(message))
+            delivery.addressRegion(cores: coreCount)
+            return arrive(alone: consume delivery)
         case .request(let request):
             if failpoints.reached(.forwardArrived) != nil { return }
             delivery = Envelope(from: gateway, to: shard, body: .request(request))

@@ -153,25 +153,44 @@ final class PeerPort: @unchecked Sendable {
     private func collect(_ envelope: Envelope, on attempt: PeerAttempt, _ turn: inout Turn)
         -> PeerCounters.Loss?
     {
-        guard let body = PeerEnvelope(envelope.body, core: envelope.from.core) else { return nil }
         attempt.use(until: envelope.neededUntil(at: turn.now))
         if let loss = hub.settings.failpoints.loss(of: envelope.body) { return loss }
+        let core = envelope.from.core
+        if case .raft(let message) = envelope.body {
+            return collect(level: message.level, on: attempt, &turn) { turn in
+                attempt.collect(message, core: core) { queuedBytes(in: &turn) }
+            }
+        }
+        guard let body = PeerEnvelope(envelope.body, core: core) else { return nil }
         guard !body.isRequest || attempt.takesRequests else { return .unreachable }
+        return collect(level: body.level, on: attempt, &turn) { turn in
+            attempt.collect(body, at: turn.now) { queuedBytes(in: &turn) }
+        }
+    }
+
+    /// - Parameter add: returns the size of the record, or nil if its queue is full.
+    @inline(__always)
+    private func collect(
+        level: @autoclosure () -> ProgramLevel, on attempt: PeerAttempt, _ turn: inout Turn,
+        add: (inout Turn) -> Int?
+    ) -> PeerCounters.Loss? {
         // An unknown record would end the connection with all its requests. The gateway has already
         // checked the level, and checks it again after this refusal.
-        guard turn.levelMin <= attempt.level,
-            attempt.level >= .current || body.level <= attempt.level
-        else { return .outdated }
-        if !attempt.hasCollected { turn.used.append(attempt) }
-        let byteCount = attempt.collect(body, at: turn.now) {
-            let queued = turn.queuedBytes ?? countQueuedBytes()
-            turn.queuedBytes = queued
-            return queued
+        let known = attempt.level
+        guard turn.levelMin <= known, known >= .current || level() <= known else {
+            return .outdated
         }
-        guard let byteCount else { return .full }
+        if !attempt.hasCollected { turn.used.append(attempt) }
+        guard let byteCount = add(&turn) else { return .full }
         turn.queuedBytes? += byteCount
         turn.sentBytes += byteCount
         return nil
+    }
+
+    private func queuedBytes(in turn: inout Turn) -> Int {
+        let queued = turn.queuedBytes ?? countQueuedBytes()
+        turn.queuedBytes = queued
+        return queued
     }
 
     // MARK: Incoming
@@ -183,11 +202,16 @@ final class PeerPort: @unchecked Sendable {
         case .request(let request) where request.joinsRun:
             runs.add(request, from: envelope.from, to: envelope.to)
         case .reply(let reply): runs.add(reply, from: envelope.from, to: envelope.to)
-        default:
-            runs.send(queue)
-            queue(envelope)
+        default: arrive(alone: envelope)
         }
         if runs.isFull { runs.send(queue) }
+    }
+
+    /// The same for an envelope that joins no run, and goes to a core that exists.
+    func arrive(alone envelope: consuming Envelope) {
+        runs.send(queue)
+        let core = envelope.to.core
+        arrivals[core].append(.received(envelope))
     }
 
     private func queue(_ envelope: Envelope) {

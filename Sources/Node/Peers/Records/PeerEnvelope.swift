@@ -64,7 +64,7 @@ package struct PeerEnvelope: Sendable {
         case .request(let request):
             request.rule != nil && request.commands.first?.kind == .transaction
                 ? .release3 : request.commands.reduce(request.route.level) { max($0, $1.level) }
-        case .raft(let message): message.message.body.level
+        case .raft(let message): message.level
         case .placement(.exceeded), .placement(.formatRaised), .placement(.ask(_, .quotas)):
             .release6
         case .mark: .release4
@@ -74,35 +74,38 @@ package struct PeerEnvelope: Sendable {
         }
     }
 
-    /// The lane of the envelope. Appends keep their order, and large envelopes do not delay urgent
-    /// ones. Appends without entries use the same lane, because they ask whether the earlier ones
-    /// have arrived. History: (1) such an append overtook the earlier ones, (2) the follower
-    /// answered no, (3) all were sent again.
+    /// The lane of the envelope. Large envelopes do not delay urgent ones.
     package func lane(byteCount: Int) -> PeerLane {
-        if case .raft(let message) = body {
-            if case .append = message.message.body { return .bulk }
-            return .urgent
-        }
+        if case .raft(let message) = body { return message.lane }
         return byteCount < Limits.peerUrgentBytes ? .urgent : .bulk
     }
 
     // MARK: Writing
 
+    /// Writes the envelope of a Raft message, without copying the message into one.
     // Hot path: every entry to every follower.
-    package func encode(into bytes: inout Bytes, at now: Instant) {
+    package static func encode(_ message: PeerMessage, core: Int, into bytes: inout Bytes) {
+        appendHead(core: core, to: &bytes)
+        append(message, to: &bytes)
+    }
+
+    private static func appendHead(core: Int, to bytes: inout Bytes) {
         bytes.appendField(1, varint: PeerHello.version)
         bytes.appendField(3, varint: UInt64(core))
-        let largeBytes = largeByteCount
-        // Growing would copy the values again. Pages that stay unwritten cost nothing.
-        if let largeBytes { bytes.reserveCapacity(bytes.count + 2 * largeBytes) }
+    }
+
+    private static func append(_ message: PeerMessage, to bytes: inout Bytes) {
+        let entryBytes = message.entryBytes
+        bytes.reserve(valueBytes: entryBytes)
+        bytes.appendMessage(4, leastBytes: entryBytes) { message.encode(into: &$0) }
+    }
+
+    package func encode(into bytes: inout Bytes, at now: Instant) {
+        Self.appendHead(core: core, to: &bytes)
         switch body {
-        case .raft(let message) where largeBytes != nil:
-            bytes.appendMessage(4) { message.encode(into: &$0) }
-        case .raft(let message):
-            let encoded = message.encoded
-            bytes.appendHeader(4, byteCount: encoded.count)
-            bytes.append(contentsOf: encoded)
+        case .raft(let message): Self.append(message, to: &bytes)
         case .request(let request):
+            bytes.reserve(valueBytes: request.valueBytes)
             bytes.appendMessage(5) { bytes in
                 bytes.appendField(1, varint: request.number)
                 let left = request.deadline.since(now).wholeNanoseconds
@@ -120,6 +123,7 @@ package struct PeerEnvelope: Sendable {
                 bytes.appendField(62, bool: request.isRunOfVersionedWrites)
             }
         case .reply(let reply):
+            bytes.reserve(valueBytes: reply.valueBytes)
             bytes.appendMessage(6) { bytes in
                 bytes.appendField(1, varint: reply.number)
                 for outcome in reply.outcomes { PeerOutcomeRecord.append(outcome, 2, to: &bytes) }
@@ -238,10 +242,15 @@ extension RegionRequest {
     }
 }
 
-extension RaftMessage.Body {
+extension PeerMessage {
+    /// Appends keep their order. Those without entries use the same lane, because they ask whether
+    /// the earlier ones have arrived. History: (1) such an append overtook the earlier ones, (2)
+    /// the follower answered no, (3) all were sent again.
+    package var lane: PeerLane { if case .append = message.body { .bulk } else { .urgent } }
+
     /// The lowest program level that knows the message.
-    fileprivate var level: ProgramLevel {
-        switch self {
+    package var level: ProgramLevel {
+        switch message.body {
         case .preVote, .preVoteReply, .vote, .voteReply, .append, .appendReply, .heartbeat,
             .heartbeatReply, .snapshot, .timeoutNow, .readIndex, .readIndexReply, .wakeUp:
             .release1

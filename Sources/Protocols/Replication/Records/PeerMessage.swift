@@ -109,6 +109,8 @@ package struct PeerMessage: Hashable, Sendable {
 
     // MARK: Writing
 
+    package var entryBytes: Int { entries.reduce(0) { $0 + $1.count } }
+
     package var encoded: Bytes {
         var bytes = Bytes()
         encode(into: &bytes)
@@ -158,22 +160,19 @@ package struct PeerMessage: Hashable, Sendable {
         }
     }
 
-    // Hot path: every entry to every follower. The length is computed before the entries are
-    // copied, so that megabytes are not moved again.
+    // Hot path: every entry to every follower. It reserves nothing, because the messages of a turn
+    // share `bytes`, and each exact reservation would copy all earlier ones.
     private func encode(_ append: Append, into bytes: inout Bytes) {
         invariant(append.entries.count == entries.count, "each entry comes with its bytes")
-        var head = Bytes()
-        head.appendField(1, varint: append.previous.index)
-        head.appendField(2, varint: append.previous.term)
-        head.appendField(3, varint: append.commit)
-        append.beat.append(4, to: &head)
-        let total = entries.reduce(head.count) { $0 + Bytes.fieldByteCount($1.count) }
-        bytes.reserveCapacity(bytes.count + total + 8)
-        bytes.appendHeader(Body.append, byteCount: total)
-        bytes.append(contentsOf: head)
-        for entry in entries {
-            bytes.appendHeader(5, byteCount: entry.count)
-            bytes.append(contentsOf: entry)
+        bytes.appendMessage(Body.append, leastBytes: entryBytes) { bytes in
+            bytes.appendField(1, varint: append.previous.index)
+            bytes.appendField(2, varint: append.previous.term)
+            bytes.appendField(3, varint: append.commit)
+            append.beat.append(4, to: &bytes)
+            for entry in entries {
+                bytes.appendHeader(5, byteCount: entry.count)
+                bytes.append(contentsOf: entry)
+            }
         }
     }
 
