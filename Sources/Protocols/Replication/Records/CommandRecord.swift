@@ -7,6 +7,10 @@ package import Base
 package import Storage
 
 package enum CommandRecord {
+    /// Operations that a decoded batch has room for at once: the part of a commit, the finish of
+    /// another, and the region's own records.
+    private static let usualOperationCount = 12
+
     // Hot path: every operation of every write. The sizes are computed first, so that the record is
     // written into memory that is allocated once.
     package static func encode(_ batch: WriteBatch, isSplit: Bool = false) -> Bytes {
@@ -51,6 +55,7 @@ package enum CommandRecord {
         var reader = WireReader(bytes, in: range)
         var version = RecordVersion(of: "a command", upTo: RecordVersion.split)
         var operations: [WriteBatch.Operation] = []
+        operations.reserveCapacity(usualOperationCount)
         while let field = try reader.next() {
             switch field.number {
             case 1: try version.read(field, &reader)

@@ -42,9 +42,14 @@ extension RegionDescriptor {
     /// The key in the raw family of a record that belongs to a region whatever its range is. Region
     /// 1 keeps such records under the prefix `s`.
     package static func ownKey(_ name: String, of group: GroupID) -> Key {
-        var bytes = [ownPrefix]
-        bytes.appendUInt64(group.number)
-        return Key(bytes + Bytes(name.utf8))
+        var name = name
+        return name.withUTF8 { name in
+            var bytes = Bytes(capacity: 9 + name.count)
+            bytes.append(ownPrefix)
+            bytes.appendUInt64(group.number)
+            bytes.append(contentsOf: name)
+            return Key(bytes)
+        }
     }
 
     /// Everything that the region replicates. The spans of a family are sorted and do not touch.

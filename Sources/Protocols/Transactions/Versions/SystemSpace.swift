@@ -12,7 +12,10 @@ package enum SystemSpace {
     package static func key(_ name: String) -> Key { Key([prefix] + Bytes(name.utf8)) }
 
     /// The content of a record as it is stored.
-    package static func record(_ content: Bytes) -> Bytes { content + [trailer] }
+    package static func record(_ content: consuming Bytes) -> Bytes {
+        content.append(trailer)
+        return content
+    }
 
     package static func content(of record: Bytes) throws(DecodeError) -> Bytes {
         guard record.last == trailer else {
