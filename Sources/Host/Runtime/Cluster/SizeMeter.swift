@@ -31,27 +31,19 @@ final class SizeMeter: @unchecked Sendable {
         self.peers = peers
     }
 
-    /// Measures the pieces that the ranges have in these regions.
+    /// Measures the pieces that the ranges have in these spans.
     /// - Parameter done: gets nil if the store is too busy or too slow.
     func measure(
-        _ ranges: [KeyRange], in regions: [RegionDescriptor],
+        _ ranges: [KeyRange], in spans: MeasuredSpans,
         done: @escaping @Sendable (Survey.Answer?) -> Void
     ) {
         let deadline = Clocks.monotonic() + Limits.sizeSurveyWait
         run(then: done) { [engine] in
-            var spans: [KeyRange] = []
-            for range in regions.map(\.range) {
-                if spans.last?.end == range.start {
-                    spans[spans.count - 1].end = range.end
-                } else {
-                    spans.append(range)
-                }
-            }
             var answer = Survey.Answer()
-            answer.coverage = Coverage(of: spans, around: ranges)
+            answer.coverage = Coverage(of: spans.current, around: ranges)
             for range in ranges {
                 var byteCount: UInt64 = 0
-                for span in spans where span.overlaps(range) {
+                for span in spans.all where span.overlaps(range) {
                     guard Clocks.monotonic() < deadline else { return nil }
                     let piece = span.intersection(range)
                     byteCount += try engine.bytes(ofStored: piece)

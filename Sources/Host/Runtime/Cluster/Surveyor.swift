@@ -226,16 +226,8 @@ final class Surveyor: @unchecked Sendable {
     private func measure(
         _ ranges: [KeyRange], on first: Core, done: @escaping @Sendable (Survey.Answer?) -> Void
     ) {
-        // While every store has every region, no other store is asked.
         let isAlone = reader.state == nil
-        let regions = first.inspect { shard in
-            var regions: [RegionDescriptor] = []
-            for region in shard.regions() where isAlone || shard.leads(region.route.region) {
-                regions.append(region)
-            }
-            return regions
-        }
-        meter.measure(ranges, in: regions, done: done)
+        meter.measure(ranges, in: first.inspect { $0.spansToMeasure(isAlone: isAlone) }, done: done)
     }
 
     private func collect(

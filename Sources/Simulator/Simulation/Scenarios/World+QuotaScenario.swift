@@ -49,11 +49,10 @@ extension World {
             guard node === asker || network.passes(Link(from: node.id, to: asker.id)) else {
                 continue
             }
-            let spans = node.replicas.compactMap(\.status).filter { isAlone || $0.isServing }
-                .map(\.region.range)
+            let spans = node.cores[0].units.shard.spansToMeasure(isAlone: isAlone)
             var answer = Survey.Answer()
-            answer.coverage = Coverage(of: spans, around: ranges)
-            answer.sizes = ranges.map { bytes(in: spans.map($0.intersection), on: node) }
+            answer.coverage = Coverage(of: spans.current, around: ranges)
+            answer.sizes = ranges.map { bytes(in: spans.all.map($0.intersection), on: node) }
             survey.take(answer, from: node.store)
         }
         post(.shard(.placement(.sizesSurveyed(survey))), to: asker.place(0), from: -1, delay: 0)

@@ -72,6 +72,8 @@ struct RegionDirectory {
 
     func contains(_ group: GroupID) -> Bool { entries[group] != nil }
 
+    func summary(of group: GroupID) -> RegionSummary? { entries[group]?.summary }
+
     func leader(of group: GroupID) -> StoreID? { entries[group]?.summary.leader }
 
     /// The regions that claim stored keys of that range, in key order.
