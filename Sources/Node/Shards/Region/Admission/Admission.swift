@@ -58,7 +58,7 @@ package struct Admission: Sendable {
         case .restore(.load(let range, _, _)): return close(range, for: write)
         case .restore:
             let slot = work.latches.slot(of: RestoreTable.key)
-            return take(LatchHold(slot: slot, .exclusive), for: write, on: &work)
+            return take(LatchHold(slot: slot, .update), for: write, on: &work)
         case .rangeDeletion(let step):
             return enter(write, step, yieldsToSplit: splitBorder != nil, on: &work)
         case .transaction(let transaction): return enter(write, transaction, at: now, on: &work)
@@ -96,7 +96,7 @@ package struct Admission: Sendable {
         guard let key = command.writtenKey else { return .waits(.turn) }
         if rules.writesWaitForRange, ranges.holdsBack(key, write) { return .waits(.turn) }
         let isExclusive = command.needsCurrentValue && rules.conditionsLatchExclusively
-        var hold = LatchHold(slot: work.latches.slot(of: key), isExclusive ? .exclusive : .shared)
+        var hold = LatchHold(slot: work.latches.slot(of: key), isExclusive ? .update : .blindWrite)
         let isHeld = hold.acquire(for: write, from: &work.latches)
         work.writes[write]?.pass = Pass(latches: hold, epoch: isHeld ? ranges.enter() : nil)
         return isHeld ? .begins : .waits(.latch)
@@ -135,10 +135,8 @@ package struct Admission: Sendable {
             return wait(write, ticket, for: blocker, at: now, on: &work)
         }
         gate.start(ticket)
-        let keys = gate.latchedKeys(of: ticket)
-        // Every order of transactions that read nothing is right.
-        let mode: Latches.Mode = transaction.isBlind ? .shared : .exclusive
-        return take(LatchHold(versioned: keys, mode, among: work.latches), for: write, on: &work)
+        let hold = gate.latches(of: ticket, isBlind: transaction.isBlind, among: work.latches)
+        return take(hold, for: write, on: &work)
     }
 
     /// Returns nil if too many wide transactions wait.
@@ -148,12 +146,13 @@ package struct Admission: Sendable {
         var (footprint, names) = (transaction.footprint, transaction.names)
         rules.injectBug(in: &footprint, of: transaction)
         rules.injectBug(inNames: &names, of: transaction)
-        let keys = KeySet(consume footprint)
+        let keys = KeyAccess(KeySet(consume footprint), of: transaction)
         if transaction.hold?.purpose == .take {
             return gate.enter(write, keys, names: [], as: .taker)
         }
         let isWide =
-            !keys.ranges.isEmpty || keys.count > Limits.keysDecidedInline && !transaction.isBlind
+            !keys.all.ranges.isEmpty
+            || keys.all.count > Limits.keysDecidedInline && !transaction.isBlind
         guard !isWide || !gate.isFullOfWide else { return nil }
         return gate.enter(write, keys, names: names, as: isWide ? .wide : .narrow)
     }
@@ -218,7 +217,8 @@ package struct Admission: Sendable {
         var claim = prewrite.claim
         rules.injectBug(in: &claim, of: prewrite)
         return gate.enter(
-            write, KeySet(claim.footprint), names: claim.name.map { [$0] } ?? [],
+            write, KeyAccess(exclusive: KeySet(claim.footprint)),
+            names: claim.name.map { [$0] } ?? [],
             as: .prewrite(start: prewrite.id.start))
     }
 
@@ -227,8 +227,8 @@ package struct Admission: Sendable {
         of part: LockID?, for write: WriteTask.Handle, on work: inout CoreWork
     ) -> Turn {
         let hold =
-            part.map { LatchHold(slot: work.latches.slot(of: $0), .exclusive) }
-            ?? LatchHold(versioned: [], .exclusive, among: work.latches)
+            part.map { LatchHold(slot: work.latches.slot(of: $0), .update) }
+            ?? LatchHold(versioned: [], .update, among: work.latches)
         return take(hold, for: write, on: &work)
     }
 
@@ -384,7 +384,7 @@ package struct Admission: Sendable {
 
     /// Whether a write of this versioned key may have a timestamp, and no applied entry yet.
     func isBeingWritten(_ key: Key, on work: borrowing CoreWork) -> Bool {
-        work.latches.isHeld(work.latches.slot(ofVersioned: key)) || gate.isRunning(on: key)
+        work.latches.isWritten(work.latches.slot(ofVersioned: key)) || gate.isRunning(on: key)
             || rules.latestReadsWaitForClaims && locks.hasAsyncClaim(on: key)
     }
 

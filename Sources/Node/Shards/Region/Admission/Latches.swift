@@ -1,50 +1,41 @@
 /// Per-key latches that keep a key unchanged while a conditional write is decided.
 ///
-/// A write that is decided blindly holds its key *shared*: the order of such writes is the order in
-/// which they enter the log, and any order is a legal one. A write whose rule reads the key first
-/// holds it *exclusively* from before the read until its write is durable, so that what the rule
-/// saw is still true. History it prevents: (1) PUT k=2 is queued for the disk, (2) a
-/// compare-and-swap reads k=1 from the engine and queues k=3, (3) both are acknowledged, and the
-/// swap has replaced a value it never saw.
+/// Blind writes of a key hold its latch together: their order is that in which they enter the log,
+/// and any order is a legal one. So do transactions that only read the key. An update, whose rule
+/// reads the key first, holds the latch alone from before the read until its write is durable.
+/// History that this prevents: (1) PUT k=2 is queued for the disk, (2) a compare-and-swap reads k=1
+/// from the engine and queues k=3, (3) the swap has replaced a value that it never saw.
 ///
 /// Slots, not keys: keys are hashed to a fixed number of slots (TiKV's scheduler latches), so that
 /// the table never grows and a write costs no dictionary entry; two keys in one slot only wait
-/// needlessly. Waiters are served in their order, blind ones behind exclusive ones, so that none
-/// starves.
+/// needlessly. Waiters are served in their order, so that none starves.
 internal import Base
 private import DequeModule
 internal import Messages
 internal import Transactions
 
 struct Latches: Sendable {
-    enum Mode: Hashable, Sendable {
-        case shared
-        case exclusive
+    enum Access: Hashable, Sendable {
+        case read, blindWrite, update
     }
 
     /// The holder's or waiter's name.
     typealias Waiter = Slab<WriteTask>.Handle
 
     private struct Slot: Sendable {
-        var shared = 0
-        /// More than one only for the members of a group (`WriteGroups`).
-        var exclusive = 0
-        var waiting: Deque<(waiter: Waiter, mode: Mode)> = []
+        /// Updates hold a latch together only as the members of a group (`WriteGroups`).
+        var holderCount = 0
+        /// The access of all holders.
+        var access = Access.update
+        var waiting: Deque<(waiter: Waiter, access: Access)> = []
         /// How many entries of `waiting` were withdrawn.
         var withdrawnCount = 0
 
-        func admits(_ mode: Mode) -> Bool {
-            switch mode {
-            case .shared: exclusive == 0
-            case .exclusive: exclusive == 0 && shared == 0
-            }
-        }
+        func admits(_ new: Access) -> Bool { holderCount == 0 || new == access && new != .update }
 
-        mutating func take(_ mode: Mode) {
-            switch mode {
-            case .shared: shared += 1
-            case .exclusive: exclusive += 1
-            }
+        mutating func take(_ new: Access) {
+            access = new
+            holderCount += 1
         }
     }
 
@@ -57,7 +48,7 @@ struct Latches: Sendable {
 
     /// Whether no latch is held or waited for.
     var areFree: Bool {
-        slots.allSatisfy { $0.shared == 0 && $0.exclusive == 0 && $0.waiting.isEmpty }
+        slots.allSatisfy { $0.holderCount == 0 && $0.waiting.isEmpty }
     }
 
     /// Keys that share one wait for each other without need: with a thousand writes in progress,
@@ -66,7 +57,9 @@ struct Latches: Sendable {
 
     init() { slots = Array(repeating: Slot(), count: Self.slotCount) }
 
-    func isHeld(_ slot: Int) -> Bool { !slots[slot].admits(.exclusive) }
+    func isHeld(_ slot: Int) -> Bool { slots[slot].holderCount > 0 }
+    func isWritten(_ slot: Int) -> Bool { !slots[slot].admits(.read) }
+    func admitsReader(_ slot: Int) -> Bool { !isWritten(slot) && slots[slot].waiting.isEmpty }
 
     func slot(of key: Key) -> Int {
         // FNV-1a: a few nanoseconds for a short key, and an attacker who collides keys only makes
@@ -83,12 +76,12 @@ struct Latches: Sendable {
     }
 
     /// Returns true if the latch is acquired. Otherwise queues the waiter for a later release.
-    mutating func acquire(_ slot: Int, _ mode: Mode, _ waiter: Waiter) -> Bool {
-        guard slots[slot].waiting.isEmpty, slots[slot].admits(mode) else {
-            slots[slot].waiting.append((waiter, mode))
+    mutating func acquire(_ slot: Int, _ access: Access, _ waiter: Waiter) -> Bool {
+        guard slots[slot].waiting.isEmpty, slots[slot].admits(access) else {
+            slots[slot].waiting.append((waiter, access))
             return false
         }
-        slots[slot].take(mode)
+        slots[slot].take(access)
         return true
     }
 
@@ -96,15 +89,15 @@ struct Latches: Sendable {
 
     func waiterCount(at slot: Int) -> Int { slots[slot].waiting.count - slots[slot].withdrawnCount }
 
-    /// Keeps the latch of a group until one more exclusive `release`.
+    /// Keeps the latch of a group until one more `release`.
     mutating func prolong(_ slot: Int) {
-        invariant(slots[slot].exclusive > 0, "the members of a group hold their latches")
-        slots[slot].take(.exclusive)
+        invariant(isWritten(slot), "the members of a group hold their latches")
+        slots[slot].take(.update)
     }
 
-    /// Adds an exclusive holder to a latch that is free, or belongs to its group.
-    mutating func join(_ slot: Int, as waiter: Waiter) {
-        slots[slot].take(.exclusive)
+    /// Adds a member of a group to a latch that admits it, or that belongs to the group.
+    mutating func join(_ slot: Int, _ access: Access, as waiter: Waiter) {
+        slots[slot].take(access)
         guard firstWaiter(at: slot) == waiter else { return }
         slots[slot].waiting.removeFirst()
         // This only drops the withdrawn waiters that follow.
@@ -113,15 +106,11 @@ struct Latches: Sendable {
     }
 
     /// Gives a held latch back; the waiters that hold it from now on are appended to `admitted`.
-    mutating func release(_ slot: Int, _ mode: Mode, admitted: inout [Waiter]) {
-        switch mode {
-        case .shared:
-            invariant(slots[slot].shared > 0, "a shared latch that is released was held")
-            slots[slot].shared -= 1
-        case .exclusive:
-            invariant(slots[slot].exclusive > 0, "an exclusive latch that is released was held")
-            slots[slot].exclusive -= 1
-        }
+    mutating func release(_ slot: Int, _ access: Access, admitted: inout [Waiter]) {
+        invariant(
+            slots[slot].holderCount > 0 && slots[slot].access == access,
+            "a latch that is released was held")
+        slots[slot].holderCount -= 1
         admit(slot, &admitted)
     }
 
@@ -137,7 +126,7 @@ struct Latches: Sendable {
     private mutating func sweep(_ slot: Int) {
         let count = slots[slot].withdrawnCount
         guard count >= Self.sweptAtOnce, count * 2 > slots[slot].waiting.count else { return }
-        var waiting = Deque<(waiter: Waiter, mode: Mode)>()
+        var waiting = Deque<(waiter: Waiter, access: Access)>()
         for next in slots[slot].waiting where withdrawn.remove(next.waiter) == nil {
             waiting.append(next)
         }
@@ -155,9 +144,9 @@ struct Latches: Sendable {
                 slots[slot].waiting.removeFirst()
                 continue
             }
-            guard slots[slot].admits(next.mode) else { return }
+            guard slots[slot].admits(next.access) else { return }
             slots[slot].waiting.removeFirst()
-            slots[slot].take(next.mode)
+            slots[slot].take(next.access)
             admitted.append(next.waiter)
         }
     }

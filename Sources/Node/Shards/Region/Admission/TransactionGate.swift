@@ -6,7 +6,7 @@
 ///     transaction:  waiting ───────────────▶ running ─▶ leaves when its entry is applied
 ///     prewrite:     waiting ─▶ claimed ─▶ leaves, and its lock protects it
 ///
-/// | who asks | waits for these, if the keys overlap |
+/// | who asks | waits for these, if their keys conflict (`KeyAccess`) |
 /// |---|---|
 /// | narrow transaction | locks; wide transactions that run or came earlier |
 /// | wide transaction | locks; all transactions that run or came earlier |
@@ -55,7 +55,7 @@ struct TransactionGate: Sendable {
 
     struct Entry: Sendable {
         fileprivate let write: WriteTask.Handle
-        fileprivate let keys: KeySet
+        fileprivate let keys: KeyAccess
         /// The places of the outcome of a request with an `Idempotency-Key`.
         fileprivate let names: [Key]
         fileprivate let kind: Kind
@@ -72,8 +72,8 @@ struct TransactionGate: Sendable {
 
         fileprivate var isTransaction: Bool { kind == .narrow || kind == .wide || kind == .taker }
 
-        fileprivate func overlaps(_ other: Entry) -> Bool {
-            keys.overlaps(other.keys) || names.contains(where: other.names.contains)
+        fileprivate func conflicts(with other: Entry) -> Bool {
+            keys.conflicts(with: other.keys) || names.contains(where: other.names.contains)
         }
     }
 
@@ -94,26 +94,34 @@ struct TransactionGate: Sendable {
     var isFullOfWide: Bool { wide.count >= Limits.wideTransactions }
 
     /// The records of the outcome are latched too, so that a duplicate request waits for the first.
-    func latchedKeys(of ticket: Ticket) -> [Key] {
-        guard entries[ticket]?.kind != .wide, let keys = entries[ticket]?.keys.keys,
+    func latches(of ticket: Ticket, isBlind: Bool, among latches: borrowing Latches) -> LatchHold {
+        guard entries[ticket]?.kind != .wide, let keys = entries[ticket]?.keys.all.keys,
             let names = entries[ticket]?.names
-        else { return [] }
-        return names.isEmpty ? keys : keys + names
+        else { return LatchHold(versioned: [], .update, among: latches) }
+        if !isBlind, let access = entries[ticket]?.keys, access.mayShare {
+            return LatchHold(sharing: access, names: names, among: latches)
+        }
+        // Every order of transactions that read nothing is right.
+        return LatchHold(
+            versioned: names.isEmpty ? keys : keys + names, isBlind ? .blindWrite : .update,
+            among: latches)
     }
 
     /// False if only a lock could make the entry wait.
     func mayBlock(_ ticket: Ticket) -> Bool { !wide.isEmpty || entries[ticket]?.kind != .narrow }
     func hasClaimed(_ ticket: Ticket) -> Bool { entries[ticket]?.state == .claimed }
 
-    /// Whether a running wide transaction has the key.
+    /// Whether a running wide transaction may write the key.
     func isRunning(on key: Key) -> Bool {
-        wide.contains { entries[$0]?.state == .running && entries[$0]?.keys.contains(key) == true }
+        wide.contains {
+            entries[$0]?.state == .running && entries[$0]?.keys.exclusive.contains(key) == true
+        }
     }
 
     // MARK: The life of an entry
 
     // Hot path: every versioned write, like `blocker` and `leave`.
-    mutating func enter(_ write: WriteTask.Handle, _ keys: KeySet, names: [Key], as kind: Kind)
+    mutating func enter(_ write: WriteTask.Handle, _ keys: KeyAccess, names: [Key], as kind: Kind)
         -> Ticket
     {
         arrivals += 1
@@ -130,24 +138,24 @@ struct TransactionGate: Sendable {
         guard let entry = entries[ticket] else { return nil }
         guard entry.state == .waiting else {
             return latest(of: [wide, others]) {
-                $0.state == .running && ($0.overlaps(entry) || !rules.prewritesPassOtherKeys)
+                $0.state == .running && ($0.conflicts(with: entry) || !rules.prewritesPassOtherKeys)
             }
         }
         for name in entry.names { if let lock = locks?.holder(ofName: name) { return .name(lock) } }
-        if let lock = locks?.firstHolder(of: entry.keys) { return .lock(lock) }
+        if let lock = locks?.firstHolder(of: entry.keys.all) { return .lock(lock) }
         if entry.kind == .taker {
             return latest(of: [wide, others]) {
-                $0.state == .running && $0.number < entry.number && $0.overlaps(entry)
+                $0.state == .running && $0.number < entry.number && $0.conflicts(with: entry)
             }
         }
         guard case .prewrite(let start) = entry.kind else {
             return latest(of: entry.kind == .wide ? [wide, others] : [wide]) {
                 $0.isTransaction && ($0.state == .running || reserves($0, against: entry))
-                    && $0.overlaps(entry)
+                    && $0.conflicts(with: entry)
             }
         }
         let earlier = latest(of: [wide, others]) {
-            reserves($0, against: entry) && $0.overlaps(entry)
+            reserves($0, against: entry) && $0.conflicts(with: entry)
         }
         return earlier == nil || locks?.hasKeys(of: start) == true ? nil : earlier
     }

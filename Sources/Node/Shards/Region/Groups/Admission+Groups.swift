@@ -10,13 +10,13 @@ extension Admission {
     mutating func formGroup(after first: WriteTask.Handle, on work: inout CoreWork) -> WriteGroups
         .Handle?
     {
-        guard let hold = work.writes[first]?.pass.latches, hold.mode == .exclusive,
-            case let queues = hold.allSlots.filter({ work.latches.firstWaiter(at: $0) != nil }),
+        guard let hold = work.writes[first]?.pass.latches, hold.access == .update,
+            case let queues = hold.writtenSlots.filter({ work.latches.firstWaiter(at: $0) != nil }),
             !queues.isEmpty,
             let leader = work.writes[first], suitsGroup(leader)
         else { return nil }
         var (members, slots, names) = (
-            [first], Set(hold.allSlots), Set(leader.command.work?.names ?? [])
+            [first], Set(hold.writtenSlots), Set(leader.command.work?.names ?? [])
         )
         for slot in queues {
             while members.count < Limits.writesPerGroup,

@@ -32,8 +32,8 @@ extension CoreWork {
     mutating func beginPauses(after applied: [WriteTask.Handle], at now: Instant) {
         var memberCounts: [Int: Int] = [:]
         for write in applied where writes[write]?.pass.group != nil {
-            guard let hold = writes[write]?.pass.latches, hold.mode == .exclusive else { continue }
-            for slot in hold.allSlots {
+            guard let hold = writes[write]?.pass.latches, hold.access == .update else { continue }
+            for slot in hold.writtenSlots {
                 memberCounts[slot, default: 0] += 1
                 // A latch of one member is not hot, and a full group has no room for more.
                 guard memberCounts[slot] == 2, latches.waiterCount(at: slot) < Limits.writesPerGroup
@@ -47,7 +47,7 @@ extension CoreWork {
     mutating func endPauses(at now: Instant) {
         var admitted: [WriteTask.Handle] = []
         while let slot = pauses.takeEnded(at: now) {
-            latches.release(slot, .exclusive, admitted: &admitted)
+            latches.release(slot, .update, admitted: &admitted)
         }
         noteLatched(admitted)
     }

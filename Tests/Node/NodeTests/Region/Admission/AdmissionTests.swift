@@ -10,7 +10,7 @@ import Transactions
 
 @Suite struct AdmissionTests {
     /// An admission, and a loop that continues the writes that it wakes.
-    private struct Room {
+    struct Room {
         var admission = Admission(settings: ShardSettings())
         var work = CoreWork()
         var splitBorder: Key?
