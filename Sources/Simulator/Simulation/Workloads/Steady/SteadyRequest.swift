@@ -74,7 +74,7 @@ struct SteadyRequest: Sendable {
     var isRead: Bool
     /// Whether no other client uses its keys.
     var isIndependent = false
-    /// Whether it writes and names a range in which other clients keep writing.
+    /// Whether it writes, and names a range or a key that other clients keep locked.
     var isContendedRange = false
     /// The number of commands in a batch.
     var commandCount = 1

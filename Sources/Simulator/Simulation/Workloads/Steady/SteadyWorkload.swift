@@ -60,7 +60,7 @@ struct SteadyContext {
 
 package enum SteadyLoad: String, CaseIterable, Sendable {
     case contention, purges, expiringPurges, reports, pastReads, payments, leases, touches, folders
-    case anyRequests
+    case anyRequests, sharedRates
 
     /// The border that every world with regions has. Region 1 begins there or later.
     static let middle = "m"
@@ -71,7 +71,9 @@ package enum SteadyLoad: String, CaseIterable, Sendable {
         case .contention: "ledger/b"
         case .purges: "purge/2"
         case .anyRequests: "n/3"
-        case .expiringPurges, .reports, .pastReads, .payments, .leases, .touches, .folders: nil
+        case .expiringPurges, .reports, .pastReads, .payments, .leases, .touches, .folders,
+            .sharedRates:
+            nil
         }
     }
 
@@ -81,7 +83,7 @@ package enum SteadyLoad: String, CaseIterable, Sendable {
         case .reports: Reports.countsPerReport
         case .folders: Folders.scansPerTransaction
         case .purges, .expiringPurges: 3
-        case .contention, .pastReads, .payments, .leases, .touches, .anyRequests: 1
+        case .contention, .pastReads, .payments, .leases, .touches, .anyRequests, .sharedRates: 1
         }
     }
 
@@ -97,6 +99,7 @@ package enum SteadyLoad: String, CaseIterable, Sendable {
         case .leases: [Leases()]
         case .touches: [Touches()]
         case .folders: [Folders()]
+        case .sharedRates: (0..<Bookings.clientCount).map(Bookings.init) + [RateChanges()]
         case .anyRequests: [AnyRequests(name: "one"), AnyRequests(name: "two")]
         }
     }
