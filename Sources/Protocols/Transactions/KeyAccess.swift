@@ -4,7 +4,7 @@
 /// `exclusive`. So two conflicting holders of `KeyLocks` also conflict here. History otherwise: (1)
 /// A has prewritten with an exclusive lock of a key that it does not write, (2) a failure ends that
 /// lock, (3) B is told that it has the key, and A commits afterwards.
-internal import Base
+package import Base
 
 package struct KeyAccess: Sendable {
     package let all: KeySet
@@ -22,6 +22,9 @@ package struct KeyAccess: Sendable {
 
     package var exclusive: KeySet { subset ?? all }
     package var mayShare: Bool { subset != nil }
+
+    /// Whether other readers may hold this key of the footprint too.
+    package func shares(_ key: Key) -> Bool { subset?.contains(key) == false }
 
     package func conflicts(with other: KeyAccess) -> Bool {
         guard all.overlaps(other.all) else { return false }
@@ -52,6 +55,19 @@ extension Transaction {
             || then.contains { !$0.isWrite && !isExclusive($0.key) }
             || otherwise.contains { !$0.isWrite && !isExclusive($0.key) }
             || hold?.keys.contains { $0.mode < .update } == true
+    }
+
+    /// The footprint for a stored lock, in which each shared key is a range of its own.
+    ///
+    /// A leader of version 0.4.0 or earlier remembers one lock for each key, but any number for a
+    /// range. History with plain keys: (1) two locks share `k`, (2) such a leader loads them, (3)
+    /// the first one ends, and a put of `k` passes the second.
+    var storedFootprint: Footprint {
+        var stored = footprint
+        let (keys, exclusive) = (stored.keys.ascending, exclusiveKeys)
+        stored.keys = keys.filter(exclusive.contains)
+        stored.ranges += keys.filter { !exclusive.contains($0) }.map { KeyRange(only: $0) }
+        return stored
     }
 
     var exclusiveKeys: KeySet {

@@ -85,7 +85,8 @@ package struct PartLock: Hashable, Sendable {
 
     package var id: LockID
     package var primary: LockID
-    /// Everything that the part reads or writes. No other transaction may write it.
+    /// Everything that the part reads or writes. No other transaction may write it. Stored locks
+    /// overlap only in their ranges (`Transaction.storedFootprint`).
     package var footprint: Transaction.Footprint
     /// The `OutcomeSpace.prefix` of the request, in the primary part of a named request.
     package var name: Key?

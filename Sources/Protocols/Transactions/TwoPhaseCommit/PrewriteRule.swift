@@ -129,6 +129,7 @@ package struct Prewrite: Hashable, Sendable {
             decision.batch.delete(.raw, Intent.key(of: key))
         }
         var lock = claim
+        if work.mayShareKeys { lock.footprint = work.storedFootprint }
         lock.written = writes.order
         lock.commitBytes = writes.storedBytes + 2 * id.lockKey.bytes.count
         if lock.name != nil { lock.commitBytes += Limits.outcomeBytes }

@@ -32,9 +32,12 @@ package struct Inspection: Hashable, Sendable {
         }
         locks.sort { ($0.id.start, $0.id.part) < ($1.id.start, $1.id.part) }
         report.locks = locks.prefix(limit).map { lock in
-            InspectionReport.Lock(
-                id: lock.id, primary: lock.primary.anchor, keyCount: Set(lock.footprint.keys).count,
-                rangeCount: lock.footprint.ranges.count, writeCount: lock.written.count)
+            // A shared key is stored as a range.
+            let shared = lock.footprint.ranges.count { $0 == KeyRange(only: $0.start) }
+            return InspectionReport.Lock(
+                id: lock.id, primary: lock.primary.anchor,
+                keyCount: Set(lock.footprint.keys).count + shared,
+                rangeCount: lock.footprint.ranges.count - shared, writeCount: lock.written.count)
         }
         if locks.count > limit { report.isTruncated = true }
         return report

@@ -198,7 +198,7 @@ package struct Admission: Sendable {
                 return .answered(.refused(.rangeChanging))
             }
             guard !locks.isFull else { return .refused(.overloaded(resource: .commitLocks)) }
-            locks.claim(claim, for: write, isAsync: prewrite.isAsync)
+            locks.claim(claim, of: prewrite, for: write)
             work.admitAgain(gate.claim(ticket))
         }
         if let running = gate.blocker(of: ticket, among: nil) {
@@ -217,7 +217,7 @@ package struct Admission: Sendable {
         var claim = prewrite.claim
         rules.injectBug(in: &claim, of: prewrite)
         return gate.enter(
-            write, KeyAccess(exclusive: KeySet(claim.footprint)),
+            write, KeyAccess(KeySet(claim.footprint), of: prewrite.work),
             names: claim.name.map { [$0] } ?? [],
             as: .prewrite(start: prewrite.id.start))
     }

@@ -3,6 +3,9 @@
 /// A new leader loads the stored locks before it serves. A prewrite claims its lock here when it is
 /// admitted, before the lock is stored. So a write needs no read to learn that its keys are free.
 ///
+/// Locks share what they only read (`KeyAccess`). Those of an earlier leader admit no further
+/// reader, because their records lack the modes of key locks. They may overlap each other.
+///
 /// The time to live is only kept here, on the monotonic clock: a heartbeat costs no log entry, and
 /// a new leader gives every coordinator the full time to find it.
 package import Base
@@ -13,7 +16,9 @@ package import Transactions
 package struct LockTable: Sendable {
     package struct Entry: Sendable {
         var lock: PartLock
-        let keys: KeySet
+        let access: KeyAccess
+        /// The keys with an intent, if an earlier leader has stored the lock.
+        let inheritedWrites: KeySet?
         /// The prewrite that has claimed the lock; nil once the lock is stored.
         var claimant: WriteTask.Handle?
         /// From then on a primary lock is rolled back.
@@ -28,6 +33,20 @@ package struct LockTable: Sendable {
         /// nil for a large or a revised part, and for one that an earlier leader has locked.
         var intents: KeptIntents?
 
+        /// - Parameter work: nil for the lock of an earlier leader.
+        fileprivate init(_ lock: PartLock, of work: Transaction?) {
+            let keys = KeySet(
+                .init(keys: lock.footprint.keys.ascending, ranges: lock.footprint.ranges))
+            access = work.map { KeyAccess(keys, of: $0) } ?? KeyAccess(exclusive: keys)
+            inheritedWrites = work == nil ? KeySet(.init(keys: lock.written)) : nil
+            self.lock = lock
+            self.lock.written = []
+            self.lock.footprint = Transaction.Footprint(keys: keys.keys, ranges: keys.ranges)
+        }
+
+        fileprivate var keys: KeySet { access.all }
+        fileprivate var written: KeySet { inheritedWrites ?? access.exclusive }
+
         fileprivate var isLarge: Bool {
             keys.count > Limits.keysPerPart / 4 || lock.commitBytes > Limits.bytesPerPart / 4
         }
@@ -38,7 +57,7 @@ package struct LockTable: Sendable {
     private let timeToLive: Duration
     private var entries = Slab<Entry>()
     private var byID: [LockID: Handle] = [:]
-    private var byKey: [Key: Handle] = [:]
+    private var byKey = KeyHolders()
     private var byName: [Key: Handle] = [:]
     /// The locks that have ranges, and the number of those ranges.
     private var ranged: [Handle] = []
@@ -73,7 +92,7 @@ package struct LockTable: Sendable {
         let waiting = entries.handles.flatMap { remove($0) }
         generation += 1
         for lock in stored {
-            claim(lock, for: nil)
+            add(Entry(lock, of: nil))
             noteStored(lock.id, at: now)
         }
         return waiting
@@ -91,15 +110,36 @@ package struct LockTable: Sendable {
 
     func firstHolder(of keys: KeySet) -> Handle? {
         if keys.ranges.isEmpty {
-            for key in keys.keys { if let holder = byKey[key] { return holder } }
+            for key in keys.keys { if let holder = byKey.newest(of: key) { return holder } }
         }
         return candidates(for: keys).first { entries[$0]?.keys.overlaps(keys) == true }
     }
 
+    /// A lock that cannot share its keys with this access.
+    func firstRival(of access: KeyAccess) -> Handle? {
+        if access.all.ranges.isEmpty {
+            for key in access.all.keys {
+                let rival = access.shares(key) ? byKey.owner(of: key) : byKey.newest(of: key)
+                if let rival { return rival }
+            }
+        }
+        return candidates(for: access.all).first {
+            entries[$0]?.access.conflicts(with: access) == true
+        }
+    }
+
     /// The locks on any of these keys or ranges.
     package func holders(of keys: KeySet) -> [Handle] {
-        var found = Set(keys.keys.compactMap { byKey[$0] })
+        var found = Set(keys.keys.flatMap(byKey.all))
         found.formUnion(candidates(for: keys).filter { entries[$0]?.keys.overlaps(keys) == true })
+        return found.sorted { $0.index < $1.index }
+    }
+
+    /// The locks whose commit may change any of these keys or ranges.
+    package func writers(of keys: KeySet) -> [Handle] {
+        func writes(_ handle: Handle) -> Bool { entries[handle]?.written.overlaps(keys) == true }
+        var found = Set(keys.keys.compactMap(byKey.owner)).filter(writes)
+        found.formUnion(candidates(for: keys).filter(writes))
         return found.sorted { $0.index < $1.index }
     }
 
@@ -145,7 +185,7 @@ package struct LockTable: Sendable {
     /// Whether an async commit may have a timestamp for the key, but no stored intent yet.
     func hasAsyncClaim(on key: Key) -> Bool {
         !isEmpty
-            && holders(of: KeySet(Transaction.Footprint(keys: [key]))).contains {
+            && writers(of: KeySet(Transaction.Footprint(keys: [key]))).contains {
                 entries[$0]?.isAsync == true && !isStored($0)
             }
     }
@@ -160,20 +200,19 @@ package struct LockTable: Sendable {
 
     // MARK: The life of a lock
 
-    mutating func claim(_ lock: PartLock, for write: WriteTask.Handle?, isAsync: Bool = false) {
-        var lock = lock
-        lock.written = []
-        lock.footprint.keys = lock.footprint.keys.ascending
-        let keys = KeySet(lock.footprint)
-        lock.footprint = Transaction.Footprint(keys: keys.keys, ranges: keys.ranges)
-        let handle = entries.insert(
-            Entry(lock: lock, keys: keys, claimant: write, isAsync: isAsync))
-        byID[lock.id] = handle
-        byKey.reserveCapacity(byKey.count + keys.keys.count)
-        for key in lock.footprint.keys { byKey[key] = handle }
-        if let name = lock.name { byName[name] = handle }
-        if !keys.ranges.isEmpty { ranged.append(handle) }
-        rangeCount += keys.ranges.count
+    mutating func claim(_ lock: PartLock, of prewrite: Prewrite, for write: WriteTask.Handle) {
+        var entry = Entry(lock, of: prewrite.work)
+        (entry.claimant, entry.isAsync) = (write, prewrite.isAsync)
+        add(entry)
+    }
+
+    private mutating func add(_ entry: Entry) {
+        let handle = entries.insert(entry)
+        byID[entry.lock.id] = handle
+        byKey.add(handle, entry.access)
+        if let name = entry.lock.name { byName[name] = handle }
+        if !entry.keys.ranges.isEmpty { ranged.append(handle) }
+        rangeCount += entry.keys.ranges.count
     }
 
     /// The prewrite is in the next log entry.
@@ -269,13 +308,13 @@ package struct LockTable: Sendable {
     private mutating func remove(_ handle: Handle) -> [WriteTask.Handle] {
         guard let entry = entries.remove(handle) else { return [] }
         byID[entry.lock.id] = nil
-        for key in entry.lock.footprint.keys { byKey[key] = nil }
+        byKey.remove(handle, entry.access)
         if let name = entry.lock.name { byName[name] = nil }
         if !entry.keys.ranges.isEmpty { ranged.removeAll { $0 == handle } }
         rangeCount -= entry.keys.ranges.count
         keptBytes -= entry.intents?.byteCount ?? 0
         if hasDeferred, entry.isLarge { nextCheck = .origin }
-        if entries.isEmpty { (byKey, nextCheck) = ([:], .distantFuture) }
+        if entries.isEmpty { (byKey, nextCheck) = (KeyHolders(), .distantFuture) }
         return entry.waiting
     }
 }
@@ -288,10 +327,12 @@ extension LockTable {
             guard let entry = entries[handle] else { continue }
             guard byID[entry.lock.id] == handle,
                 entry.lock.name.map({ byName[$0] == handle }) != false,
-                entry.keys.keys.allSatisfy({ byKey[$0] == handle })
+                entry.keys.keys.allSatisfy({ byKey.all(of: $0).contains(handle) })
             else { return "an index lacks the lock \(entry.lock.id)" }
             for other in ranged where other != handle {
-                guard let rival = entries[other], rival.keys.overlaps(entry.keys) else { continue }
+                guard let rival = entries[other],
+                    rival.written.overlaps(entry.keys) || entry.written.overlaps(rival.keys)
+                else { continue }
                 return "the locks \(entry.lock.id) and \(rival.lock.id) conflict"
             }
             keys += entry.keys.keys.count

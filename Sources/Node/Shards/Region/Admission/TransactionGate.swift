@@ -27,6 +27,9 @@
 /// - A prewrite passes reservations if its transaction has locked keys in this region. History
 ///   otherwise: (1) T locks `a`, (2) a range write waits for `a`, (3) T waits for it at `b`.
 /// - A waiter for a name reserves nothing, because the holder may wait in any region.
+///
+/// Readers share a lock only while no earlier writer waits, or their locks could overlap forever.
+/// They wait for that writer. A prewrite that passes reservations waits for the lock instead.
 internal import Base
 internal import Messages
 internal import Transactions
@@ -142,7 +145,11 @@ struct TransactionGate: Sendable {
             }
         }
         for name in entry.names { if let lock = locks?.holder(ofName: name) { return .name(lock) } }
-        if let lock = locks?.firstHolder(of: entry.keys.all) { return .lock(lock) }
+        if let lock = locks?.firstHolder(of: entry.keys.all), let locks,
+            let blocker = blocker(of: entry, meeting: lock, among: locks)
+        {
+            return blocker
+        }
         if entry.kind == .taker {
             return latest(of: [wide, others]) {
                 $0.state == .running && $0.number < entry.number && $0.conflicts(with: entry)
@@ -158,6 +165,21 @@ struct TransactionGate: Sendable {
             reserves($0, against: entry) && $0.conflicts(with: entry)
         }
         return earlier == nil || locks?.hasKeys(of: start) == true ? nil : earlier
+    }
+
+    /// Decides on an entry that overlaps this lock; nil if it may share the keys of all locks.
+    private func blocker(
+        of entry: Entry, meeting lock: LockTable.Handle, among locks: LockTable
+    ) -> Blocker? {
+        if let rival = locks.firstRival(of: entry.keys) { return .lock(rival) }
+        // A taker has had its turn in the queue of its key.
+        guard entry.kind != .taker else { return nil }
+        let writer = latest(of: [wide, others]) {
+            reserves($0, against: entry) && $0.conflicts(with: entry)
+        }
+        guard writer != nil, case .prewrite(let start) = entry.kind, locks.hasKeys(of: start)
+        else { return writer }
+        return .lock(lock)
     }
 
     /// Records the wait. The lock table queues a write that waits for a lock.

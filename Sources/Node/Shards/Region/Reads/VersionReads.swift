@@ -4,7 +4,7 @@
 /// - the entries that the leader has ordered before. History that this prevents: (1) the leader
 ///   gives a transfer between `a` and `b` the timestamp 101, and its entry is in flight; (2) a read
 ///   at 102 finds the old `a`; (3) the entry is applied, and the read finds the new `b`.
-/// - the locks whose transactions may commit at or below its version. History: (1) a transfer
+/// - the locks that may write its keys at or below its version. History: (1) a transfer
 ///   commits at 101 in the part of `a`, (2) a read at 102 finds the new `a` and the old `b`.
 package import Base
 package import Commands
@@ -44,7 +44,7 @@ package struct VersionReads: Sendable {
             // Readers see a lock from its `minCommit` on, before it is stored. History: (1) a
             // prewrite gets 10, (2) a read at 12 ignores it, (3) the other part has 11, and both
             // commit at 11.
-            awaited += locks.holders(of: KeySet(read.footprint)).filter {
+            awaited += locks.writers(of: KeySet(read.footprint)).filter {
                 locks.mayCommit($0, upTo: read.namedVersion ?? version)
                     && (rules.readsWaitForClaims || locks.isStored($0))
             }
@@ -59,7 +59,7 @@ package struct VersionReads: Sendable {
         among locks: LockTable
     ) -> Read {
         let keys = KeySet(Transaction.Footprint(ranges: [query.range]))
-        let holders = locks.isEmpty || !rules.changesWaitForLocks ? [] : locks.holders(of: keys)
+        let holders = locks.isEmpty || !rules.changesWaitForLocks ? [] : locks.writers(of: keys)
         return Read(
             handle: handle, commands: [.feed(.changes(query))], entry: entry,
             version: query.through,

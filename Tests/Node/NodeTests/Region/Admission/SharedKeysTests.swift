@@ -3,6 +3,7 @@ import Base
 import Commands
 import Node
 import Replication
+import Storage
 import Testing
 import Transactions
 
@@ -64,5 +65,88 @@ import Transactions
         commit.hold = KeyHold(.commit, [LockedKey(Self.key, mode)], by: holder)
         let writes = enter(Self.reader("a"), commit)
         #expect(begun(writes) == [true, mode == .shared || mode == .exists])
+    }
+}
+
+// MARK: Across regions
+
+extension SharedKeysTests {
+    private static func part(_ start: UInt64) -> Prewrite {
+        var prewrite = Part.prewrite("k", start: start)
+        prewrite.work = reader("own/\(start)")
+        return prewrite
+    }
+
+    private mutating func unlock(_ start: UInt64) {
+        room.admission.unlock(Self.part(start).id, on: &room.work)
+        room.run()
+        #expect(room.admission.locks.inconsistency == nil)
+    }
+
+    @Test(arguments: [[1, 2], [2, 1]] as [[UInt64]])
+    mutating func aWriterWaitsForEachSharedLockAndStopsLaterReaders(order: [UInt64]) {
+        room.lock(Self.part(1))
+        room.lock(Self.part(2))
+        var writes = enter(Self.put, Self.reader("a"))
+        writes.append(room.enter(.commitStep(.prewrite(Self.part(3)))))
+        for start in order {
+            #expect(begun(writes) == [false, false, false])
+            unlock(start)
+        }
+        #expect(begun(writes) == [true, false, false])
+        room.leave(writes[0])
+        #expect(begun(writes) == [true, true, true])
+    }
+
+    @Test mutating func readersShareALockAgainWhenItsWaiterGivesUp() {
+        room.lock(Self.part(1))
+        let writes = enter(Self.put, Self.reader("a"))
+        room.leave(writes[0], isWithdrawn: true)
+        #expect(room.turns[writes[1]] == .begins)
+    }
+
+    /// The writer waits for both transactions, so the second part must not wait for the writer.
+    @Test mutating func aSecondPartNeitherJoinsTheReadersNorWaitsForTheWriter() {
+        room.lock(Self.part(1))
+        room.lock(Part.prewrite("a", start: 2))
+        var second = Self.part(2)
+        second.id.part = 1
+        var writes = enter(Part.update("a", "k"))
+        writes.append(room.enter(.commitStep(.prewrite(second))))
+        #expect(begun(writes) == [false, false])
+        unlock(1)
+        #expect(begun(writes) == [false, true])
+    }
+
+    @Test mutating func aReadWaitsOnlyForTheWrittenKeysOfALock() {
+        room.lock(Self.part(1))
+        let waits = [Part.keys("j", "l"), Part.keys("j", "p")].map { range in
+            VersionReads().plan(
+                [.transaction(Transaction(then: [.count(range)]))], of: Part.request(0),
+                at: Part.version(9), after: 0, among: room.admission.locks
+            ).locks.count
+        }
+        #expect(waits == [0, 1])
+    }
+
+    @Test(arguments: [[1, 2], [2, 1]] as [[UInt64]])
+    mutating func theNextLeaderRemembersEachReader(order: [UInt64]) throws {
+        let empty = VersionReader(
+            MemoryEngine().view(), at: .newest, wall: Part.wall(0), tier: .disk)
+        var stored: [PartLock] = []
+        for part in [Self.part(1), Self.part(2)] {
+            guard case .stepped(let step) = try part.decide(with: empty) else { continue }
+            let record = try #require(step.batch.operations.last)
+            stored.append(try PartLock(decoding: Bytes(step.batch.arena[record.value])))
+        }
+        // Earlier programs remember several locks only for a range.
+        #expect(stored.map(\.footprint.keys) == [[Part.key("own/1")], [Part.key("own/2")]])
+        room.admission.setLocks(stored, at: .origin, on: &room.work)
+        let writes = enter(Self.put)
+        for start in order {
+            #expect(begun(writes) == [false])
+            unlock(start)
+        }
+        #expect(begun(writes) == [true])
     }
 }

@@ -92,9 +92,12 @@ import Transactions
     }
 
     @Test mutating func aReadWaitsOnlyForLocksThatMayCommitBelowIt() {
-        let lock = Part.prewrite("k", start: 50)
-        admission.setLocks([lock.claim], at: .origin, on: &work)
+        var lock = Part.prewrite("k", start: 50).claim
+        lock.written = lock.footprint.keys
+        lock.footprint.keys.append(Part.key("compared"))
+        admission.setLocks([lock], at: .origin, on: &work)
         #expect(plan("k", at: 40).locks.isEmpty && plan("other", at: 100).locks.isEmpty)
+        #expect(plan("compared", at: 100).locks.isEmpty)
         _ = reads.add(plan("k", at: 100))
         #expect(ready(through: 0) == [])
         admission.unlock(lock.id, on: &work)
