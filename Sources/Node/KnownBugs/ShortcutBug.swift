@@ -42,6 +42,10 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     case storedResultsAreUnbounded
     /// A key counts as held although its holder may have been told of its commit.
     case takerPassesVerdict
+    /// A writer that has waited for one reader of a key ignores the locks of the others.
+    case writerPassesSecondReader
+    /// Readers share the lock of a key although a writer waits for it.
+    case readersStarveWriter
     /// The members of a group go into several entries, and build on those in flight.
     case groupSpansEntries
     /// A failed condition is reported before the change that has caused it is committed.

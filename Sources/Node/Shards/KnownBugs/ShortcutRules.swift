@@ -12,6 +12,8 @@ extension RegionRules {
     var checksReadVersionAtGrant: Bool { !mutations.has(.futureReadVersionCommits) }
     var issuedReadsWaitForGrant: Bool { !mutations.has(.issuedReadPassesGrant) }
     var takersWaitForVerdicts: Bool { !mutations.has(.takerPassesVerdict) }
+    var writersWaitForAllReaders: Bool { !mutations.has(.writerPassesSecondReader) }
+    var writersStopLaterReaders: Bool { !mutations.has(.readersStarveWriter) }
     var groupsShareOneEntry: Bool { !mutations.has(.groupSpansEntries) }
     var failuresWaitForGroup: Bool { !mutations.has(.failureLeavesGroup) }
     var repetitionsEndGroups: Bool { !mutations.has(.repetitionJoinsGroup) }

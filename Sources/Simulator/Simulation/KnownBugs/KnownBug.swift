@@ -153,6 +153,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         case .node(.entriesAreUnbounded): .touches
         case .node(.expiriesRestartForever): .expiringPurges
         case .node(.waitersReserveNothing): .contention
+        case .shortcut(.writerPassesSecondReader), .shortcut(.readersStarveWriter): .sharedRates
         case .node(.inlineWorkIsUnbounded): .folders
         case .node(.readsHaveUnknownOutcome): .anyRequests
         default: nil

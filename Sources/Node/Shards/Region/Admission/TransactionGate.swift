@@ -171,6 +171,11 @@ struct TransactionGate: Sendable {
     private func blocker(
         of entry: Entry, meeting lock: LockTable.Handle, among locks: LockTable
     ) -> Blocker? {
+        if !rules.writersWaitForAllReaders, entry.blocker?.lock != nil,
+            locks.writers(of: entry.keys.all).isEmpty
+        {
+            return nil
+        }
         if let rival = locks.firstRival(of: entry.keys) { return .lock(rival) }
         // A taker has had its turn in the queue of its key.
         guard entry.kind != .taker else { return nil }
@@ -263,6 +268,7 @@ struct TransactionGate: Sendable {
 
     private func reserves(_ earlier: Entry, against entry: Entry) -> Bool {
         if case .name? = earlier.blocker { return false }
+        if !rules.writersStopLaterReaders, entry.keys.mayShare { return false }
         return earlier.state == .waiting && earlier.number < entry.number && rules.waitersReserve
     }
 
