@@ -105,7 +105,10 @@ struct ImportAdvice {
             let table = CSVReader.sample(sample, layout: options.layout)
             var advice = self
             if table?.hasQuotedRows == true { advice.options.noQuotes = true }
-            if options.layout.names != nil || table?.hasHeader != false {
+            if options.layout.names == nil, options.keys == nil, table?.mayHaveSingleName == true {
+                return advice.remedy(.addRowNames)
+            }
+            if options.layout.names != nil || options.rowNames || table?.hasHeader != false {
                 return advice.keys(trying: columns, or: columns.isEmpty ? "--key-columns A,B" : nil)
             }
             advice.options.noHeader = true
@@ -122,6 +125,11 @@ struct ImportAdvice {
             case .columns: wholeRows
             case .title where hasRowsAboveHeader: wholeRows
             case .quotedRows: remedy(.ignoreQuotes)
+            case .doubtfulHeader
+            where CSVReader.sample(sample, layout: options.layout)?.mayHaveSingleName == true:
+                command(because: "stores it too, if the line above names the second column") {
+                    $0.rowNames = true
+                }
             case .doubtfulHeader: command(because: "stores it too") { $0.noHeader = true }
             default: nil
             }

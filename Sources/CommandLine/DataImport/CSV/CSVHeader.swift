@@ -27,7 +27,7 @@ struct CSVHeader {
             }
         }.filter { $0.has(layout.keys) }
         // A title may be the name of the key column, so a row with several names is preferred.
-        let wide = matches.filter { $0.width > 1 }
+        let wide = matches.filter { (layout.hasRowNames ? $0.names.count : $0.width) > 1 }
         return (wide.isEmpty ? matches : wide).min { ($0.line, $1.width) < ($1.line, $0.width) }
     }
 
@@ -39,7 +39,7 @@ struct CSVHeader {
         let index = layout.names == nil ? sample.body.startIndex : 0
         var header = CSVHeader(sample.rows[index], separator: sample.separator, titleRows: index)
         guard let names = layout.names else {
-            header.isDoubtful = sample.hasHeader != true
+            header.isDoubtful = sample.hasHeader != true && !layout.hasRowNames
             return header
         }
         let widths = sample.rows.map { names.isEmpty ? $0.cells.count : $0.width }

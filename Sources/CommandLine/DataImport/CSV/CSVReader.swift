@@ -240,12 +240,15 @@ package struct CSVReader {
         let wanted = layout.keys?.columns ?? []
         guard let header else { return CSVMistake(line: 1, fact: "every cell is empty") }
         if layout.names == nil, wanted.isEmpty,
-            CSVSample.likeliest(in: sample, layout)?.hasShortHeader == true
+            let shape = CSVSample.likeliest(in: sample, layout), shape.hasShortHeader
         {
+            let (line, cells) =
+                shape.mayHaveSingleName
+                ? (shape.rows[0].line, "1 cell") : (header.line, "\(header.names.count) cells")
             let fact =
-                "the header has \(header.names.count) cells, and the rows have one more; name that "
-                + "column, or put quotes around the cells that contain the separator"
-            return CSVMistake(line: header.line, fact: fact, remedy: .addRowNames)
+                "the header has \(cells), and the rows have one more; name that column, or put "
+                + "quotes around the cells that contain the separator"
+            return CSVMistake(line: line, fact: fact, remedy: .addRowNames)
         }
         let fact =
             wanted.isEmpty

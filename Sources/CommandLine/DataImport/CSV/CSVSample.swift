@@ -92,10 +92,19 @@ package struct CSVSample {
     /// Whether the rows have one cell more than the header. Its first name may be missing, but each
     /// row may also have a decimal comma, so only the user can decide.
     var hasShortHeader: Bool {
-        let body = body
-        guard let count = body.first?.cells.count else { return false }
+        Self.beginsWithShortRow(body) || (mayHaveSingleName && hasHeader == false)
+    }
+
+    /// Whether the only title may be a short header: one name above rows of two cells.
+    var mayHaveSingleName: Bool {
+        body.startIndex == 1 && rows[0].cells.count == 1 && !rows[0].isComment
+            && Self.beginsWithShortRow(rows[...]) && hasHeader != true
+    }
+
+    private static func beginsWithShortRow(_ rows: ArraySlice<CSVRow>) -> Bool {
+        guard let count = rows.first?.cells.count else { return false }
         // The sample may end within its last row.
-        let later = body.dropFirst().dropLast(body.count > 3 ? 1 : 0)
+        let later = rows.dropFirst().dropLast(rows.count > 3 ? 1 : 0)
         return later.allSatisfy { $0.cells.count == count + 1 }
             && later.contains { $0.width > count }
     }

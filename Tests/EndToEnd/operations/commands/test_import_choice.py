@@ -125,6 +125,29 @@ def test_the_user_decides_on_a_header_that_lacks_a_cell(node, shell, tmp_path):
     assert stored(node)[f"f/{FIRST}"] == '{"column_1":"Fiat","mpg":32.4,"gears":4}'
 
 
+@pytest.mark.parametrize(
+    ("text", "options", "status"),
+    [
+        ('"x"\n"a",1\n"b",2\n', "", 65),
+        ('"x"\n"a",1\n"b",2\n', "--prefix f/ --key-column x", 65),
+        ('"x"\n"a",1\n"b",2\n', "--prefix f/ --row-numbers", 0),
+        ("x\na\tc\nb\td\n", "", 0),
+        ("x\na\tc\nb\td\n", "--prefix f/", 65),
+    ],
+)
+def test_row_names_beside_a_single_column(text, options, status, node, shell, tmp_path):
+    (tmp_path / "f").write_text(text)
+    messages = shell(f"martlet kv import f {options}", status).messages
+    assert "--no-header" not in shell(re.search("try: (.*)", messages)[1]).messages
+    rows = [json.loads(row) for row in stored(node).values()]
+    assert [(row.pop("column_1"), *row) for row in rows] == [("a", "x"), ("b", "x")]
+
+
+def test_row_names_reveal_the_separator_of_a_single_column(node, shell):
+    shell(r"printf 'x\na\tc\n' | martlet kv import - --key-column x --row-names")
+    assert stored(node) == {"c": '{"column_1":"a","x":"c"}'}
+
+
 def test_a_time_that_is_too_exact_names_the_limit(shell, tmp_path):
     (tmp_path / "f").write_text("id,at\n1,2026-12-24T18:00:00.1234567Z\n")
     assert "more than six digits" in shell("martlet kv import f").messages
