@@ -133,6 +133,19 @@ def test_a_named_source_never_falls_back(listing, s3, option):
 
 
 @pytest.mark.parametrize(
+    "name", ["CREDENTIALS_FILE", "CREDENTIAL_PROCESS", "PROFILE", "ENDPOINT", "REGION"]
+)
+def test_an_empty_variable_selects_no_other_account(listing, place, s3, name):
+    del place[1:]
+    given = VARIABLES | {"AWS_ENDPOINT_URL": s3.url, "AWS_REGION": REGION, f"MARTLET_S3_{name}": ""}
+    assert f"MARTLET_S3_{name} is empty" in listing(given, status=78) and not s3.requests
+
+
+def test_an_empty_variable_gives_way_to_a_named_source(listing):
+    listing({"MARTLET_S3_CREDENTIALS_FILE": "", "credentials": f"[a]\n{GOOD}"}, "--s3-profile", "a")
+
+
+@pytest.mark.parametrize(
     ("given", "words"),
     [
         ({}, "credentials (there is no such file)"),

@@ -60,6 +60,7 @@ struct S3Options: ParsableArguments {
         try refuseEmptyFlags()
         let aws = AWSEnvironment(chosenProfile: self[.s3Profile]?.nonEmpty)
         let choice = chooseCredentials()
+        try refuseEmptySettings(before: choice, aws: aws)
         let route = try route(for: choice, aws: aws)
         let region = try required(.s3Region, else: aws.region)
         guard region.isObjectName, !region.contains("/") else {
@@ -83,6 +84,22 @@ struct S3Options: ParsableArguments {
     private func refuseEmptyFlags() throws(CommandFailure) {
         for (setting, text) in flags where text == "" && ![.s3CA, .s3Proxy].contains(setting) {
             throw .s3NotConfigured("\(setting.flag) is empty", advice: "give it a value")
+        }
+    }
+
+    /// An empty variable or key may switch one source off in favour of another that is named. It
+    /// must not select the server or the account of the environment either.
+    private func refuseEmptySettings(
+        before choice: S3CredentialSource.Choice, aws: AWSEnvironment
+    ) throws(CommandFailure) {
+        var settings: [ClientSetting] = [.s3Endpoint, .s3Region]
+        if case .environment = choice, aws.chosenProfile == nil {
+            settings += [.s3CredentialsFile, .s3CredentialProcess, .s3Profile]
+        }
+        for setting in settings where self[setting] == "" {
+            throw .s3NotConfigured(
+                "\(name(of: setting)) is empty",
+                advice: "give it a value, or remove it to use AWS's variables and files")
         }
     }
 
