@@ -294,3 +294,10 @@ def test_a_reader_follows_a_file_that_is_written_in_place(programs, place, s3, h
 
     s3.fault = empty
     assert contents(Archive(programs, *place).export())["kv", b"n"] == b"3"
+
+
+def test_a_pipe_serves_all_requests(shell, place, s3):
+    s3.objects = Timeline().fill(3).objects
+    verify = f"martlet archive verify {' '.join(place)} --s3-credentials-file /dev/stdin"
+    shell(f"echo '{document()}' | {verify}")
+    assert len(s3.requests) > 1

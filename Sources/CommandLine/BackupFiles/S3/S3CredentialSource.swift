@@ -4,6 +4,7 @@
 /// that the user has named is the only source: its failure never leads to another identity.
 internal import Base
 internal import CommandSupport
+internal import Glibc
 internal import Settings
 internal import Synchronization
 
@@ -25,6 +26,8 @@ final class S3CredentialSource: Sendable {
     private let aws: AWSEnvironment
     /// The process that the last request has used.
     private let process = Mutex<CredentialProcess?>(nil)
+    /// What a pipe, as in `--s3-credentials-file <(pass show s3)`, has delivered last.
+    private let piped = Mutex(Bytes())
 
     init(_ choice: Choice, aws: AWSEnvironment) { (self.choice, self.aws) = (choice, aws) }
 
@@ -60,7 +63,7 @@ final class S3CredentialSource: Sendable {
     private func provider(inFile path: String) throws(CommandFailure) -> Provider {
         let origin = describeCredentialsFile(path)
         let content: Bytes
-        do { content = try readFile(path, limit: AWSFile.bytesMax).get() } catch {
+        do { content = try read(path).get() } catch {
             throw .s3NotConfigured("\(origin): \(error.reason)", advice: S3Credentials.fileAdvice)
         }
         let first = content.trimmingPrefix("\u{FEFF}".utf8).split(separator: UInt8(ascii: "\n"))
@@ -81,6 +84,20 @@ final class S3CredentialSource: Sendable {
                 advice: S3Credentials.fileAdvice)
         }
         return .key(try S3Credentials(toml: file, origin: origin))
+    }
+
+    /// A pipe is empty from its second reading on, unless its writer has sent new credentials.
+    private func read(_ path: String) -> Result<Bytes, SystemError> {
+        var status = stat()
+        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFIFO else {
+            return readFile(path, limit: AWSFile.bytesMax)
+        }
+        return piped.withLock { last in
+            readFile(path, limit: AWSFile.bytesMax).map { content in
+                if !content.isEmpty { last = content }
+                return last
+            }
+        }
     }
 }
 
