@@ -153,6 +153,14 @@ def test_a_server_that_ignores_the_encryption_is_reported_once(s3, start):
     assert write(s3.archive, start(), "--s3-sse", "AES256").count("s3_encryption_unconfirmed") == 1
 
 
+def test_only_a_reader_warns_of_the_flags_of_encryption(s3, start, programs):
+    assert "option_ignored" not in write(s3.archive, start(), "--s3-sse", "AES256")
+    for command in "list", "verify":
+        assert b"--s3-sse has no effect" in s3.archive.command(command, "--s3-sse", "AES256").stderr
+    programs.variables = {"MARTLET_S3_SSE": "AES256"}
+    assert "no effect" not in programs.run("martlet", "archive", "list", *s3.archive.words).messages
+
+
 def test_mistakes_of_encryption(s3, node):
     key = "--s3-sse-kms-key-id"
     for options in ["aes"], [""], ["AES256", key, "a"], ["aws:kms", key, "a\nb: c"]:

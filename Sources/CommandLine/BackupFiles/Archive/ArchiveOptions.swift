@@ -22,13 +22,15 @@ package struct ArchiveOptions: ParsableArguments {
         (archiveKeyFile == nil ? [] : ["--archive-key-file"]) + s3.givenFlags
     }
 
-    /// - Parameter location: a directory, or `s3://BUCKET/PATH`.
-    package func open(_ location: String) throws(CommandFailure) -> Archive {
+    /// Opens a directory, or `s3://BUCKET/PATH`.
+    package func open(_ location: String, toWrite: Bool = false) throws(CommandFailure) -> Archive {
         // An unreadable file may name a key, and the archive would then be written without it.
         try ClientFile.requireReadable()
         // A closed connection is an error that is retried.
         signal(SIGPIPE, SIG_IGN)
-        return Archive(location: location, store: try store(at: location), keys: try keys())
+        let store = try store(at: location)
+        if !toWrite, store is S3Store { s3.warnOfReading() }
+        return Archive(location: location, store: store, keys: try keys())
     }
 
     private func keys() throws(CommandFailure) -> KeyRing? {

@@ -41,7 +41,7 @@ package final class ArchiveWriter: Sendable {
         _ location: String, _ options: ArchiveOptions, schedule: ArchiveSchedule,
         connection: ConnectionOptions
     ) throws(CommandFailure) {
-        let archive = try options.open(location)
+        let archive = try options.open(location, toWrite: true)
         (self.archive, self.schedule, self.connection) = (archive, schedule, connection)
         keyFile = ArchiveKeyFile(options, of: archive)
     }

@@ -74,6 +74,13 @@ struct S3Options: ParsableArguments {
             bucket: bucket, prefix: folder.map { $0 + "/" } ?? "")
     }
 
+    /// Variables and the file also serve the writer, so only flags cause this warning.
+    func warnOfReading() {
+        warnOfIgnored(
+            ["--s3-sse": s3Sse != nil, "--s3-sse-kms-key-id": s3SseKmsKeyId != nil],
+            "on a command that only reads the archive")
+    }
+
     func warnOfDirectory() {
         warn(
             of: flags.map(\.key), "for an archive in a directory of this machine",
