@@ -101,10 +101,10 @@ enum Program {
         guard !readers.contains(where: { $0._commandName == arguments.first }),
             !arguments.prefix(while: { $0 != "--" }).contains("--guarded")
         else { return }
-        for warning in UnknownNames.warnings(about: environmentVariables()) {
+        let repeated = try RepeatedOptions.warnings(for: type(of: command))
+        for warning in UnknownNames.warnings(about: environmentVariables()) + repeated {
             report(warning, format: .text)
         }
-        try RepeatedOptions.warn(of: arguments, to: type(of: command))
     }
 
     private static func end(_ arguments: [String], _ failure: CommandFailure) -> Never {

@@ -4,14 +4,15 @@ internal import ArgumentParser
 internal import Base
 internal import CommandSupport
 internal import Settings
+internal import Terminal
 
 enum RepeatedOptions {
-    static func warn(of arguments: [String], to command: any ParsableCommand.Type) throws {
-        let repeated = values(in: arguments).filter { $0.value.count > 1 }.keys.sorted()
-        guard !repeated.isEmpty else { return }
-        for name in try repeated.filter(singleOptions(of: command).contains) {
-            warnOfIgnored(
-                ["an earlier \(name)": true], "beside the last one", advice: "give \(name) once")
+    static func warnings(for command: any ParsableCommand.Type) throws -> [Diagnosis] {
+        let given = values(in: ProgramArguments.words)
+        let repeated = given.filter { $0.value.count > 1 }.keys.sorted()
+        guard !repeated.isEmpty else { return [] }
+        return try repeated.filter(singleOptions(of: command).contains).compactMap {
+            .ignored(["an earlier \($0)"], "beside the last one", advice: "give \($0) once")
         }
     }
 

@@ -25,13 +25,14 @@ struct DoctorCommand: ParsableCommand {
 
     func run() throws {
         var findings: [Checkup] = []
+        let repeated = try RepeatedOptions.warnings(for: Self.self)
         do throws(SettingsError) {
             let layers = try serve.layers()
             let settings = try ServeSettings(layers)
             let stated = layers.stated.values.filter { $0.origin != .default }.count
             let count = SettingName.allCases.count
             findings.append(Checkup("settings", .fine("\(stated) of \(count) stated, all valid")))
-            for warning in layers.ignored {
+            for warning in layers.ignored + repeated {
                 findings.append(Checkup("settings", .warning(warning)))
             }
             let checks = StartChecks(layers: layers, settings: settings)

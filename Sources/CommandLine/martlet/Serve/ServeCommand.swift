@@ -35,7 +35,8 @@ struct ServeCommand: AsyncParsableCommand {
         let (layers, settings) = try settingsOrFailure(
             options, format: isPerson ? .text : .json)
         let format = settings.logFormat ?? (isPerson ? .text : .json)
-        for warning in layers.ignored { report(warning, format: format) }
+        let repeated = try RepeatedOptions.warnings(for: Self.self)
+        for warning in layers.ignored + repeated { report(warning, format: format) }
         let signals = StopSignals()
         let start = NodeStart(
             settings: settings, checks: StartChecks(layers: layers, settings: settings),

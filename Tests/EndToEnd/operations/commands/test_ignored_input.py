@@ -81,6 +81,7 @@ def test_an_authority_needs_tls(shell):
         ("kv import f --types", "--types"),
         ("healthcheck $MARTLET_URL,http://127.0.0.1:1", "a second address"),
         ("config validate --trace-ratio 1", "--trace-ratio"),
+        ("config show --cores 2 --cores 1", "an earlier --cores"),
         ("config validate --token-file f", "--token-file"),
     ],
 )
@@ -105,3 +106,8 @@ def test_a_benchmark_names_the_options_of_other_workloads(shell):
 )
 def test_a_harmless_repetition_causes_no_warning(command, shell):
     assert shell(command).messages == ""
+
+
+def test_a_node_logs_a_repeated_option(start):
+    lines = map(json.loads, start("--cores=2").log.read_text().splitlines())
+    assert sum("an earlier --cores has no effect" in line.get("msg", "") for line in lines) == 1
