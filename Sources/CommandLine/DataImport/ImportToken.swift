@@ -32,7 +32,7 @@ final class ImportToken {
     func readablePrefixes() async throws(CommandFailure) -> [Bytes] {
         if server.hasToken, terms == nil {
             let response = try await admitted { () async throws(CommandFailure) in
-                try await server.exchange("GET", Bytes("/v1/token".utf8))
+                try await server.askForOwnToken()
             }
             if response.status == 200 { terms = try AnswerObject(response.body, of: server.origin) }
         }

@@ -43,6 +43,8 @@ struct StatusCommand: AsyncParsableCommand {
         } else {
             await show(answer, view, of: server)
         }
+        // This request serves only a warning, so its failure must not change the verdict.
+        if server.hasToken { _ = try? await server.askForOwnToken() }
         let isWell = answer.flag("ready") == true && verdict != nil && verdict?.diagnosis == nil
         if check || strict, !isWell || !isProtected { throw CommandFailure(.no) }
     }

@@ -111,3 +111,15 @@ def test_a_harmless_repetition_causes_no_warning(command, shell):
 def test_a_node_logs_a_repeated_option(start):
     lines = map(json.loads, start("--cores=2").log.read_text().splitlines())
     assert sum("an earlier --cores has no effect" in line.get("msg", "") for line in lines) == 1
+
+
+@pytest.mark.parametrize("command", ["status --check", "kv import f"])
+def test_a_token_needs_a_cluster_with_tokens(command, start, programs, shell, tmp_path):
+    programs.url = start().url
+    (tmp_path / "f").write_text('{"key":"a","value":"1"}')
+    (tmp_path / "token").write_text(SECRET)
+    shell("martlet kv put a 1")
+    done = shell(f"martlet {command} --token-file token")
+    assert "the token file has no effect" in only_warning(done)
+    shell("martlet token create root --role admin > token")
+    assert "no effect" not in shell(f"martlet {command} --token-file token").messages
