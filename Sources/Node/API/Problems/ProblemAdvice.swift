@@ -175,15 +175,17 @@ extension ProblemCode {
             "The changes after since are no longer retained. Read the present state again, with "
                 + "GET /v1/watch?initial=true. The setting history_seconds keeps more."
         case .preconditionFailed:
-            "If-Match, If-None-Match, if_etag or if_absent did not hold; nothing was written. "
-                + "actual_etag is the tag of the current value; it is omitted if the key is absent."
+            "A condition such as if_version, if_absent, if_etag or If-Match did not hold; nothing "
+                + "was written. Read the key again. If it exists, actual_version or actual_etag "
+                + "identifies its current value."
         case .valueTooLarge: "The value is longer than the limit; see GET /v1/limits."
         case .requestTooLarge:
             "The body, the number of operations or the deleted range exceeds the limit; see "
                 + "GET /v1/limits."
         case .answerTooLarge:
-            "The response of the batch has reached its limit; send this read in another request. "
-                + "Nothing was changed."
+            "The result of a batch, a transaction or a query, or one commit in a watch or an "
+                + "archive, exceeds its limit. The refused operation has changed nothing. Read "
+                + "fewer values at once; the detail says how."
         case .targetTooLong: "The URL is longer than the limit; put the key into a JSON body."
         case .expectationFailed: "The Expect field supports only 100-continue."
         case .headersTooLarge: "The header fields are too many or too long; see GET /v1/limits."
