@@ -9,6 +9,9 @@ import Testing
     struct Step: Equatable {
         var command: String
         var answer: String
+
+        /// Whether the command has begun a JSON document of several lines, and not ended it.
+        var isUnfinished: Bool { (command + "\n").contains("'{\n") && !command.hasSuffix("\n}'") }
     }
 
     static func text(_ path: String) throws -> String {
@@ -148,7 +151,11 @@ import Testing
             } else if isConsole, line.hasPrefix("$ ") {
                 steps.append(Step(command: String(line.dropFirst(2)), answer: ""))
             } else if isConsole, let last = steps.indices.last {
-                steps[last].answer += (steps[last].answer.isEmpty ? "" : "\n") + line
+                if steps[last].isUnfinished {
+                    steps[last].command += "\n" + line
+                } else {
+                    steps[last].answer += (steps[last].answer.isEmpty ? "" : "\n") + line
+                }
             }
         }
         return steps
