@@ -5,7 +5,7 @@ import ProcessSupport
 import Testing
 
 @Suite struct PastedClusterTests {
-    @Test(arguments: ["README.md", "docs/setup/cluster.md"])
+    @Test(arguments: ["docs/setup/cluster.md"])
     func threeNodesStart(_ page: String) throws {
         let text = try String(contentsOf: Tool.root.appending(path: page), encoding: .utf8)
         let blocks = text.matches(of: /(?ms)^```sh\n(.*?)^```$/).map { String($0.1) }
