@@ -63,6 +63,23 @@ def test_rows_in_memory_do_not_keep_a_quota_exceeded(start):
     until(lambda: put(node, "s/new").status == 200, "the tenant writes again")
 
 
+def test_a_region_that_replays_its_log_clears_no_quota(new_cluster):
+    [node] = cluster = new_cluster(1, options=("--cores", "2", "--cache-size", "1GiB"))
+    for border in ("s/m", "u"):
+        cluster.split(border, "kv")
+    # They fit into a memtable, and take much longer to replay than the log of region 1.
+    for number in range(60):
+        node.succeed("PUT", f"/v1/kv/s/file/{number}", os.urandom(200_000))
+    exceed(node, "s/", limit=6_000_000)
+    for prefix in ("s/f", "s/fi", "s/fil"):
+        node.kill()
+        node.start()
+        node.succeed("PUT", "/v1/quotas/new", {"space": "kv", "prefix": prefix, "bytes": 10**6})
+        until(lambda: quotas(node)["new"]["used_bytes"], "a survey after the replay")
+        assert "quota_cleared" not in node.log.read_text()
+        assert put(node, "s/new").status == 507
+
+
 def test_the_records_of_sql_have_a_bounded_reserve(start):
     node, value = start(), bytes(3 << 20)
     node.succeed("POST", "/v1/txn", puts("s/a"))
