@@ -3,8 +3,9 @@
 // Applications import only this module. It has no dependencies and needs no build, so a node serves
 // it as /ui/martlet.js, with its parts in the folder beside it.
 import { checkNames, kindOf, need, toVersion } from "./martlet/arguments.js";
-import { authorizationOf } from "./martlet/credentials.js";
+import { TokenSource } from "./martlet/credentials.js";
 import { MartletError, nodeProcess } from "./martlet/errors.js";
+import { Lock } from "./martlet/locks.js";
 import {
   OPERATIONS, PATCH_NAMES, comparisonFields, operationFields, toFields,
 } from "./martlet/operations.js";
@@ -30,6 +31,8 @@ export { Change } from "./martlet/watches.js";
 /** @typedef {import("./martlet/arguments.js").WriteOptions} WriteOptions */
 /** @typedef {import("./martlet/credentials.js").Credentials} Credentials */
 /** @typedef {import("./martlet/json.js").Numbers} Numbers */
+/** @typedef {import("./martlet/locks.js").HeldLock} HeldLock */
+/** @typedef {import("./martlet/locks.js").LockOptions} LockOptions */
 /** @typedef {import("./martlet/operations.js").Comparison} Comparison */
 /** @typedef {import("./martlet/operations.js").Operation} Operation */
 /** @typedef {import("./martlet/operations.js").PatchOptions} PatchOptions */
@@ -82,7 +85,7 @@ export class Client {
     const bases = (Array.isArray(url) ? url : String(url).split(",")).map(toBase);
     need(bases.length, "Give at least one address, such as http://127.0.0.1:7171.");
     this.#transport =
-      new Transport([...new Set(bases)], toTimeout(timeout), authorizationOf(credentials), numbers);
+      new Transport([...new Set(bases)], toTimeout(timeout), new TokenSource(credentials), numbers);
   }
 
   /**
@@ -129,6 +132,14 @@ export class Client {
   }
 
   /**
+   * Returns the number of keys in a range.
+   * @param {Keys} keys @param {ReadOptions} options
+   */
+  async count(keys, options = {}) {
+    return this.#reads(options, "at").count(KeyRange.of(keys));
+  }
+
+  /**
    * Yields the JSON objects of a range as rows, which the nodes filter, group and sort.
    * @param {Keys} keys @param {QueryOptions & ReadOptions} options
    */
@@ -154,6 +165,44 @@ export class Client {
   async delete(key, options = {}) {
     const [own, rest] = divide(options, "ifVersion");
     return this.#writeEntry({ method: "DELETE", query: toFields({ key, ...own }) }, rest);
+  }
+
+  /**
+   * Deletes the keys of a range, and returns their number. With `atomic: false`, a range that is
+   * too large for one transaction goes in parts. After an error, another call deletes the rest.
+   * @param {Keys} keys @param {{atomic?: boolean} & WriteOptions} options
+   * @returns {Promise<number>}
+   */
+  async deleteRange(keys, options = {}) {
+    const [[{ atomic = true }, rest], range] = [divide(options, "atomic"), KeyRange.of(keys)];
+    need(atomic === true || (atomic === false && !rest.idempotencyKey),
+      "atomic must be a boolean. With false, leave out idempotencyKey: each part gets its own.");
+    /** @param {Fields} fields */
+    const remove = (fields) => this.#transport.write({
+      method: "POST", path: "/v1/txn", body: toBody({ then: [{ ...fields, op: "delete_range" }] }),
+      finish: ({ results }) => results[0].count,
+    }, rest);
+    const bounds = isData(keys) ? { prefix: keys } : keys;
+    return remove(operationFields({ op: "deleteRange", ...bounds })).catch(async (error) => {
+      if (atomic || error?.code !== "request_too_large") throw error;
+      let count = 0;
+      for await (const part of new Reads(this.#transport, rest).parts(range)) {
+        count += await remove(part.fields);
+      }
+      return count;
+    });
+  }
+
+  /**
+   * Lets a value expire in `ttl` seconds, or never with null. Returns whether the key has one.
+   * @param {Key} key @param {{ttl: number | null} & WriteOptions} options
+   * @returns {Promise<boolean>}
+   */
+  async touch(key, options) {
+    const [{ ttl }, rest] = divide(options, "ttl");
+    need(ttl !== undefined, "Give ttl in seconds, or null to remove the expiry.");
+    const expiry = ttl === null ? { persist: true } : { ttl };
+    return this.#txn({ then: [{ op: "touch", key, ...expiry }] }, rest, (txn) => txn.results[0]);
   }
 
   /**
@@ -219,6 +268,18 @@ export class Client {
     checkNames(options, CALL_NAMES);
     need(/^(Async)?Function$/.test(kindOf(work)), "transact needs a function, and no generator.");
     return new Attempts(this.#transport, options).run(work);
+  }
+
+  /**
+   * Calls `work` with a lock for all machines, and returns its result. It throws `lock_timeout`
+   * after `wait` seconds without the lock, and `lock_lost` if that has ended before `work`.
+   * @template T @param {Key} key @param {(lock: HeldLock) => T | Promise<T>} work
+   * @param {LockOptions} options The lock expires `ttl` seconds after its holder has failed.
+   */
+  async lock(key, work, options = {}) {
+    checkNames(options, "ttl wait signal");
+    need(/^(Async)?Function$/.test(kindOf(work)), "lock needs a function, and no generator.");
+    return new Lock(this.#transport, key, options).run(work);
   }
 
   /**

@@ -76,6 +76,9 @@ static const unsigned char martlet_errors_js[] = {
 static const unsigned char martlet_json_js[] = {
 #embed "../../JavaScript/martlet/json.js"
 };
+static const unsigned char martlet_locks_js[] = {
+#embed "../../JavaScript/martlet/locks.js"
+};
 static const unsigned char martlet_operations_js[] = {
 #embed "../../JavaScript/martlet/operations.js"
 };
@@ -84,6 +87,9 @@ static const unsigned char martlet_queries_js[] = {
 };
 static const unsigned char martlet_reads_js[] = {
 #embed "../../JavaScript/martlet/reads.js"
+};
+static const unsigned char martlet_renewal_js[] = {
+#embed "../../JavaScript/martlet/renewal.js"
 };
 static const unsigned char martlet_transactions_js[] = {
 #embed "../../JavaScript/martlet/transactions.js"
@@ -174,9 +180,11 @@ static const struct cpage_file files[] = {
     {"martlet/credentials.js", martlet_credentials_js, sizeof martlet_credentials_js},
     {"martlet/errors.js", martlet_errors_js, sizeof martlet_errors_js},
     {"martlet/json.js", martlet_json_js, sizeof martlet_json_js},
+    {"martlet/locks.js", martlet_locks_js, sizeof martlet_locks_js},
     {"martlet/operations.js", martlet_operations_js, sizeof martlet_operations_js},
     {"martlet/queries.js", martlet_queries_js, sizeof martlet_queries_js},
     {"martlet/reads.js", martlet_reads_js, sizeof martlet_reads_js},
+    {"martlet/renewal.js", martlet_renewal_js, sizeof martlet_renewal_js},
     {"martlet/transactions.js", martlet_transactions_js, sizeof martlet_transactions_js},
     {"martlet/transport.js", martlet_transport_js, sizeof martlet_transport_js},
     {"martlet/values.js", martlet_values_js, sizeof martlet_values_js},

@@ -1,13 +1,27 @@
 // The `Authorization` header of a client. No message contains a secret.
 import { need } from "./arguments.js";
-import { isBrowser, nodeProcess } from "./errors.js";
+import { MartletError, isBrowser, nodeProcess } from "./errors.js";
+import { setAlarm } from "./waiting.js";
 
 /**
  * @typedef {object} Credentials
- * @property {string | (() => string | undefined)} [token] A secret, or its source.
+ * @property {string | (() => string | undefined | Promise<string | undefined>)} [token] A secret,
+ *   or a function that returns the current one. It is called for each request and after a refusal.
  * @property {string} [tokenFile] A file with the secret. It is read again for each request.
  * @property {string} [authorization] The header of this name instead, for a proxy.
  */
+/**
+ * One secret, and what the responses of nodes have shown about it.
+ * @typedef {object} Secret
+ * @property {string} [header]
+ * @property {string} [owner] The caller to which the outcomes of its writes belong.
+ * @property {boolean} [isOwnerAsked]
+ * @property {boolean} [wasAccepted]
+ * @property {number} [refusedAt] The first refusal since the last acceptance.
+ */
+
+/** The secrets that a client remembers. A function may return that of each visitor. */
+const SECRETS_MAX = 256;
 
 /**
  * Returns an environment variable, unless Deno would have to ask the user for it.
@@ -25,34 +39,76 @@ function toBearer(secret, advice) {
   return `Bearer ${secret.trim()}`;
 }
 
-/** @param {string} file */
-async function readBearer(file) {
-  const module = "node:fs";
-  const { readFileSync } = await import(/* webpackIgnore: true */ /* @vite-ignore */ module);
-  return toBearer(readFileSync(file, "latin1"),
-    `The file ${file} must contain a secret and nothing else, as martlet token create prints it.`);
+/**
+ * Awaits the result of a token function, but not beyond a timeout or a signal.
+ * @param {unknown} result @param {number} seconds @param {AbortSignal} [signal]
+ */
+function awaitSecret(result, seconds, signal) {
+  const detail = "The token function has not returned within the timeout. Check its source.";
+  let cancel = () => {};
+  const late = new Promise((_, reject) => {
+    cancel = setAlarm(seconds, signal, () => reject(
+      signal?.aborted ? signal.reason : new MartletError({ code: "unauthenticated", detail })));
+  });
+  return Promise.race([result, late]).finally(cancel);
 }
 
-/**
- * Returns a function that returns the current header.
- * @param {Credentials} credentials @returns {() => Promise<string | undefined>}
- */
-export function authorizationOf(credentials) {
-  const { token, tokenFile, authorization } = credentials;
-  const given = [token, tokenFile, authorization];
-  need(given.filter(Boolean).length <= 1, "Give only one of token, tokenFile and authorization.");
-  need(/^[ -~]*$/.test(authorization ?? ""), "authorization must be one line of ASCII.");
-  need(!(tokenFile && isBrowser), "A browser cannot read tokenFile. Use token.");
-  // History: (1) a server passes on the token of each visitor; (2) one has none, so the option is
-  // undefined; (3) that visitor gets the rights of the server's own file.
-  const usesDefault = !isBrowser && Object.keys(credentials).length === 0;
-  const file = usesDefault ? permittedVariable("MARTLET_TOKEN_FILE") : tokenFile;
-  need(!/^mlt_[0-9a-f]{16}/.test(file ?? ""), "A secret is given in place of a file. Use token.");
-  if (file) return () => readBearer(file);
-  return async () => {
-    const secret = typeof token === "function" ? token() : token;
-    return secret ? toBearer(secret,
-      "token must be a secret of one word, or a function that returns one without a promise.")
-      : authorization;
-  };
+export class TokenSource {
+  #token;
+  #file;
+  /** @type {string | undefined} The given header, or the last one of the file. */
+  #header;
+  /** @type {Map<string | undefined, Secret>} */
+  #known = new Map();
+
+  /** @param {Credentials} credentials */
+  constructor(credentials) {
+    const { token, tokenFile, authorization } = credentials;
+    const given = [token, tokenFile, authorization];
+    need(given.filter(Boolean).length <= 1, "Give only one of token, tokenFile and authorization.");
+    need(/^[ -~]*$/.test(authorization ?? ""), "authorization must be one line of ASCII.");
+    need(!(tokenFile && isBrowser), "A browser cannot read tokenFile. Use token.");
+    // History: (1) a server passes on the token of each visitor; (2) one has none, so the option is
+    // undefined; (3) that visitor gets the rights of the server's own file.
+    const usesDefault = !isBrowser && Object.keys(credentials).length === 0;
+    const file = usesDefault ? permittedVariable("MARTLET_TOKEN_FILE") : tokenFile;
+    need(!/^mlt_[0-9a-f]{16}/.test(file ?? ""), "A secret is given in place of a file. Use token.");
+    this.#token = token;
+    this.#file = file;
+    this.#header = authorization;
+    this.isFile = Boolean(file);
+    this.isRenewable = this.isFile || typeof token === "function";
+  }
+
+  /**
+   * Returns the current secret, as the same object while it stays the same.
+   * @param {number} seconds @param {AbortSignal} [signal]
+   */
+  async read(seconds, signal) {
+    const header = await (this.#file ? this.#readFile(this.#file) : this.#call(seconds, signal));
+    const secret = this.#known.get(header) ?? { header };
+    this.#known.set(header, secret);
+    if (this.#known.size > SECRETS_MAX) this.#known.delete(this.#known.keys().next().value);
+    return secret;
+  }
+
+  /** @param {number} seconds @param {AbortSignal} [signal] */
+  async #call(seconds, signal) {
+    const token = this.#token;
+    const secret =
+      typeof token === "function" ? await awaitSecret(token(), seconds, signal) : token;
+    if (!secret) return this.#header;
+    return toBearer(secret, "token must be a secret of one word, or a function that returns one.");
+  }
+
+  /** @param {string} file */
+  async #readFile(file) {
+    const module = "node:fs";
+    const { readFileSync } = await import(/* webpackIgnore: true */ /* @vite-ignore */ module);
+    const text = readFileSync(file, "latin1");
+    // The shell's `>` empties a file before the new secret is written.
+    if (!text && this.#header) return this.#header;
+    return (this.#header = toBearer(text, `The file ${file} must contain a secret and nothing ` +
+      "else, as martlet token create prints it."));
+  }
 }

@@ -1,7 +1,7 @@
 // The comparisons and operations of a transaction in one request, and their results.
 import { checkNames, kindOf, need, toVersion } from "./arguments.js";
 import { parserOf, writeJSON } from "./json.js";
-import { Entry, isData, toBase64, toBinary } from "./values.js";
+import { Entry, KeyRange, isData, toBase64, toBinary } from "./values.js";
 
 /** @typedef {import("./arguments.js").Fields} Fields */
 /** @typedef {import("./arguments.js").Key} Key */
@@ -105,7 +105,15 @@ export function operationFields({ op, ...named }) {
   need(op !== "insert" || typeof prefix === "string", 'insert needs a prefix such as "posts/".');
   need(op !== "deleteRange" || prefix?.length || (start?.length && end?.length),
     "Give a prefix, or both start and end. They must not be empty.");
-  return { op: toSnakeCase(op), ...toFields(named) };
+  const fields = toFields(named);
+  // A node takes a prefix or bounds, but not both.
+  if ("prefix" in named && ("start" in named || "end" in named)) {
+    need(op !== "deleteRange" || (start?.length !== 0 && end?.length !== 0),
+      "start and end must not be empty. Leave one out to delete up to the border of the prefix.");
+    for (const name of ["prefix", "start", "end"]) delete fields[`${name}_base64`];
+    Object.assign(fields, KeyRange.of({ prefix, start, end }).fields);
+  }
+  return { op: toSnakeCase(op), ...fields };
 }
 
 /** @param {Fields} comparison */

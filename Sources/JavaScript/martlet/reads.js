@@ -4,7 +4,7 @@ import { MartletError } from "./errors.js";
 import { entriesIn, entryIn } from "./operations.js";
 import { dateReader, queryFields } from "./queries.js";
 import { toBody } from "./transport.js";
-import { Entry, toBase64 } from "./values.js";
+import { Entry, KeyRange, toBase64, toBinary } from "./values.js";
 
 /** @typedef {import("./arguments.js").Fields} Fields */
 /** @typedef {import("./arguments.js").ReadOptions} ReadOptions */
@@ -13,7 +13,6 @@ import { Entry, toBase64 } from "./values.js";
 /** @typedef {import("./queries.js").Rows} Rows */
 /** @typedef {import("./transport.js").SendOptions} SendOptions */
 /** @typedef {import("./transport.js").Transport} Transport */
-/** @typedef {import("./values.js").KeyRange} KeyRange */
 
 /**
  * A part of a listing. All its pages show one version.
@@ -29,6 +28,8 @@ import { Entry, toBase64 } from "./values.js";
 const PAGE_ENTRIES = 1000;
 /** The entries of a page whose caller gives no limit. */
 const PAGE_ENTRIES_DEFAULT = 100;
+/** The keys of a part of a range: the largest page, and a tenth of the largest deletion. */
+const PART_KEYS = 10000;
 
 /** The reads of one call of the client, or of one attempt of a transaction. */
 export class Reads {
@@ -93,6 +94,31 @@ export class Reads {
       }
     }
     return found;
+  }
+
+  /** @param {KeyRange} range @returns {Promise<number>} */
+  async count(range) {
+    return (await this.#send("/v1/count", { ...range.fields, at: this.#at })).count;
+  }
+
+  /**
+   * Divides a range into adjacent parts that one transaction can delete. It reads one version, so
+   * writers cannot prolong the work.
+   * @param {KeyRange} range
+   */
+  async *parts(range) {
+    let start = range.start;
+    /** @type {Page | undefined} */
+    let page;
+    do {
+      page = await this.page(range, { limit: PART_KEYS, keysOnly: true, cursor: page?.cursor });
+      const last = page.entries.pop();
+      if (!page.cursor || !last) continue;
+      const end = toBinary(last.keyBytes, "key");
+      yield new KeyRange(start, end);
+      start = end;
+    } while (page.cursor);
+    yield new KeyRange(start, range.end);
   }
 
   /** @param {KeyRange} range @param {ScanOptions} options */

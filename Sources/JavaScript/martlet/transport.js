@@ -3,12 +3,14 @@ import { need } from "./arguments.js";
 import { attempt } from "./attempt.js";
 import { MartletError, classify, isBrowser, isDenial, isFinal, moreTelling } from "./errors.js";
 import { parserOf, writeJSON } from "./json.js";
+import { Renewal } from "./renewal.js";
 import { toBase64, toBinary } from "./values.js";
 import { Turns, now, pauseOf, sleep } from "./waiting.js";
 
 /** @typedef {import("./arguments.js").CallOptions} CallOptions */
 /** @typedef {import("./arguments.js").Fields} Fields */
 /** @typedef {import("./arguments.js").WriteOptions} WriteOptions */
+/** @typedef {import("./credentials.js").TokenSource} TokenSource */
 /** @typedef {import("./json.js").Numbers} Numbers */
 
 /**
@@ -55,7 +57,7 @@ const FEW_TURNS = { requests: 4, locks: 1 };
 
 /**
  * The writes behind errors. A logged error shows neither a value nor a secret.
- * @type {WeakMap<object, {call: Call, authorization?: string, sent: number}>}
+ * @type {WeakMap<object, {call: Call, token: Renewal, sent: number}>}
  */
 const unsettled = new WeakMap();
 
@@ -68,7 +70,7 @@ export function toBody(fields) {
   throw new MartletError({ code: "request_too_large", detail });
 }
 
-async function newIdempotencyKey() {
+export async function randomName() {
   // Node.js 18 has no global `crypto`, and a page without TLS has no `randomUUID`.
   const module = "node:crypto";
   const source = globalThis.crypto ??
@@ -116,9 +118,9 @@ export class Transport {
 
   /**
    * @param {string[]} bases @param {number} timeout
-   * @param {() => Promise<string | undefined>} authorization @param {Numbers} numbers
+   * @param {TokenSource} tokens @param {Numbers} numbers
    */
-  constructor(bases, timeout, authorization, numbers) {
+  constructor(bases, timeout, tokens, numbers) {
     this.hasFewConnections = isBrowser && bases.some((base) => base.startsWith("http:"));
     const turns = this.hasFewConnections ? FEW_TURNS : TURNS;
     this.#bases = bases;
@@ -127,20 +129,21 @@ export class Transport {
     this.timeout = timeout;
     this.numbers = numbers;
     this.parse = parserOf(numbers);
-    this.authorization = authorization;
+    this.tokens = tokens;
     /** The address that gets the next request. */
     this.current = bases[0];
   }
 
   /** @param {Call} call @param {SendOptions} options */
   async send(call, options) {
-    const authorization = await this.authorization();
-    return this.#settle({ call, authorization, sent: Date.now() }, options);
+    const { signal, timeout = this.timeout } = options;
+    const token = new Renewal(this.tokens, await this.tokens.read(toTimeout(timeout), signal));
+    return this.#settle({ call, token, sent: Date.now() }, options);
   }
 
   /** @param {Call} call @param {SendOptions & WriteOptions} options */
   async write(call, options) {
-    const key = options.idempotencyKey ?? await newIdempotencyKey();
+    const key = options.idempotencyKey ?? await randomName();
     if (key === false) return this.send({ ...call, write: "once" }, options);
     need(typeof key === "string" && /^[!#-~][!-~]{0,254}$/.test(key),
       "idempotencyKey must have 1 to 255 letters, digits and signs of ASCII. Use a UUID.");
@@ -154,7 +157,7 @@ export class Transport {
     need(write, "repeat needs the error of a write, with the code outcome_unknown.");
     need(write.call.write === "repeatable" && Date.now() - write.sent < REPEAT_MS_MAX,
       "The write has no idempotency key, or is over 23 hours old. Read its keys instead.");
-    return this.#settle(write, options, true);
+    return this.#settle(write, options);
   }
 
   /**
@@ -166,22 +169,22 @@ export class Transport {
     this.current = this.#bases[(this.#bases.indexOf(base) + 1) % this.#bases.length];
   }
 
-  /** @param {{call: Call, authorization?: string, sent: number}} write @param {SendOptions} own */
-  async #settle(write, own, isUncertain = false) {
-    const { call, authorization } = write;
+  /** @param {{call: Call, token: Renewal, sent: number}} write @param {SendOptions} own */
+  async #settle(write, own) {
+    const { call, token } = write;
     let failure;
-    for await (const { outcome, wasSent } of this.#attempts(call, authorization, own)) {
+    for await (const { outcome, wasSent } of this.#attempts(call, token, own)) {
       if (!(outcome instanceof MartletError)) return call.finish ? call.finish(outcome) : outcome;
       if (isFinal(outcome)) throw outcome;
       failure = moreTelling(failure, outcome);
-      if (call.write && wasSent && classify(outcome).isUncertain) isUncertain = true;
-      if (isUncertain && call.write === "once") break;
+      if (call.write && wasSent && classify(outcome).isUncertain) token.isUncertain = true;
+      if (token.isUncertain && call.write === "once") break;
     }
     const detail = "The request was not sent, because the earlier ones of this client have not " +
       "ended. Check the nodes, and start fewer requests at a time.";
     const cause = own.signal?.aborted ? own.signal.reason
       : failure ?? new MartletError({ code: "overloaded", detail });
-    if (!isUncertain) throw cause;
+    if (!token.isUncertain) throw cause;
     const error = unknownOutcome(call, cause);
     unsettled.set(error, write);
     throw error;
@@ -190,9 +193,9 @@ export class Transport {
   /**
    * Yields the content or the error of each attempt, while a further one may succeed. A new token
    * may be missing at one node, so a denial ends the attempts only when its round is complete.
-   * @param {Call} call @param {string | undefined} authorization @param {SendOptions} options
+   * @param {Call} call @param {Renewal} token @param {SendOptions} options
    */
-  async *#attempts(call, authorization, options) {
+  async *#attempts(call, token, options) {
     const { signal, timeout = this.timeout, retry = true, skipsQueue, mayOverrun } = options;
     let deadline = now() + toTimeout(timeout);
     const latest = deadline + (call.wait ?? 0);
@@ -205,16 +208,22 @@ export class Transport {
         let [pause, isDenied] = [0, false];
         for (const base of bases) {
           if (signal?.aborted) return;
-          const remaining = deadline - now();
           const limits = { limit, deadline, mayOverrun, signal };
-          const silence = await this.#probe(base, call, authorization, limits);
-          const outcome = silence ?? await this.#attempt(base, call, authorization, limits);
+          /** @type {import("./renewal.js").Send} */
+          const send = (sent, header) => {
+            const remaining = deadline - now();
+            return this.#attempt(base, sent, header, limits).finally(() => {
+              // The time that a long poll has waited leaves the timeout to the other attempts.
+              limits.deadline = deadline = Math.min(now() + remaining, latest);
+            });
+          };
+          const silence = await this.#probe(base, call, token.secret.header, limits);
+          const { outcome, wasSent } = retry && !silence ? await token.attempt(call, limits, send)
+            : { outcome: silence ?? await send(call, token.secret.header), wasSent: !silence };
           const failure = outcome instanceof MartletError ? classify(outcome) : undefined;
           if (failure?.isLocal) this.leave(base);
           else this.current = base;
-          yield { outcome, wasSent: !silence };
-          // The time that a long poll has waited leaves the timeout to the other attempts.
-          deadline = Math.min(now() + remaining, latest);
+          yield { outcome, wasSent };
           if (!failure?.isLocal || !retry || now() + ATTEMPT_SECONDS_MIN > deadline) return;
           if (!failure.isTemporary) bases.delete(base);
           if (isDenial(outcome)) isDenied = true;

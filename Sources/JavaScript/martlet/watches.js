@@ -4,6 +4,7 @@ import { start } from "./attempt.js";
 import { pollPause, takeConnection, takeVisit } from "./connections.js";
 import { toFields } from "./operations.js";
 import { Reads } from "./reads.js";
+import { noteStatus } from "./renewal.js";
 import { Entry, KeyRange, toBase64, toBinary, toKeys } from "./values.js";
 import { now, setAlarm, sleep } from "./waiting.js";
 
@@ -176,14 +177,16 @@ export class Follower {
   async *#stream(signal) {
     const [transport, abort] = [this.#transport, new AbortController()];
     const [base, query] = [transport.current, { ...this.#query, since: this.version }];
+    const secret = await transport.tokens.read(this.#options.timeout ?? transport.timeout, signal);
     const pending = start(base, { method: "GET", path: "/v1/watch", query },
-      abort.signal, { authorization: await transport.authorization(), accept: NDJSON });
+      abort.signal, { authorization: secret.header, accept: NDJSON });
     const cancel = setAlarm(Infinity, signal, () => abort.abort());
     let hasBegun = false;
     try {
       for await (const line of linesOf(pending, abort)) {
         const event = JSON.parse(line);
         if (event.event === "problem") break;
+        if (!hasBegun) noteStatus(secret, 200);
         hasBegun = true;
         if (event.event === "commit" || event.event === "progress") yield event;
       }

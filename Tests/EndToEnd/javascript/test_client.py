@@ -6,6 +6,7 @@ import pytest
 from harness import SMALL, WAIT_SECONDS, Cluster, refusing_address
 
 TIMEOUT = min(WAIT_SECONDS, 600)
+TOPICS = "values ranges documents failures renewals transactions locks watches".split()
 
 
 @pytest.fixture(scope="module")
@@ -27,7 +28,7 @@ def settings(site, tmp_path_factory):
 
 
 @pytest.mark.parametrize("engine", ["in_node", "in_chromium"])
-@pytest.mark.parametrize("topic", ["values", "documents", "failures", "transactions", "watches"])
+@pytest.mark.parametrize("topic", TOPICS)
 def test_cases(request, settings, topic, engine):
     call = request.getfixturevalue(engine)
     outcomes = call("support.js", "runCases", file=f"{topic}.js", **settings)

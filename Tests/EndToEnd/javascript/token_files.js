@@ -12,6 +12,8 @@ export async function readEachSecret({ url, timeout, token, file }) {
   writeFileSync(file, "revoked\n");
   await fails("unauthenticated", () => db.version());
   writeFileSync(file, `${token}\n`);
+  await db.version();
+  writeFileSync(file, "");
   const version = await db.put("a", 1);
   await fails("unauthenticated", () => new Client(url, { timeout, token: "revoked" }).version());
   for (const name of ["token", "tokenFile", "authorization"]) {
@@ -20,6 +22,7 @@ export async function readEachSecret({ url, timeout, token, file }) {
     }
   }
   await fails("TypeError", () => new Client(url, { tokenFile: token }));
+  writeFileSync(file, token);
   delete process.env.MARTLET_TOKEN_FILE;
   return (await new Client(url, { timeout, tokenFile: file }).get("a")).version === version;
 }

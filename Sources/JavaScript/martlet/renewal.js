@@ -1,0 +1,150 @@
+// The secret that one request sends, and the rules for taking a new one.
+//
+// A request that got 401 had no effect, so it may continue with any secret. An uncertain write
+// takes only a secret of the same owner. History otherwise: (1) an increment commits, and its
+// response is lost; (2) the file gets another token; (3) the repetition finds no outcome of that
+// token, and counts again. A node cannot name the owner of a secret that has ended, so it is asked
+// before the first write.
+import { MartletError } from "./errors.js";
+import { now, pauseOf, sleep } from "./waiting.js";
+
+/** @typedef {import("./credentials.js").Secret} Secret */
+/** @typedef {import("./credentials.js").TokenSource} TokenSource */
+/** @typedef {import("./transport.js").Call} Call */
+/** @typedef {(call: Call, header: string | undefined) => Promise<any>} Send */
+/** @typedef {{limit: number, deadline: number, signal?: AbortSignal}} Limits */
+
+/**
+ * How long the successor of a refused secret may take. `martlet token rotate` writes its file when
+ * the stores have confirmed the change, which takes up to 5 seconds.
+ */
+const ROTATION_SECONDS = 6;
+/** The new secrets that one attempt tries. A function may return invalid ones without end. */
+const RENEWALS_MAX = 2;
+/** The share of an attempt's time that it may wait for a new secret. */
+const WAIT_SHARE = 0.7;
+const OWNER_CALL = { method: "GET", path: "/v1/token" };
+
+/** @param {unknown} outcome */
+const statusOf = (outcome) => (outcome instanceof MartletError ? outcome.status : 200);
+
+/**
+ * Notes what a response says about its secret, and returns whether that was accepted.
+ * @param {Secret} secret @param {number} status
+ */
+export function noteStatus(secret, status) {
+  if (status === 401) secret.refusedAt = secret.refusedAt ?? now();
+  if (status >= 500 || [0, 401, 408, 429].includes(status)) return false;
+  [secret.wasAccepted, secret.refusedAt] = [true, undefined];
+  return true;
+}
+
+/**
+ * Returns the error if the node gives no response.
+ * @param {Secret} secret @param {Send} send
+ */
+async function askOwner(secret, send) {
+  if (secret.isOwnerAsked || !secret.header) return;
+  const outcome = await send(OWNER_CALL, secret.header);
+  if (!statusOf(outcome)) return outcome;
+  if (!noteStatus(secret, statusOf(outcome))) return;
+  // A rotation keeps the id of a token. Callers that share a token differ in their subject.
+  const { id, subject, jwt } = outcome ?? {};
+  const owner = id && JSON.stringify(subject === undefined ? [id] : [jwt?.issuer ?? id, subject]);
+  Object.assign(secret, { owner, isOwnerAsked: true });
+}
+
+export class Renewal {
+  /** Whether a write is being repeated that may have taken effect. */
+  isUncertain = false;
+  #source;
+  /** @type {unknown} Why the source had no secret when it was last asked. */
+  #sourceFailure;
+
+  /** @param {TokenSource} source @param {Secret} secret */
+  constructor(source, secret) {
+    this.#source = source;
+    this.secret = secret;
+  }
+
+  /**
+   * Makes an attempt at one node with the secret, and after 401 with its successor.
+   * @param {Call} call @param {Limits} limits @param {Send} send
+   */
+  async attempt(call, limits, send) {
+    const isRenewable = this.#source.isRenewable && !new Headers(call.headers).has("authorization");
+    for (let renewals = 0; ; renewals++) {
+      if (isRenewable && call.write === "repeatable") {
+        const silence = await this.#prepareWrite(limits, send);
+        if (silence) return { outcome: silence, wasSent: false };
+      }
+      const outcome = await send(call, this.secret.header);
+      if (!isRenewable) return { outcome, wasSent: true };
+      noteStatus(this.secret, statusOf(outcome));
+      const mayRenew = statusOf(outcome) === 401 && !this.#lacksOwner && renewals < RENEWALS_MAX;
+      if (mayRenew && await this.#renew(call, limits, send)) continue;
+      if (mayRenew && this.#sourceFailure) {
+        outcome.message += ` No new secret could be read: ${this.#sourceFailure}`;
+      }
+      return { outcome, wasSent: true };
+    }
+  }
+
+  get #lacksOwner() {
+    return this.isUncertain && !this.secret.owner;
+  }
+
+  /**
+   * An uncertain write does not wait for a refusal, which may get lost during a large body.
+   * @param {Limits} limits @param {Send} send
+   */
+  async #prepareWrite(limits, send) {
+    if (!this.isUncertain || !this.secret.owner) return askOwner(this.secret, send);
+    const next = await this.#successor(limits.deadline, limits.signal);
+    return next && this.#adopt(next, send);
+  }
+
+  /** @param {Secret} next @param {Send} send */
+  async #adopt(next, send) {
+    const silence = this.isUncertain ? await askOwner(next, send) : undefined;
+    if (!this.isUncertain || next.owner === this.secret.owner) this.secret = next;
+    return silence;
+  }
+
+  /**
+   * Returns whether it has taken a new secret. A watch also waits for a function, because a
+   * rotation ends it before any source can have the new secret.
+   * @param {Call} call @param {Limits} limits @param {Send} send
+   */
+  async #renew(call, { limit, deadline, signal }, send) {
+    const { wasAccepted, refusedAt = 0 } = this.secret;
+    const mayWait = wasAccepted && (this.#source.isFile || call.path === "/v1/changes");
+    const longest = now() + Math.min(limit, deadline - now()) * WAIT_SHARE;
+    const end = mayWait ? Math.min(refusedAt + ROTATION_SECONDS, longest) : 0;
+    for (let round = 0; !signal?.aborted; round++) {
+      const next = await this.#successor(deadline, signal);
+      if (next) {
+        await this.#adopt(next, send);
+        return this.secret === next;
+      }
+      if (now() >= end) break;
+      await sleep(Math.min(pauseOf(round), end - now()), signal);
+    }
+    return false;
+  }
+
+  /**
+   * A refused request never continues without a token, as an anonymous one.
+   * @param {number} deadline @param {AbortSignal} [signal]
+   */
+  async #successor(deadline, signal) {
+    this.#sourceFailure = undefined;
+    try {
+      const next = await this.#source.read(Math.max(deadline - now(), 0), signal);
+      return next.header && next.header !== this.secret.header ? next : undefined;
+    } catch (error) {
+      // It must not hide that the outcome of a write is unknown.
+      this.#sourceFailure = error;
+    }
+  }
+}
