@@ -30,10 +30,10 @@ info:
     responds with 404, except those of the page for browsers, `/ui/`.
 
     Every request may contain `Request-Timeout` in seconds, such as `2.5`: at most 600, and 30 by
-    default. It may also contain `Martlet-Request-Id` (1 to 64 letters, digits and `-_.:`), which
-    the response repeats; the default is the trace id of `traceparent`. HEAD works wherever GET
-    does. JSON is compact unless the request has `pretty=true`. Range is ignored, except by a GET of
-    a value with `type`.
+    default. Most requests for keys also take `timeout_ms`. A request may contain
+    `Martlet-Request-Id` (1 to 64 letters, digits and `-_.:`), which the response repeats; the
+    default is the trace id of `traceparent`. HEAD works wherever GET does. JSON is compact unless
+    the request has `pretty=true`. Range is ignored, except by a GET of a value with `type`.
 
     With `Martlet-Timing: true`, the response has `Server-Timing` with the phases and the work of the
     request. A request that an operator cancels gets 409 `request_cancelled`.
@@ -462,9 +462,8 @@ paths:
       summary: Change when a value expires, without sending the value
       description: |
         Give `ttl_seconds`, which counts from now, or `persist: true` for a value that never
-        expires. `if_etag` limits this to the value with that etag. The owner of a lock needs it, to
-        extend only its own lock. For a missing key the response is 404 `key_not_found`. The value
-        is written again with its new expiry, so this costs as much as a write of the same value.
+        expires. With `if_etag`, the owner of a lock extends only its own. For a missing key the
+        response is 404 `key_not_found`. This costs as much as writing the value again.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
@@ -493,8 +492,8 @@ paths:
         The value must be a whole decimal number of 64 bits, such as `42` or `-7`. Otherwise the
         response is 409 `not_a_number`, or 409 `number_overflow` if the sum has more than 64 bits. A
         missing key counts as 0. `ttl_seconds` applies only to a missing key; an existing value
-        keeps its expiry. After 504 `outcome_unknown` the client cannot know whether the increment
-        took effect. If each one must count exactly once, read the value and use `/v1/raw/cas`.
+        keeps its expiry. To count exactly once despite 504 `outcome_unknown`, read the value and
+        use `/v1/raw/cas`.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
@@ -1419,8 +1418,7 @@ paths:
       summary: List the stored versions of a key, and the lock on it
       description: |
         Needs `key` or `key_base64`. The list includes deletions and expiries that are not cleaned
-        up yet. It contains no values: read them with `at`. This request never waits for a lock,
-        and does not need `--enable-failpoints`.
+        up yet. It contains no values: read them with `at`. This request never waits for a lock.
       parameters:
         - { $ref: '#/components/parameters/Key' }
         - { $ref: '#/components/parameters/KeyBase64' }
@@ -1670,8 +1668,7 @@ paths:
       summary: Check whether the node is ready for requests
       description: |
         200 if the node accepts requests, has applied everything that was committed before it
-        started, is a member of the cluster, is not drained, and can write to its disk. With
-        `verbose` the response lists the result of each check.
+        started, is a member of the cluster, is not drained, and can write to its disk.
 
         A load balancer should set `serving`. A full disk then does not count. Instead the request fails
         when the node has been cut off from a leader for some seconds, or its certificate has expired.
@@ -1726,10 +1723,10 @@ paths:
       tags: [Cluster]
       summary: Add a store to the cluster
       description: |
-        `martlet serve --join` sends this request, so there is no need to send it by hand. The new
-        store gets a number that was never used before, receives all data, and becomes a voter when
-        it has caught up. Send the request to the leader; other stores respond with `not_leader` and
-        its address. In a cluster with TLS the client needs the certificate of a store.
+        `martlet serve --join` sends this request. The new store gets a number that was never used
+        before, receives all data, and becomes a voter when it has caught up. Send the request to
+        the leader; other stores respond with `not_leader` and its address. In a cluster with TLS
+        the client needs the certificate of a store.
 
         With `placement_active`, any node accepts the request. The new store is a `learner` until its first
         report, and then receives its share of the regions.
@@ -1754,9 +1751,9 @@ paths:
       tags: [Cluster]
       summary: Remove a store permanently
       description: |
-        Removes a store that has failed or is no longer needed. Its number is never used again. Send
-        the request to the leader; other stores respond with `not_leader`. The leader itself cannot
-        be removed (`store_leads`): transfer the leadership to another store first.
+        The store's number is never used again. Send the request to the leader; other stores respond
+        with `not_leader`. The leader itself cannot be removed (`store_leads`): transfer the
+        leadership to another store first.
 
         With `placement_active`, any node accepts the request for any store, and the store's replicas are
         copied to others first. If that takes longer than the request may, the response is
@@ -2506,8 +2503,7 @@ paths:
       tags: [Debug]
       summary: List all failpoints
       description: |
-        Only a node that was started with `--enable-failpoints` has the endpoints under `/v1/debug`;
-        others respond with 404.
+        Without `--enable-failpoints`, all requests for failpoints get 404.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
       responses:
@@ -2797,7 +2793,7 @@ components:
         `linearizable`, the default, sees every write that was acknowledged before the request.
         `stale` may miss writes of the last `max_staleness_seconds`. `eventual` accepts the data of
         a replica at any age, also after a restart without a majority. Versioned keys are always
-        read at one version, which does not stay readable for longer because of that read.
+        read at one version, whose retention this does not extend.
       schema: { $ref: '#/components/schemas/ReadConsistency' }
       example: stale
     MaxStalenessSeconds:
@@ -2815,8 +2811,8 @@ components:
         The replica that serves the read: the `leader`, a `follower`, or `any`, which prefers the
         node that receives the request. The default is `leader`, and `any` with `stale` and
         `eventual`. For a linearizable read of raw keys a follower first asks the leader for its
-        commit index. Versioned keys need one of these two or `at` to be read on a follower. If
-        there is no follower, the response is 503 `no_follower`.
+        commit index. For versioned keys it needs `stale`, `eventual` or `at`. A missing follower is
+        503 `no_follower`.
       schema: { $ref: '#/components/schemas/ReplicaChoice' }
       example: any
     BatchReplica:
@@ -2847,11 +2843,9 @@ components:
       in: header
       description: |
         1 to 255 characters that name this request, such as a UUID. However often it is sent in 24
-        hours, it takes effect once and gets the first response, whether that was a success or an
-        error. Repeat the request byte for byte. A different request with the same name is 422 if it
-        has the same first or the same least key, so the order of its operations does not matter.
-        The name may stand in quotes as a String of RFC 8941, without parameters; it may then
-        contain spaces.
+        hours, it takes effect once and gets the first response, even an error. Repeat the request
+        byte for byte. A different request with the same name is 422 if it has the same first or
+        least key. A name in quotes (RFC 8941, without parameters) may contain spaces.
       schema: { type: string, minLength: 1, maxLength: 255, pattern: '^([!#-~][!-~]*|"[ !#-\[\]-~]+")$' }
       example: 8e03978e-40d5-43e8-bc93-6894a57f9324
     TxnId:
@@ -2874,8 +2868,8 @@ components:
       in: query
       description: |
         With `txn`, locks the key and reads its newest value; in a batch, that of each `get`. A key
-        without a value is locked too. It needs the rights to read and to write. A node also takes
-        the name of a mode here; generated clients name it in the `lock_mode` of KvOp.
+        without a value is locked too. It needs the rights to read and to write. It also takes a
+        mode, for which generated clients use `lock_mode` of KvOp.
       schema: { type: boolean }
     LockWaitSeconds:
       name: wait_seconds
@@ -3190,9 +3184,8 @@ components:
       name: at
       in: query
       description: |
-        A `version` from an earlier response: read the state at this version. By default the newest
-        state is read. A Unix time is refused: `getVersion` converts a time into a version.
-        If no leader is found, a replica that has the version serves a get, a scan or a count.
+        Read the state at this `version` instead of the newest. `getVersion` converts a time into
+        one. If no leader is found, a replica that has the version serves a get, a scan or a count.
       schema: { type: string, pattern: '^[0-9]{1,20}$' }
     Time:
       name: time
@@ -4038,8 +4031,8 @@ components:
           format: int32
           description: |
             The number of the part. Part 0 is the primary, which decides the outcome. In a request
-            with an Idempotency-Key it locks only this name.
-        first_key: { type: string, description: The first key of this part. }
+            with an Idempotency-Key it locks also this name.
+        first_key: { type: string, description: 'The first key of this part. In a part with the name of a request, the key that has the outcome.' }
         first_key_base64: { type: string }
         key_count: { type: integer, format: int32, description: The number of locked keys. }
         range_count: { type: integer, format: int32, description: The number of locked ranges. }
@@ -5191,7 +5184,7 @@ components:
         sizes: { type: array, items: { $ref: '#/components/schemas/RangeSize' } }
         partial:
           type: boolean
-          description: True if a region was not measured, or twice, because it has no leader or a new one.
+          description: True if a region was not measured, or twice, because it has no leader or a new one, or if it is still catching up after a start.
       example: { sizes: [{ bytes: 1048576 }, { bytes: 0 }] }
     RangeSize:
       type: object

@@ -8,20 +8,24 @@ of the contract compares the page with a running node.
 import json
 import re
 import sys
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
 Node = dict[str, Any]
 PROBLEMS = Path("Sources/Node/API/Problems")
+# Applications use these requests. The responses of the others are long, or resemble theirs.
+TAGS_WITH_RESPONSES = ("KV", "Transactions")
 
 ROUTES_HEAD = """\
 <!-- Generated from openapi.yaml by `make openapi`. Do not edit. -->
 # Routes
 
-This page lists every request of the HTTP API. The types, defaults and responses are in
-[openapi.yaml](../../openapi.yaml), which each node also serves. Failures have an
-[error code](errors.md), and [some rules](#rules-for-all-requests) apply to all requests."""
+A parameter or header is explained at its request, or else [below](#common-parameters). Switches are
+false by default. [The general rules](#rules-for-all-requests) cover HEAD, `pretty`, `timeout_ms`
+and base64. See also the [error codes](errors.md), and [openapi.yaml](../../openapi.yaml)
+for all fields."""
 
 ERRORS_HEAD = """\
 <!-- Generated from openapi.yaml and Sources/Node/API/Problems by `make openapi`. Do not edit. -->
@@ -60,62 +64,107 @@ def resolve(document: Node, node: Node) -> Node:
     return resolve(document, document["components"][kind][name])
 
 
-def listing(title: str, is_required: dict[str, bool]) -> Iterator[str]:
-    names = [f"`{name}`" + (" (required)" if is_required[name] else "") for name in is_required]
-    if names:
-        yield f"- {title}: {', '.join(names)}"
-
-
-def inputs(document: Node, operation: Node) -> Iterator[str]:
-    parameters = [resolve(document, each) for each in operation.get("parameters", [])]
-    for place, title in ("query", "Parameters"), ("header", "Headers"):
-        found = [each for each in parameters if each["in"] == place]
-        yield from listing(title, {each["name"]: each.get("required", False) for each in found})
-    for media_type, body in operation.get("requestBody", {}).get("content", {}).items():
-        schema = resolve(document, body["schema"])
-        if "properties" not in schema:
-            yield f"- Body: `{media_type}`"
-            continue
-        required = schema.get("required", [])
-        yield from listing("JSON body", {name: name in required for name in schema["properties"]})
-        example = body.get("example", schema["example"])
-        yield f"- Example: `{json.dumps(example, ensure_ascii=False, separators=(',', ':'))}`"
-
-
-def link(heading: str) -> str:
+def link(heading: str, text: str = "") -> str:
     anchor = re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
-    return f"[{heading}](#{anchor})"
+    return f"[{text or heading}](#{anchor})"
 
 
-def routes(document: Node) -> Iterator[str]:
-    operations = {
-        f"`{method.upper()} {path}`": operation
-        for tag in document["tags"]
-        for path, methods in document["paths"].items()
-        for method, operation in methods.items()
-        if tag["name"] in operation["tags"]
-    }
-    links = {operation["operationId"]: link(name) for name, operation in operations.items()}
+def is_listed(name: str, names: Iterable[str]) -> bool:
+    """The rules for all requests explain the others."""
+    return name not in ("pretty", "timeout_ms", *(f"{each}_base64" for each in names))
 
-    def link_operation(word: re.Match[str]) -> str:
+
+def label(name: str, is_required: bool) -> str:
+    return f"`{name}`" + (" (required)" if is_required else "")
+
+
+class Routes:
+    """The page explains each meaning of a parameter once."""
+
+    def __init__(self, document: Node) -> None:
+        self.document = document
+        self.operations = {
+            f"`{method.upper()} {path}`": operation
+            for path, methods in document["paths"].items()
+            for method, operation in methods.items()
+            if method != "head"
+        }
+        self.links = {each["operationId"]: link(name) for name, each in self.operations.items()}
+        uses = Counter(pair for each in self.operations.values() for pair in self.parameters(each))
+        # The most frequent meaning of each name that several requests share.
+        self.common = dict(pair for pair, count in reversed(uses.most_common()) if count > 1)
+        # The request that explains each of the other meanings.
+        self.places: dict[tuple[str, str], str] = {}
+
+    def linked(self, text: str) -> str:
         """A description names other operations by their ids, which this page does not show."""
-        return links.get(word[0], word[0])
+        return re.sub(r"(`?)\b([a-z]+[A-Z]\w+)\1", lambda it: self.links.get(it[2], it[0]), text)
 
-    yield ROUTES_HEAD
-    for tag in document["tags"]:
-        names = [name for name in operations if tag["name"] in operations[name]["tags"]]
-        yield f"## {tag['name']}"
-        yield tag["description"]
-        rows = [[link(name), operations[name]["summary"]] for name in names]
-        yield table(["request", "purpose"], rows)
-    yield "## Rules for all requests"
-    yield document["info"]["description"]
-    yield "## The requests in detail"
-    for name, operation in operations.items():
-        yield f"### {name}"
-        yield f"{operation['summary']}."
-        yield re.sub(r"\b[a-z]+[A-Z]\w+", link_operation, operation.get("description", ""))
-        yield "\n".join(inputs(document, operation))
+    def parameters(self, operation: Node) -> Iterator[tuple[str, str]]:
+        """The label and the meaning of each parameter of the query, and of each header."""
+        found = [resolve(self.document, each) for each in operation.get("parameters", [])]
+        names = [each["name"] for each in found]
+        for each in found:
+            if each["in"] == "path" or not is_listed(each["name"], names):
+                continue
+            if "description" not in each:
+                sys.exit(f"openapi.yaml: describe {each['name']} of {operation['operationId']}")
+            meaning = " ".join(each["description"].split()).replace("; false by default", "")
+            yield label(each["name"], each.get("required", False)), self.linked(meaning)
+
+    def inputs(self, request: str) -> Iterator[str]:
+        known: list[str] = []
+        own: list[str] = []
+        for name, meaning in self.parameters(self.operations[request]):
+            if self.common.get(name) == meaning:
+                known.append(name)
+            elif (place := self.places.setdefault((name, meaning), request)) != request:
+                known.append(link(place, name))
+            else:
+                own.append(f"- {name}: {meaning}")
+        if known:
+            yield f"Parameters: {', '.join(known)}\n"
+        yield from own
+
+    def bodies(self, request: str) -> Iterator[str]:
+        operation = self.operations[request]
+        for media_type, body in operation.get("requestBody", {}).get("content", {}).items():
+            schema = resolve(self.document, body["schema"])
+            if "properties" not in schema:
+                yield f"- Body: `{media_type}`"
+                continue
+            names, required = schema["properties"], schema.get("required", [])
+            fields = (label(name, name in required) for name in names if is_listed(name, names))
+            example = compact(body.get("example", schema["example"]))
+            yield f"- Body: {', '.join(fields)}. Example: {example}"
+        response = resolve(self.document, operation["responses"].get("200", {}))
+        body = response.get("content", {}).get("application/json")
+        # A commit and a rollback share a schema, whose example fits neither.
+        if body and operation["tags"][0] in TAGS_WITH_RESPONSES and "{txn_id}" not in request:
+            schema = resolve(self.document, body["schema"])
+            if example := body.get("example", schema.get("example")):
+                yield f"- Response: {compact(example)}"
+
+    def paragraphs(self) -> Iterator[str]:
+        yield ROUTES_HEAD
+        yield ", ".join(link(tag["name"]) for tag in self.document["tags"])
+        for tag in self.document["tags"]:
+            yield f"## {tag['name']}"
+            yield tag["description"]
+            for request, operation in self.operations.items():
+                if tag["name"] == operation["tags"][0]:
+                    yield f"### {request}"
+                    yield f"{operation['summary']}."
+                    yield self.linked(operation.get("description", ""))
+                    yield "\n".join([*self.inputs(request), *self.bodies(request)])
+        yield "## Common parameters"
+        yield table(["name", "meaning"], sorted(map(list, self.common.items())))
+        yield "## Rules for all requests"
+        yield self.document["info"]["description"]
+
+
+def compact(example: object) -> str:
+    return f"`{json.dumps(example, ensure_ascii=False, separators=(',', ':'))}`"
 
 
 def switch(source: str, variable: str, cases: list[str]) -> dict[str, str]:
@@ -154,7 +203,7 @@ def errors(document: Node) -> Iterator[str]:
 def pages(document: Node) -> dict[str, str]:
     """The text of each page by its path."""
     parts = {
-        "docs/reference/routes.md": routes(document),
+        "docs/reference/routes.md": Routes(document).paragraphs(),
         "docs/reference/errors.md": errors(document),
     }
     return {

@@ -45,6 +45,20 @@ def test_the_reference_explains_all_codes_as_a_node_does(recorded):
     assert {row[1] for row in rows} == set(re.findall(r"\w+", listed))
 
 
+def test_the_reference_explains_each_parameter_that_it_lists():
+    page = (ROOT / "docs/reference/routes.md").read_text("utf-8")
+    common = set(re.findall(r"(?m)^\| `([\w-]+)` \| \S", page))
+    lists = " ".join(re.findall(r"(?m)^Parameters:(.*)", page))
+    assert set(re.findall(r" `([\w-]+)`", lists)) == common > {"at", "cursor", "reverse"}
+    sections = {
+        re.sub(r"[^\w -]", "", title).lower().replace(" ", "-"): text
+        for title, text in re.findall(r"(?ms)^##+ (.*?)$(.*?)(?=^#|\Z)", page)
+    }
+    for name, anchor in re.findall(r"\[(.*?)\]\(#(.*?)\)", lists):
+        assert f"\n- {name}: " in sections[anchor]
+    assert set(re.findall(r"\]\(#(.*?)\)", page)) <= set(sections) and "`[`" not in page
+
+
 def test_both_formats_of_the_metrics_are_clean(recorded, tmp_path):
     with recorded() as url:
         for number in range(20):
