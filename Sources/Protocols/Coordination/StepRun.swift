@@ -194,13 +194,14 @@ package struct StepRun: Sendable {
         if isPartial { wanted = zip(sent, again).filter(\.1).map(\.0)[...] + wanted }
         for (place, outcome) in zip(commands.indices, outcomes) where failure == nil {
             if isPartial, again[place] { continue }
-            if let key = outcome.heldKey {
-                let isLost = !newLocks.contains(key) && formerModes[key] == nil
-                busyKeys.insert(key)
-                guard isLost || call.wait > .zero else { continue }
-                failure = OpenReport(
-                    isLost ? .conflict : .lockTimeout, uses: [KeyUse(call.id, key)])
-            } else if let taken = success(of: outcome) {
+            switch CommandObstacle(outcome, of: commands[place]) {
+            case .busy(let key) where call.wait == .zero: busyKeys.insert(key)
+            // Earlier keys of the step may have used up its wait.
+            case .busy(let key), .timedOut(let key):
+                failure = OpenReport(.lockTimeout, uses: [KeyUse(call.id, key)])
+            case .lost(let key): failure = OpenReport(.conflict, uses: [KeyUse(call.id, key)])
+            case .unsettledValue, .expiries, .otherCommit, nil:
+                guard let taken = success(of: outcome) else { continue }
                 var results = taken.results[...]
                 for var lock in commands[place].hold?.keys ?? [] {
                     lock.since = taken.version

@@ -327,10 +327,10 @@ package struct OpenTransaction: Sendable {
         case .commitStep(.held(let key)):
             let needs =
                 commitLocks ?? CommitLocks(of: call.content.work, in: buffer, limits: limits)
-            guard
-                isAdopted || buffer.lock(of: key) == nil
-                    || needs.upgrade(of: key, in: buffer) != nil
-            else { return finish(OpenReport(.conflict, uses: [KeyUse(id, key)]), &turn) }
+            let lock = needs.upgrade(of: key, in: buffer) ?? buffer.lock(of: key)
+            if !isAdopted, case .lost = CommandObstacle(held: key, needing: lock) {
+                return finish(OpenReport(.conflict, uses: [KeyUse(id, key)]), &turn)
+            }
             if exchange(&commitLocks, with: needs) == nil { reserve(&turn) }
             guard let (higher, keys) = commitLocks?.nextRound(after: key, in: &buffer) else {
                 return

@@ -188,11 +188,11 @@ extension Gateway {
             else { return send(run, of: handle, at: now, into: &effects) }
             return beginCommit(plan, of: handle, at: now, into: &effects)
         }
-        if outcomes.first?.isBlocked == true {
-            return repeatBlocked(handle, at: now, into: &effects)
-        }
-        if outcomes.contains(where: { $0.heldKey != nil }) {
+        switch CommandObstacle.first(in: outcomes, of: run) {
+        case .unsettledValue, .expiries: return repeatBlocked(handle, at: now, into: &effects)
+        case .busy, .timedOut, .lost:
             return waitForLocks(handle, after: outcomes, at: now, into: &effects)
+        case .otherCommit, nil: break
         }
         if let call = run[0].call,
             asksRecord(of: call, after: outcomes[0], handle, at: now, into: &effects)

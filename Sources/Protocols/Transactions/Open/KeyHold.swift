@@ -27,6 +27,8 @@ package struct LockedKey: Hashable, Sendable {
         (self.key, self.mode, self.seen) = (key, mode, seen)
     }
 
+    /// Whether a leader has told the holder that it has the lock in this mode.
+    package var isGranted: Bool { since != nil && upgradedFrom == nil }
     package var isRead: Bool { seen != .newest }
     /// Whether the commit notices every write of the key since the holder has read it.
     var checksVersion: Bool { isRead && seen != Self.anyVersion }
