@@ -193,7 +193,8 @@ package struct Transaction: Hashable, Sendable {
     /// Whether it can be decided at any timestamp, from nothing but the newest values of its keys.
     package var suitsGroup: Bool {
         if case .configure? = then.first { return false }
-        return !has(.lone) && readSet == nil && hold == nil && !isQuestion
+        return !has(.lone) && readSet == nil && !isQuestion
+            && (hold == nil || hold?.purpose == .wait)
     }
 
     /// Whether the leader sent it to itself, so that it does not count as a client's.
