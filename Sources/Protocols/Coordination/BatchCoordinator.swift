@@ -116,7 +116,8 @@ package struct BatchCoordinator: Sendable {
                 rest.append(command)
             case .refused(.outcomeUnknown): return nil
             // This write was not carried out either, and its outcome is final.
-            case .refused(.notUnderstood): break
+            case .refused(.notUnderstood), .refused(.keyLocked), .refused(.overloaded(.lockWaits)):
+                break
             case .raw, .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion,
                 .restore, .open,
                 .refused:

@@ -30,6 +30,8 @@ package struct PendingRequest: Sendable {
     var ageMilliseconds: UInt32?
     /// The replica's role when it was read; nil to report its current role.
     var role: ServingRole?
+    /// nil until a lock stops one of several writes.
+    var stopped: StoppedWrites?
     /// The size of the values that its writes return.
     private var answerBytes = 0
 

@@ -59,6 +59,9 @@ extension Region {
         _ write: WriteTask.Handle, isLatched: Bool, at now: Now, on shard: inout ShardState
     ) {
         guard let command = shard.work.writes[write]?.command else { return }
+        if !isLatched, let turn = turnInBatch(write, command, at: now, on: &shard) {
+            return proceed(write, command, turn, at: now, on: &shard)
+        }
         guard isLatched else { return admit(write, command, at: now, on: &shard) }
         let turn = admission.resume(write, command, on: &shard.work)
         if case .begins = turn, let group = admission.formGroup(after: write, on: &shard.work) {

@@ -24,7 +24,7 @@ extension Region {
             return .refused(refusal)
         }
         let end = mayWait ? Admission.endOfWait(before: task.deadline, at: now.instant) : nil
-        let turn: KeyLocks.Turn
+        var turn: KeyLocks.Turn
         if isTaker, var hold = work.hold, let end {
             rules.injectBug(in: &hold)
             turn = admission.keyLocks.take(
@@ -33,6 +33,10 @@ extension Region {
             let keys = keysThatLocksStop(work)
             turn = admission.keyLocks.pass(
                 write, keys, of: work.hold?.holder, until: end, on: &shard.work)
+            if let key = work.then.first?.key {
+                let (request, position) = (task.place.request, task.place.index)
+                turn = shard.requests[request]?.order(turn, at: position, of: key) ?? turn
+            }
         }
         switch turn {
         case .passes: return nil
@@ -53,6 +57,16 @@ extension Region {
         case .noRoomToLock: return .refused(.overloaded(resource: .keyLocks))
         case .noRoomToWait: return .refused(.overloaded(resource: .lockWaits))
         }
+    }
+
+    /// A woken write stays behind the stopped writes of its batch, also if the last lock is gone.
+    mutating func turnInBatch(
+        _ write: WriteTask.Handle, _ command: Command, at now: Now, on shard: inout ShardState
+    ) -> Admission.Turn? {
+        guard admission.keyLocks.isEmpty, let request = shard.work.writes[write]?.place.request,
+            shard.requests[request]?.stopped != nil
+        else { return nil }
+        return turnAtKeyLocks(write, command, at: now, on: &shard)
     }
 
     /// The keys that a transaction may write, and those whose locks its commit needs.
