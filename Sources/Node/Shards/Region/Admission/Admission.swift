@@ -31,6 +31,7 @@ package struct Admission: Sendable {
     private var gate: TransactionGate
     package private(set) var locks: LockTable
     var keyLocks: KeyLocks
+    var commitWaits = CommitWaits()
     /// No request stops waiting for a lock before this time.
     private var timeoutAt = Instant.distantFuture
 

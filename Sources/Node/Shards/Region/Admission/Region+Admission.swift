@@ -110,7 +110,9 @@ extension Region {
         if case .waits = turn { shard.enter(.lock, write) }
         switch turn {
         case .waits(.latch): shard.counters.latchWaits += 1
-        case .waits(.lock): noteLockWait(at: now, on: &shard)
+        case .waits(.lock):
+            noteLockWait(at: now, on: &shard)
+            limitLockWait(write, command, at: now, on: &shard)
         case .waits(.olderWrites): countReadyRanges(at: now, on: &shard)
         case .waits(.turn): break
         case .refused(let refusal): abandon(write, refusal, at: now, on: &shard)
@@ -169,10 +171,12 @@ extension Region {
     /// Refuses the writes and the reads that have waited for a lock until their timeout.
     mutating func endOverdueLockWaits(at now: Now, on shard: inout ShardState) {
         guard admission.timeoutDeadline <= now.instant else { return }
+        let next = endOverdueCommitWaits(at: now, on: &shard)
         for (write, lock) in admission.takeOverdue(at: now.instant) {
             guard let id = admission.locks.id(of: lock) else { continue }
             abandon(write, .locked(id), at: now, on: &shard)
         }
+        admission.expectTimeout(at: next)
         endOverdueVersionReads(at: now, on: &shard)
     }
 }

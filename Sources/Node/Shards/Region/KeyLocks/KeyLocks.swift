@@ -58,6 +58,7 @@ package struct KeyLocks: Sendable {
     private func isSealed(_ key: Key) -> Bool { sealed?.contains(key) == true }
 
     func hasWaited(_ write: WriteTask.Handle) -> Bool { waits[write] != nil }
+    func endOfWait(_ write: WriteTask.Handle) -> Instant? { waits[write]?.end }
 
     func isQueued(_ write: WriteTask.Handle) -> Bool {
         lines.place(of: write).map { !lines.isCalled($0) } ?? false
@@ -66,7 +67,7 @@ package struct KeyLocks: Sendable {
     // MARK: Taking and passing
 
     /// Takes the keys in their order. Without a wait, it still waits for called writes.
-    /// - Parameter limit: the end of all waits, by the timeout of the request.
+    /// - Parameter limit: the end of all waits, also of that one.
     package mutating func take(
         _ hold: KeyHold, for write: WriteTask.Handle, until limit: Instant, at now: Instant,
         on work: inout CoreWork
@@ -228,6 +229,15 @@ package struct KeyLocks: Sendable {
     package mutating func confirm(_ hold: KeyHold, at version: Timestamp) -> Bool {
         guard !hold.keys.contains(where: { isSealed($0.key) }) else { return false }
         for lock in hold.keys { lines.confirm(lock.key, of: hold.holder, at: version) }
+        return true
+    }
+
+    /// Takes back a grant of which the transaction was never told, and which it will not release.
+    /// - Returns: false if the next leader would still know the grant.
+    package mutating func revoke(_ key: Key, of id: OpenID, on work: inout CoreWork) -> Bool {
+        guard !isSealed(key) else { return false }
+        let told = lines.all[key]?.grants.last { $0.id == id && $0.since != nil }
+        release(id, [key], keeping: told?.mode, on: &work)
         return true
     }
 

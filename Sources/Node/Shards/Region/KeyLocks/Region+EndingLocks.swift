@@ -11,18 +11,23 @@ internal import Storage
 internal import Transactions
 
 extension Region {
-    /// Lets a taker wait for the verdict, if the holder of the key may have committed async.
-    mutating func awaitsVerdict(_ write: WriteTask.Handle, on key: Key, shard: inout ShardState)
-        -> Bool
-    {
-        guard rules.takersWaitForVerdicts,
-            let lock = admission.locks.firstHolder(of: KeySet(.init(keys: [key]))),
-            admission.locks.isStored(lock), let id = admission.locks.id(of: lock),
-            holder(committing: id, on: &shard) != nil
-        else { return false }
-        admission.stepAside(write, on: &shard.work)
-        admission.enqueue(write, at: lock, on: shard.work)
-        return true
+    /// Lets a taker wait briefly for the verdict, if a holder of the key may have committed async.
+    mutating func awaitsVerdict(
+        _ write: WriteTask.Handle, on key: Key, at now: Now, shard: inout ShardState
+    ) -> Bool {
+        guard rules.takersWaitForVerdicts else { return false }
+        for lock in admission.locks.holders(of: KeySet(.init(keys: [key]))) {
+            guard admission.locks.isStored(lock), let id = admission.locks.id(of: lock),
+                let holder = holder(committing: id, on: &shard),
+                admission.keyLocks.lines.all[key]?.mode(of: holder) != nil
+            else { continue }
+            admission.stepAside(write, on: &shard.work)
+            admission.enqueue(write, at: lock, on: shard.work)
+            wait(write, for: .verdict(key), at: now.instant, on: &shard)
+            noteLockWait(at: now, on: &shard)
+            return true
+        }
+        return false
     }
 
     /// The commit of that part joins the next entry. After a rollback the next attempt needs the

@@ -25,7 +25,11 @@ extension Region {
         }
         let end = mayWait ? Admission.endOfWait(before: task.deadline, at: now.instant) : nil
         var turn: KeyLocks.Turn
-        if isTaker, var hold = work.hold, let end {
+        if isTaker, var hold = work.hold, var end {
+            // A called write may itself wait for a stalled commit.
+            if hold.wait == .zero, !hold.keys.contains(where: \.isGranted) {
+                end = min(end, now.instant + patienceWithCommits(on: shard))
+            }
             rules.injectBug(in: &hold)
             turn = admission.keyLocks.take(
                 hold, for: write, until: end, at: now.instant, on: &shard.work)
@@ -45,7 +49,9 @@ extension Region {
             shard.counters.lockWaits += 1
             return .waits(.turn)
         case .held(let key):
-            if isTaker, awaitsVerdict(write, on: key, shard: &shard) { return .waits(.lock) }
+            if isTaker, awaitsVerdict(write, on: key, at: now, shard: &shard) {
+                return .waits(.turn)
+            }
             guard work.identity != nil, work.hold == nil, command.kind == .transaction else {
                 return .answered(.commitStep(.held(key)))
             }
