@@ -50,6 +50,7 @@ final class SimCore {
     let index: Int
     private let incarnation: Int
     private(set) var units: Units
+    var lockWaitEnds = LockWaitEnds()
     private(set) var inbox: [Event] = []
     /// Its replicas after the last turn.
     private(set) var samples: [ReplicaSample] = []

@@ -101,7 +101,7 @@ struct OpenRequest {
         return switch kind {
         case .begin: VersionedRequest.post("/v1/txns\(query)", json.bytes)
         case .step: VersionedRequest.post("/v1/batch\(query)&txn=\(id)", json.bytes)
-        case .batch: VersionedRequest.post("/v1/batch", json.bytes)
+        case .batch: VersionedRequest.post("/v1/batch\(query)", json.bytes)
         case .status: Request(method: .get, target: Bytes("/v1/txns/\(id)".utf8))
         case .commit, .rollback, .keepalive:
             VersionedRequest.post(

@@ -32,6 +32,8 @@ struct OpenSession {
     private(set) var committingSince: Instant?
     /// When it has learned of each lock that a read has taken.
     private(set) var locks: [ExclusiveHolders.Lock] = []
+    /// The results of its last request, if that was a batch outside of a transaction.
+    private(set) var batch: [(key: Key, result: BatchOrder.Result)] = []
     private var replies: [(reply: VersionedReply, at: Instant)] = []
 
     init(_ name: String, _ plan: [OpenRequest]) { (self.name, self.plan) = (name, plan) }
@@ -60,6 +62,7 @@ struct OpenSession {
         -> (effect: Effect, shown: String)
     {
         let request = plan.removeFirst()
+        batch = []
         guard let response else { return (.unknown, "connection broken") }
         let object = try Members(of: response)
         if request.kind == .begin, response.status == 201 { id = object.text("txn_id") }
@@ -95,6 +98,7 @@ struct OpenSession {
         guard !request.isProvisional else { return (.complete, "done") }
         var (effect, shown) = (Effect.complete, [String]())
         for (operation, object) in zip(request.operations, found) {
+            if request.kind == .batch { noteInBatch(operation, object) }
             if let code = object.objects["error"]?.text("code") {
                 effect = .incomplete
                 shown.append(code)
@@ -119,6 +123,15 @@ struct OpenSession {
             shown.append(VersionedWords.shown(nil, [result]))
         }
         return (effect, shown.joined(separator: ", "))
+    }
+
+    private mutating func noteInBatch(_ operation: VersionedRequest.Operation, _ object: Members) {
+        guard let key = VersionedRequest(then: [operation]).footprint.keys.first else { return }
+        if let code = object.objects["error"]?.text("code") {
+            batch.append((key, .failed(code: code)))
+        } else if let version = object.text("version").flatMap({ UInt64($0) }) {
+            batch.append((key, .written(version: version)))
+        }
     }
 
     private mutating func note(_ operation: VersionedRequest.Operation, _ result: VersionedResult) {

@@ -14,6 +14,8 @@ struct OpenClients {
         var connection: (exchange: ExchangeID, place: CorePlace)?
         /// Whether it locks all its reads, so that only a failure can cause a conflict.
         var locksItsReads = false
+        /// Whether it sends one batch, and begins no transaction.
+        var isBatch = false
         /// A commit that runs out of time may end the transaction without a failure.
         var hasTimedOutCommit = false
         /// Set if it is one of many in a scenario, which have no output.
@@ -47,8 +49,10 @@ extension World {
     }
 
     private func addOpenClient() {
+        let (name, isBatch) = ("t\(open.clients.count)", open.workload.generator.chance(1, in: 5))
         var client = OpenClients.Client(
-            session: open.workload.draw("t\(open.clients.count)", in: &bank))
+            session: isBatch ? open.workload.drawBatch(name) : open.workload.draw(name, in: &bank))
+        client.isBatch = isBatch
         client.locksItsReads =
             client.session.transfer != nil
             && client.session.plan.contains { $0.isLocking && !$0.isProvisional }
@@ -116,6 +120,9 @@ extension World {
             if shape.open.isFaultless, shown == "lock_timeout", request.waitSeconds == nil {
                 violate(.progress, "without a fault, \(line)")
             }
+            if let found = BatchOrder.violation(in: client.session.batch) {
+                violate(found.checker, "\(found.message): \(line)")
+            }
             if request.kind == .commit, request.hasShortTimeout, effect != .complete {
                 client.hasTimedOutCommit = true
             }
@@ -144,7 +151,8 @@ extension World {
 
     private func conclude(_ client: OpenClients.Client) {
         let session = client.session
-        tally.openEnds[session.end ?? (session.id == nil ? "not begun" : "left"), default: 0] += 1
+        let state = client.isBatch ? "batch" : session.id == nil ? "not begun" : "left"
+        tally.openEnds[session.end ?? state, default: 0] += 1
         if let transfer = session.transfer, session.end != nil {
             bank.endOpenTransfer(transfer, at: session.version)
         }
@@ -174,8 +182,13 @@ extension World {
     }
 
     func checkKeptLocks(of core: SimCore, _ node: SimNode) {
+        guard !open.clients.isEmpty else { return }
+        let now = node.clock.now(at: events.now).instant
+        if let found = core.lockWaitEnds.observe(core.units.shard.waitingTakers, at: now) {
+            violate(found.checker, found.message)
+        }
         guard shape.open.isFaultless else { return }
-        for led in core.units.shard.keyLocks(at: node.clock.now(at: events.now).instant) {
+        for led in core.units.shard.keyLocks(at: now) {
             if let found = open.kept.observe(led.locks, of: led.region, in: led.term) {
                 violate(found.checker, found.message)
             }

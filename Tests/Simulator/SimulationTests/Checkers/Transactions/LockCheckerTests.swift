@@ -22,6 +22,25 @@ import Transactions
         #expect((found != nil) == fails)
     }
 
+    @Test(arguments: [(0, 100, true), (1, 100, false), (0, 2_000, false)])
+    func aWaitEndsUnlessItsCoreIsPaused(seconds: Int, turnMilliseconds: Int, fails: Bool) {
+        var checker = LockWaitEnds()
+        let found = stride(from: 0, through: 2_000, by: turnMilliseconds).compactMap {
+            checker.observe(
+                [(1, key, .seconds(seconds), .milliseconds(500))], at: .origin + .milliseconds($0))
+        }
+        #expect(found.isEmpty != fails)
+    }
+
+    @Test(arguments: [
+        (BatchOrder.Result.written(version: 1), false), (.written(version: 3), true),
+        (.failed(code: "lock_timeout"), true), (.failed(code: "disk_full"), false),
+    ])
+    func theWritesOfABatchKeepTheirOrder(first: BatchOrder.Result, fails: Bool) {
+        let found = BatchOrder.violation(in: [(key, first), (key, .written(version: 2))])
+        #expect((found != nil) == fails)
+    }
+
     @Test(arguments: [
         ([1, 2, 3], false), ([1, 3, 2], true), ([2, 1, 3], true), ([1, 2], true), ([2, 3], true),
     ])
