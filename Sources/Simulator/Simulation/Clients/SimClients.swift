@@ -42,6 +42,8 @@ struct SimClients {
     var verificationRepeats = 0
     /// How often a node has answered each exchange.
     var answerCounts: [ExchangeID: Int] = [:]
+    /// The exchanges that have insisted on a follower.
+    var followerReads: Set<ExchangeID> = []
 
     init(
         shape: Shape, script: [[ScriptStep]]?, generator: SeededGenerator, asks: SeededGenerator

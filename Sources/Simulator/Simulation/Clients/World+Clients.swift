@@ -49,6 +49,7 @@ extension World {
         }
         if nodes.count > 1, client < clients.count, lane != .batch {
             writer.ask = clients.drawReadOptions(for: commands, of: client)
+            if writer.ask?.replica == .follower { clients.followerReads.insert(exchange) }
         }
         let request = writer.request(for: commands, lane: lane, cursor: cursor)
         let calls = history.begin(

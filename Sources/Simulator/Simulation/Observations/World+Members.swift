@@ -138,9 +138,11 @@ extension World {
         {
             return
         }
-        // A versioned read that insists on a follower is refused if that lacks the version. Any
-        // such read is refused while the first follower awaits its data.
-        if versioned.needsFollower(exchange) || nodes.count(where: \.hasCaughtUp) == 1,
+        // A versioned read that insists on a follower is refused if that lacks the version. A raw
+        // one is refused while the first follower awaits its data.
+        let awaitsFollower =
+            clients.followerReads.contains(exchange) && nodes.count(where: \.hasCaughtUp) == 1
+        if versioned.needsFollower(exchange) || awaitsFollower,
             body.split(separator: "\"").contains("replica_too_stale")
         {
             return

@@ -1,7 +1,8 @@
 /// Only a failure takes a lock away. It looks at the leaders of a world without failures.
 ///
 /// The next leader of a key begins with its holders and its waiters, in the same order. And no
-/// transaction overtakes another one in a queue, except at a reservation or at a shared key.
+/// transaction overtakes another one whose mode conflicts with its own, except at a reservation, or
+/// with `wait_seconds=0` at a shared key. An upgrade has the place of its holder.
 package import Base
 package import Raft
 package import Replication
@@ -16,12 +17,21 @@ package struct KeptLocks: Sendable {
         let takers: Set<OpenID>
         let isReserved: Bool
         let isShared: Bool
+        /// The mode of the first grant or place of each.
+        let modes: [OpenID: LockMode]
     }
 
     private var lines: [Key: Sighting] = [:]
     private var newest: [GroupID: (region: RegionDescriptor, term: Term)] = [:]
+    /// The keys for which a transaction has last asked without a wait.
+    private var attempts: Set<KeyUse> = []
 
     package init() {}
+
+    package mutating func noteRequest(_ hold: KeyHold) {
+        let uses = hold.keys.map { KeyUse(hold.holder, $0.key) }
+        if hold.wait == .zero { attempts.formUnion(uses) } else { attempts.subtract(uses) }
+    }
 
     /// A transaction gives up these keys by itself, or with none all. It may be back in their
     /// queues before the end of the turn.
@@ -43,11 +53,13 @@ package struct KeptLocks: Sendable {
         for line in locks.lines {
             let holders = line.grants.map(\.id)
             let modes = line.grants.map(\.mode) + line.waiters.map(\.mode)
+            let order = holders + line.waiters.map(\.id)
             found[line.key] = Sighting(
-                region: group, term: term, order: holders + line.waiters.map(\.id),
+                region: group, term: term, order: order,
                 takers: Set(holders + line.waiters.filter(\.isTaker).map(\.id)),
                 isReserved: locks.reservations.contains { $0.range.contains(line.key) },
-                isShared: modes.contains { $0 < .update })
+                isShared: modes.contains { $0 < .update },
+                modes: Dictionary(zip(order, modes)) { first, _ in first })
         }
         for key in Set(lines.keys.filter(range.contains) + found.keys).sorted()
         where !hasMoved(key, from: region) {
@@ -63,10 +75,8 @@ package struct KeptLocks: Sendable {
                         "region \(group) has dropped a lock or a waiter of \(key.shown)"
                 )
             }
-            let common = Set(old.order).intersection(order)
-            if !old.isReserved, found[key]?.isReserved == false,
-                isHandover || !old.isShared && found[key]?.isShared == false,
-                Self.firsts(old.order, among: common) != Self.firsts(order, among: common)
+            if let new = found[key], !old.isReserved, !new.isReserved,
+                isOvertaken(at: key, from: old, to: new, isHandover: isHandover)
             {
                 return Violation(
                     checker: .keptLocks,
@@ -74,6 +84,25 @@ package struct KeptLocks: Sendable {
             }
         }
         return nil
+    }
+
+    private func isOvertaken(at key: Key, from old: Sighting, to new: Sighting, isHandover: Bool)
+        -> Bool
+    {
+        let common = Set(old.order).intersection(new.order)
+        var before = Self.firsts(old.order, among: common)[...]
+        for id in Self.firsts(new.order, among: common) {
+            let passed = before.prefix { $0 != id }
+            before.remove(at: passed.endIndex)
+            if isHandover, !passed.isEmpty { return true }
+            if old.isShared || new.isShared, attempts.contains(KeyUse(id, key)) { continue }
+            for other in passed
+            where [old, new].allSatisfy({ $0.modes[id]?.conflicts(with: $0.modes[other]) == true })
+            {
+                return true
+            }
+        }
+        return false
     }
 
     /// Whether the child of a split leads before its parent's leader has applied the split.

@@ -172,6 +172,8 @@ extension World {
         // The write has had its turn with a ticket, and has met another lock.
         case .open(.call(let call)) where call.kind == .adopt:
             open.kept.noteLeaving(call.id, keys: [])
+        case .transaction(let work) where work.hold?.purpose == .take:
+            for hold in request.commands.compactMap(\.hold) { open.kept.noteRequest(hold) }
         case .transaction(let work):
             guard let hold = work.hold, hold.purpose == .commit || hold.purpose == .pass else {
                 return

@@ -41,6 +41,23 @@ import Transactions
         #expect((found != nil) == fails)
     }
 
+    @Test(arguments: [(LockMode.shared, 1, true), (.shared, 0, false), (.exists, 1, false)])
+    func aSharerStaysBehindAWriterThatConflicts(mode: LockMode, seconds: Int, fails: Bool) {
+        let ids = (1...3).map { OpenID(anchor: key, random: UInt64($0)) }
+        var line = LockHandover.Line(
+            key, grants: [.init(ids[0], .shared)],
+            waiters: [
+                .init(ids[1], .update, isTaker: true, wait: .zero),
+                .init(ids[2], mode, isTaker: true, wait: .zero),
+            ])
+        var checker = KeptLocks()
+        checker.noteRequest(
+            KeyHold(.take, [LockedKey(key, mode)], by: ids[2], wait: .seconds(seconds)))
+        #expect(checker.observe(LockHandover(lines: [line]), of: .whole, in: 1) == nil)
+        line.grants.append(.init(line.waiters.removeLast().id, mode))
+        #expect((checker.observe(LockHandover(lines: [line]), of: .whole, in: 1) != nil) == fails)
+    }
+
     @Test(arguments: [
         ([1, 2, 3], false), ([1, 3, 2], true), ([2, 1, 3], true), ([1, 2], true), ([2, 3], true),
     ])
