@@ -46,6 +46,10 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     case writerPassesSecondReader
     /// Readers share the lock of a key although a writer waits for it.
     case readersStarveWriter
+    /// A request for a lock waits for a two-phase commit beyond its `wait_seconds`.
+    case commitWaitHasNoEnd
+    /// A write of a batch passes a lock that has stopped an earlier write of its key.
+    case batchPassesStoppedWrite
     /// The members of a group go into several entries, and build on those in flight.
     case groupSpansEntries
     /// A failed condition is reported before the change that has caused it is committed.

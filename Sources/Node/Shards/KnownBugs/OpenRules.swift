@@ -10,6 +10,8 @@ extension RegionRules {
     var commitsNeedTheirLocks: Bool { !mutations.has(.commitNeedsNoLocks) }
     /// A cycle may lead through any holder of a key.
     var searchesAllHolders: Bool { !mutations.has(.searchFollowsOneHolder) }
+    var limitsWaitsForCommits: Bool { !mutations.has(.commitWaitHasNoEnd) }
+    var keepsOrderOfBatches: Bool { !mutations.has(.batchPassesStoppedWrite) }
     var returnsStoppedHolders: Bool { !mutations.has(.keyLocksStopReads) }
     var returnsStoppedPrewrites: Bool { !mutations.has(.prewritesWaitForKeyLocks) }
 

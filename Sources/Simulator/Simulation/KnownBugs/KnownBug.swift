@@ -119,7 +119,10 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Whether the bug needs open transactions.
-    package var isOfOpen: Bool { Mutation.ofOpenTransactions.contains { self == .node($0) } }
+    package var isOfOpen: Bool {
+        self == .shortcut(.commitWaitHasNoEnd) || self == .shortcut(.batchPassesStoppedWrite)
+            || Mutation.ofOpenTransactions.contains { self == .node($0) }
+    }
 
     /// Whether a world that shows the bug takes many times as long as others.
     package var hasSlowWorlds: Bool {
@@ -128,7 +131,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
 
     /// The scenario files that may find the bug.
     package var scenarioNames: [String] {
-        if case .shortcut = self { return ["distance", "names"] }
+        if case .shortcut = self, !isOfOpen { return ["distance", "names"] }
         if isOfTokens { return ["tokens"] }
         if isOfQuotas { return ["quotas"] }
         if isOfOpen { return ["open"] }

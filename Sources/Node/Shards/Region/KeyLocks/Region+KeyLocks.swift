@@ -37,7 +37,7 @@ extension Region {
             let keys = keysThatLocksStop(work)
             turn = admission.keyLocks.pass(
                 write, keys, of: work.hold?.holder, until: end, on: &shard.work)
-            if let key = work.then.first?.key {
+            if let key = work.then.first?.key, rules.keepsOrderOfBatches {
                 let (request, position) = (task.place.request, task.place.index)
                 turn = shard.requests[request]?.order(turn, at: position, of: key) ?? turn
             }
