@@ -54,11 +54,13 @@ extension Region {
     }
 
     /// A lock whose verdict has arrived needs only this region, which the waiter needs anyway.
+    /// Writers come first, because the waiter may be able to share the keys of readers.
     func undecidedLock(on keys: [Key]) -> (key: Key, lock: LockTable.Handle)? {
-        for key in keys {
-            let locks = admission.locks.holders(of: KeySet(.init(keys: [key])))
-            if let lock = locks.first(where: { !admission.locks.isEnding($0) }) {
-                return (key, lock)
+        let locks = admission.locks
+        for find in [locks.writers(of:), locks.holders(of:)] {
+            for key in keys {
+                let found = find(KeySet(.init(keys: [key])))
+                if let lock = found.first(where: { !locks.isEnding($0) }) { return (key, lock) }
             }
         }
         return nil
