@@ -11,8 +11,8 @@ from pathlib import Path
 
 import chart
 import results
-from across import KEYED, MANY, ONE, TITLES
-from bench import ETCD, KV, RAW, WEBDIS
+from across import MANY, ONE, TITLES
+from bench import ETCD, KV, WEBDIS
 from peers import ROOT
 
 BLOCK = re.compile(r"(<!-- bench (\S+) -->\n).*?(<!-- end -->)", re.S)
@@ -24,18 +24,16 @@ CHARTED = [
     "one node: GET", "one node: PUT",
     *(f"three nodes: {TITLES[kind]}" for kind in ("put", "keyed put", "within")),
     *(f"{MANY}: {TITLES[kind]}" for kind in ("across", "keyed across"))]
-BEYOND_CACHE = "one node, more data than cache"
-MIXES = {"A": "50 % updates", "B": "5 % updates", "C": "only reads", "E": "short scans"}
-HEADLINES = [
-    *CHARTED, "one node: PUT over HTTP/2",
-    *(f"{place}: {TITLES[kind]}" for place in ("three nodes", MANY) for kind in KEYED),
-    f"three nodes: {TITLES['latency']}",
-    f"{BEYOND_CACHE}: {MIXES['A']}", f"{BEYOND_CACHE}: {MIXES['C']}",
-    f"{BEYOND_CACHE}: p99 with {MIXES['A']}, ms"]
+BEYOND_CACHE = "one node, more data than cache: 50 % updates"
+# The rows of the README, each with its peer. The last one is Martlet's most costly kind of write.
+HEADLINES = {
+    "one node: PUT over HTTP/2": GRPC,
+    BEYOND_CACHE: "MongoDB",
+    f"{MANY}: {TITLES['keyed across']}": GATEWAY}
 
 
 def comparisons(tables):
-    """Yields each comparison with a peer: its title, and its figures in the order of `COLUMNS`."""
+    """Yields the title of each rate, and its figures in the order of `COLUMNS`."""
     def rows(name):
         table = tables.get(name, {"rows": []})
         return [(row[0], dict(zip(table["titles"], row, strict=True))) for row in table["rows"]]
@@ -46,50 +44,20 @@ def comparisons(tables):
     for title, row in rows("node"):
         etcd = GRPC if title.endswith("over HTTP/2") else GATEWAY
         yield f"one node: {title}", figures(row[KV], {etcd: row[ETCD], WEBDIS: row[WEBDIS]})
-    for title, row in rows("latency"):
-        yield f"one node, raw keys: {title}", figures(row[RAW], {GATEWAY: row[ETCD]})
     for title, row in rows("ycsb"):
-        mix, _, figure = title.partition(": ")
-        if form := {"operations/s": "{}", "p99, ms": "p99 with {}, ms"}.get(figure):
+        if title == "A: operations/s":
             _, own, mongodb, _ = row.values()
-            yield f"{BEYOND_CACHE}: {form.format(MIXES[mix])}", figures(own, {"MongoDB": mongodb})
+            yield BEYOND_CACHE, figures(own, {"MongoDB": mongodb})
     for place, column in (("three nodes", ONE), (MANY, MANY)):
-        for title, row in rows("across-rates") + rows("across-latency"):
+        for title, row in rows("across-rates"):
             yield f"{place}: {title}", figures(row[column], {GATEWAY: row[ETCD]})
-    for name, etcd in (("locks", GATEWAY), ("watches", GRPC), ("backup", GRPC)):
-        for title, row in rows(name):
-            yield title, figures(row["Martlet"], {etcd: row[ETCD]})
 
 
-def is_duration(title):
-    """The title of a duration ends with its unit. All other figures are rates."""
-    return title.endswith(", ms")
-
-
-def is_peer_faster(title, figures):
-    own, *others = figures
-    return any(other < own if is_duration(title) else other > own for other in others if other)
-
-
-def summary(tables):
-    """The rows of the README: the headlines, and each row in which a peer is faster."""
-    return {title: figures for title, figures in comparisons(tables)
-            if figures[0] and (title in HEADLINES or is_peer_faster(title, figures))}
-
-
-def summary_tables(rows):
-    """Rates and durations have a table each, without the peers that have no figure in it."""
-    def table(heading, has_durations):
-        lines = [[title.removesuffix(", ms"), *figures]
-                 for title, figures in rows.items() if is_duration(title) == has_durations]
-        if not lines:
-            return NO_FIGURES
-        columns = [each for each in zip([heading, *COLUMNS], *lines, strict=True) if any(each[1:])]
-        titles, *lines = zip(*columns, strict=True)
-        return results.markdown(titles, lines)
-
-    return {"summary-rates": table("per second; higher is better", False),
-            "summary-latencies": table("milliseconds; lower is better", True)}
+def summary(rows):
+    """The table of the README."""
+    lines = [[f"{title} (peer: {peer})", rows[title][0], rows[title][COLUMNS.index(peer)]]
+             for title, peer in HEADLINES.items() if title in rows]
+    return results.markdown(["per second", "Martlet", "peer"], lines) if lines else NO_FIGURES
 
 
 def write_chart(rows):
@@ -109,8 +77,8 @@ def main():
         sys.exit("There are no results for these ROUNDS, SECONDS and ROWS. Run make bench first.")
     texts = {"method": tables.pop("method")}
     texts |= {name: results.markdown(**table) for name, table in tables.items()}
-    rows = summary(tables)
-    texts |= summary_tables(rows)
+    rows = {title: figures for title, figures in comparisons(tables) if figures[0]}
+    texts["summary"] = summary(rows)
     chosen = os.environ.get("TABLES", "").split()
     if missing := set(chosen) - set(tables):
         sys.exit(f"The run has no table {', '.join(missing)}. Choose from {', '.join(tables)}.")

@@ -8,8 +8,8 @@ import itertools
 import re
 import subprocess
 
-from harness import ROOT, WAIT_SECONDS, environment, require
-from harness.pages import blocks, check_console
+from harness import PROGRAM, ROOT, WAIT_SECONDS, environment, free_port, require, send
+from harness.pages import CONSOLE_STEP, blocks, check_console
 
 
 def steps():
@@ -17,8 +17,7 @@ def steps():
     pages = ("docs/getting-started.md", "docs/applications/keys.md", "README.md")
     text = "".join((ROOT / page).read_text(encoding="utf-8") for page in pages)
     for block in re.findall(r"^```console\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
-        for step in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
-            command, _, output = step.replace("\\\n", "").partition("\n")
+        for command, output in CONSOLE_STEP.findall(block):
             yield command, output.rstrip("\n")
 
 
@@ -57,3 +56,17 @@ def test_the_watch_reports_the_sale(programs):
     watch.await_events("commit")
     _, shown = block.split("\n# ")
     assert re.search(re.escape(shown).replace("…", r"\d+"), watch.text)
+
+
+def test_the_playground_has_three_nodes_and_the_page(programs):
+    (block,) = (each for each in blocks("../README.md", "sh") if "playground" in each)
+    line = block.replace("7181", str(free_port())).replace(".build/release/martlet", str(PROGRAM))
+    url = line.split()[-1].removesuffix("/ui/")
+    nodes = programs.start("bash", "-c", f"exec {line}")
+    try:
+        nodes.await_that(lambda: f"{url}/ui/" in nodes.text + nodes.messages, "the address")
+        assert send(url, "GET", "/ui/").status == 200
+        assert len(send(url, "GET", "/v1/stores").json()["stores"]) == 3
+    finally:
+        nodes.process.terminate()
+        nodes.wait()

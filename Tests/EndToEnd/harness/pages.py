@@ -6,6 +6,9 @@ import sys
 
 from .settings import ROOT, environment, patience
 
+#: A command and its output. A command continues after a backslash, and from '{ to a line with }'.
+CONSOLE_STEP = re.compile(r"(?m)^\$ (.*'\{\n(?: .*\n)*\}'|(?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)")
+
 
 def anchor_of(heading):
     return re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
@@ -50,7 +53,7 @@ def check_console(page, programs):
     """The `$` lines of the console blocks form one script, and the other lines are its output,
     with … for any text."""
     text = "".join(blocks(page, "console")).replace("http://127.0.0.1:7171", programs.url)
-    steps = re.findall(r"(?m)^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", text)
+    steps = CONSOLE_STEP.findall(text)
     assert steps
     script = "".join(f"{command}\necho '<end>'\n" for command, _ in steps)
     outputs = programs.run("bash", "-c", f"exec 2>&1\n{script}").text.split("<end>\n")
