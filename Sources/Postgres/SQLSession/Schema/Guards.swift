@@ -1,6 +1,6 @@
 /// The guards of a table: keys that stand in for its description in a commit.
 ///
-/// The cluster holds each key that a commit compares until the commit is on disk. If all commits
+/// Nodes up to 0.4.0 hold a compared key exclusively until the commit is on disk. If all commits
 /// compared the description, a table would take one commit per sync. So every change of the
 /// description also writes its hash to each guard, and a commit compares one of them.
 internal import Base
