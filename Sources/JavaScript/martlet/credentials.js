@@ -16,7 +16,7 @@ import { setAlarm } from "./waiting.js";
  * @property {string} [header]
  * @property {string} [owner] The caller to which the outcomes of its writes belong.
  * @property {boolean} [isOwnerAsked]
- * @property {boolean} [wasAccepted]
+ * @property {boolean} [wasAccepted] Whether it or an earlier secret of its source was valid.
  * @property {number} [refusedAt] The first refusal since the last acceptance.
  */
 
@@ -86,7 +86,10 @@ export class TokenSource {
    */
   async read(seconds, signal) {
     const header = await (this.#file ? this.#readFile(this.#file) : this.#call(seconds, signal));
-    const secret = this.#known.get(header) ?? { header };
+    // History without the earlier secrets: (1) the first request with a new one is a long poll;
+    // (2) another rotation ends it with 401; (3) it looks mistyped, and the watch does not wait.
+    const secret = this.#known.get(header) ??
+      { header, wasAccepted: [...this.#known.values()].some((each) => each.wasAccepted) };
     this.#known.set(header, secret);
     if (this.#known.size > SECRETS_MAX) this.#known.delete(this.#known.keys().next().value);
     return secret;

@@ -5,7 +5,7 @@
 // response is lost; (2) the file gets another token; (3) the repetition finds no outcome of that
 // token, and counts again. A node cannot name the owner of a secret that has ended, so it is asked
 // before the first write.
-import { MartletError } from "./errors.js";
+import { MartletError, isBrowser } from "./errors.js";
 import { now, pauseOf, sleep } from "./waiting.js";
 
 /** @typedef {import("./credentials.js").Secret} Secret */
@@ -19,8 +19,11 @@ import { now, pauseOf, sleep } from "./waiting.js";
  * the stores have confirmed the change, which takes up to 5 seconds.
  */
 const ROTATION_SECONDS = 6;
-/** The new secrets that one attempt tries. A function may return invalid ones without end. */
-const RENEWALS_MAX = 2;
+/**
+ * The new secrets that one attempt tries. A long poll may outlast several, but a function may
+ * return invalid ones without end.
+ */
+const RENEWALS_MAX = 5;
 /** The share of an attempt's time that it may wait for a new secret. */
 const WAIT_SHARE = 0.7;
 const OWNER_CALL = { method: "GET", path: "/v1/token" };
@@ -46,7 +49,8 @@ export function noteStatus(secret, status) {
 async function askOwner(secret, send) {
   if (secret.isOwnerAsked || !secret.header) return;
   const outcome = await send(OWNER_CALL, secret.header);
-  if (!statusOf(outcome)) return outcome;
+  // In a browser, a proxy that does not pass this route looks the same, and must not stop writes.
+  if (!statusOf(outcome) && !isBrowser) return outcome;
   if (!noteStatus(secret, statusOf(outcome))) return;
   // A rotation keeps the id of a token. Callers that share a token differ in their subject.
   const { id, subject, jwt } = outcome ?? {};

@@ -15,6 +15,13 @@ export async function aRefusalDoesNotEndTheUncertainty(db, { url, timeout, token
   equal((await fails("unauthenticated", () => client.increment("n"))).status, 401);
 }
 
+export async function theOwnerOfASecretIsAskedUntilItIsKnown(_, { url, timeout, token }) {
+  const db = new Client(url, { timeout, token: async () => token });
+  const seen = intercept(/token/, lose);
+  equal([await db.increment("n"), seen.length], [1, "document" in globalThis ? 1 : 2]);
+  equal([await db.increment("n"), await db.increment("n"), seen.length], [2, 3, 2]);
+}
+
 export async function aWriteWithoutAKeyIsSentOnce(db) {
   const seen = intercept(/txn|raw/, lose, lose);
   const options = { idempotencyKey: false };

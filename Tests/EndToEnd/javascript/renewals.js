@@ -1,5 +1,5 @@
 // A client whose secret is rotated while it works.
-import { Client, equal, fails, intercept, lose } from "./support.js";
+import { Client, equal, fails, first, intercept, lose } from "./support.js";
 
 async function rotatingClient(admin, { url, timeout }) {
   const state = {};
@@ -19,6 +19,13 @@ export async function aWatchMissesNothing(admin, settings) {
     equal(value.changes[0].text, expected);
   }
   await commits.return();
+}
+
+export async function aWatchWaitsAfterASecretThatGotNoResponse(admin, { url, timeout, token }) {
+  const secrets = [token, "ended", "ended", "ended"];
+  const db = new Client(url, { timeout, token: () => secrets.shift() ?? token });
+  const [since, version] = [await db.version(), await admin.put("a", 1)];
+  equal((await first(db.watch("a", { since }))).version, version);
 }
 
 export async function aWriteWithALostResponseCountsOnce(admin, settings) {
@@ -48,5 +55,5 @@ export async function aRequestFailsWithItsTokenFunction(_, { url }) {
   const seen = intercept(/version/);
   const endless = new Client(url, { token: () => `wrong${seen.length}` });
   await fails("unauthenticated", () => endless.version());
-  equal(seen.length, 3);
+  equal(seen.length, 6);
 }

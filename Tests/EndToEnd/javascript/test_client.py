@@ -1,12 +1,15 @@
 """The cases of this folder in both engines, and a count while nodes are killed."""
 
+import itertools
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from harness import SMALL, WAIT_SECONDS, Cluster, refusing_address
 
 TIMEOUT = min(WAIT_SECONDS, 600)
-TOPICS = "values ranges documents failures renewals transactions locks watches".split()
+TOPICS = ["values", "ranges", "documents", "failures", "transactions", "locks", "watches"]
+#: A page of another origin may not rotate tokens.
+CASES = [*itertools.product(TOPICS, ["in_node", "in_chromium"]), ("renewals", "in_node")]
 
 
 @pytest.fixture(scope="module")
@@ -27,8 +30,7 @@ def settings(site, tmp_path_factory):
         }
 
 
-@pytest.mark.parametrize("engine", ["in_node", "in_chromium"])
-@pytest.mark.parametrize("topic", TOPICS)
+@pytest.mark.parametrize(("topic", "engine"), CASES)
 def test_cases(request, settings, topic, engine):
     call = request.getfixturevalue(engine)
     outcomes = call("support.js", "runCases", file=f"{topic}.js", **settings)
