@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, TypeVar
 
 from ._attempts import Attempts
-from ._errors import OutcomeUnknown, PreconditionFailed
+from ._errors import OutcomeUnknown, PreconditionFailed, TooLarge
 from ._operations import (
     Compare,
     DeleteRange,
@@ -48,6 +48,8 @@ from ._watch import Follower
 
 #: The cluster keeps an outcome for 24 hours. One hour is left for clocks that differ.
 REPEAT_SECONDS_MAX: Final = 23 * 3600
+#: The keys of a part of a range: the largest page, and a tenth of the largest deletion.
+PART_KEYS: Final = 10_000
 
 _T = TypeVar("_T")
 
@@ -173,10 +175,26 @@ class Commands(Reads):
         *,
         start: Data | None = None,
         end: Data | None = None,
+        atomic: bool = True,
         idempotency_key: IdempotencyKey = None,
     ) -> int:
-        """Deletes the keys of a range atomically, and returns their number."""
-        return int(await self._alone(DeleteRange(prefix, start=start, end=end), idempotency_key))
+        """Deletes the keys of a range, and returns their number.
+
+        With `atomic=False`, a range that is too large for one transaction goes in parts. After an
+        exception some parts may be gone, and another call deletes the rest.
+        """
+        whole = DeleteRange(prefix, start=start, end=end)
+        if not to_flag(atomic, "atomic") and idempotency_key:
+            raise ValueError("With atomic=False, leave out idempotency_key. Each part gets one.")
+        try:
+            return int(await self._alone(whole, idempotency_key))
+        except TooLarge as error:
+            if error.code != "request_too_large":
+                raise
+            if atomic:
+                advice = "With atomic=False, delete_range divides the range itself."
+                raise TooLarge(f"{error} {advice}", error.problem) from None
+        return await self._delete_in_parts(whole.range, idempotency_key)
 
     async def increment(
         self,
@@ -254,6 +272,23 @@ class Commands(Reads):
         patched = Patched(int(response["version"]), patch.result(result))
         patched.hint = result.get("hint")
         return patched
+
+    async def _delete_in_parts(self, keys: KeyRange, idempotency_key: IdempotencyKey) -> int:
+        """Each part ends at the last key of a page. The pages show one version, so writers cannot
+        prolong the work."""
+        start, cursor, count = keys.start, None, 0
+        while True:
+            page = await self.page(
+                start=keys.start, end=keys.end, limit=PART_KEYS, keys_only=True, cursor=cursor
+            )
+            if (cursor := page.cursor) and not page.entries:
+                continue
+            end = page.entries[-1].key if cursor else keys.end
+            body = {"then": [{"op": "delete_range", **KeyRange(start, end).fields}]}
+            response = await self.send(write_request("POST", "/v1/txn", body, idempotency_key))
+            start, count = end, count + int(response["results"][0]["count"])
+            if not cursor:
+                return count
 
     async def _alone(self, operation: Operation, idempotency_key: IdempotencyKey) -> Any:
         return (await self.txn(then=[operation], idempotency_key=idempotency_key)).results[0]

@@ -231,7 +231,8 @@ class DeleteRange(Operation):
     ) -> None:
         self.range = KeyRange.of(prefix, start, end)
         # An empty variable must not widen the range to the first or the last of all keys.
-        if not (prefix or (start and end)):
+        has_empty_bound = any(bound is not None and not bound for bound in (prefix, start, end))
+        if has_empty_bound or not (prefix or (start and end)):
             raise ValueError("Give a prefix, or both start and end. They must not be empty.")
         self.fields = {"op": "delete_range", **self.range.fields}
 

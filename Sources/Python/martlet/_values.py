@@ -208,14 +208,17 @@ class KeyRange:
 
     @staticmethod
     def of(prefix: Data | None, start: Data | None = None, end: Data | None = None) -> KeyRange:
+        """With a prefix, `start` and `end` select a part of its keys."""
+        first = b"" if start is None else to_bytes(start, "start")
+        last = b"" if end is None else to_bytes(end, "end")
         if prefix is None:
-            first = b"" if start is None else to_bytes(start, "start")
-            return KeyRange(first, b"" if end is None else to_bytes(end, "end"))
-        if start is not None or end is not None:
-            raise ValueError("Give a prefix, or start and end, but not both.")
-        first = to_bytes(prefix, "prefix")
-        stem = first.rstrip(b"\xff")
-        return KeyRange(first, stem[:-1] + bytes([stem[-1] + 1]) if stem else b"")
+            return KeyRange(first, last)
+        least = to_bytes(prefix, "prefix")
+        stem = least.rstrip(b"\xff")
+        border = stem[:-1] + bytes([stem[-1] + 1]) if stem else b""
+        first, last = max(first, least), min(last or border, border or last)
+        # A node refuses an end before the start.
+        return KeyRange(min(first, last or first), last)
 
     def through(self, key: bytes, reverse: bool) -> KeyRange:
         """Returns the part that a scan has passed when it reaches one of the keys."""

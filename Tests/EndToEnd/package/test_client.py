@@ -188,7 +188,7 @@ MISTAKES = [
     lambda db: db.delete_range(""),
     lambda db: db.delete_range(start="a"),
     lambda db: db.delete_range(start="", end="b"),
-    lambda db: db.delete_range("a", end="b"),
+    lambda db: db.delete_range("a", end=""),
     lambda db: db.increment("a", True),
     lambda db: db.scan("a", limit=-1),
     lambda db: db.get_many("a"),
