@@ -11,7 +11,7 @@ from datetime import timedelta
 from typing import ClassVar, Final, Literal, TypeVar
 
 from ._commands import Commands
-from ._credentials import Credentials, warning_of_missing_secret
+from ._credentials import Credentials, TokenFunction, warning_of_missing_secret
 from ._event_loop import EventLoop
 from ._facade import adapted, awaited, blocking, unchanged
 from ._lock import AsyncLock, Lock
@@ -44,7 +44,7 @@ class BaseClient:
         *,
         timeout: float | timedelta = 30,
         tls_ca: str | os.PathLike[str] | None = None,
-        token: str | None = None,
+        token: str | TokenFunction | None = None,
         token_file: str | os.PathLike[str] | Literal[False] | None = None,
         authorization: str | None = None,
     ) -> None:
@@ -64,7 +64,7 @@ class BaseClient:
 
     @property
     def authorization(self) -> str | None:
-        """The current value of the header field `Authorization`."""
+        """The header field `Authorization`. With a token function, that of its last call."""
         return self._transport.credentials.header
 
     @authorization.setter
@@ -138,7 +138,8 @@ class Client(BaseClient):
     `tls_ca` is a PEM file of the authorities to trust; the default is `MARTLET_TLS_CA`, or else
     those of the system. `token` is the secret of a token, and `token_file` a file with it; the
     default is the file in `MARTLET_TOKEN_FILE`, unless `token_file` is `False`. `authorization` is
-    sent as the header of this name.
+    sent as the header of this name. `token` may also be a function that returns the current
+    secret, for `AsyncClient` also an asynchronous one. It is called for each request.
     """
 
     _new_runtime = Blocking

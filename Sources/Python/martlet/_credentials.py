@@ -4,23 +4,59 @@ from __future__ import annotations
 
 import functools
 import hashlib
+import inspect
+import math
 import os
 import re
 import time
 import warnings
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
 from typing import Any, Final, Literal, TypeVar, cast
+
+from ._errors import AccessDenied
+from ._runtime import Runtime, Stopped
 
 #: The longest secret that a node accepts.
 SECRET_BYTES_MAX: Final = 256
+#: The longest JWT: half of the header of a request.
+JWT_BYTES_MAX: Final = 16 << 10
+#: The secrets that a client remembers. A function may return that of each visitor.
+SECRETS_MAX: Final = 256
 #: How long a client waits for a new secret in its file after the old one has become invalid.
 #: `martlet token rotate` writes the file once the stores have confirmed, which takes up to 5.
 ROTATION_SECONDS: Final = 6
 
+TokenFunction = Callable[[], str | Awaitable[str]]
 _Initializer = TypeVar("_Initializer", bound=Callable[..., None])
 
 
+@dataclass
+class Secret:
+    """One secret, and what the responses of nodes have shown about it."""
+
+    header: str | None = field(repr=False)
+    #: The caller to which the outcomes of its writes belong.
+    owner: tuple[str, ...] | None = None
+    is_owner_asked: bool = False
+    #: Until this time of `time.monotonic`, a successor is worth waiting for. That needs a source
+    #: which has had a valid secret.
+    rotation_end: float = -math.inf
+
+    @staticmethod
+    def is_accepted_by(status: int) -> bool:
+        return status < 500 and status not in (0, 401, 408, 429)
+
+    def note(self, status: int) -> None:
+        if status == 401:
+            self.rotation_end = min(self.rotation_end, time.monotonic() + ROTATION_SECONDS)
+        elif self.is_accepted_by(status):
+            self.rotation_end = math.inf
+
+
 class Credentials:
+    _function: TokenFunction | None = None
+
     def __init__(self, header: str | None, path: str | None = None) -> None:
         # A line end would begin another field.
         if header is not None and not (header.isascii() and header.isprintable()):
@@ -29,12 +65,18 @@ class Credentials:
         #: The file that the secret comes from.
         self.path = path
         self.has_changed = False
-        self._accepted: str | None = None
-        self._refused_at: float | None = None
+        self._known: dict[str | None, Secret] = {}
+
+    def __getstate__(self) -> dict[str, Any]:
+        return self.__dict__ | {"_known": {}}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        # The state of version 0.4.0 has no known secrets.
+        self.__dict__.update(state, _known={})
 
     @staticmethod
     def of(
-        token: str | None,
+        token: str | TokenFunction | None,
         token_file: str | os.PathLike[str] | Literal[False] | None,
         authorization: str | None,
     ) -> Credentials:
@@ -43,6 +85,10 @@ class Credentials:
             raise ValueError("Give only one of token, token_file and authorization.")
         if authorization is not None:
             return Credentials(authorization)
+        if callable(token):
+            credentials = Credentials(None)
+            credentials._function = token
+            return credentials
         if token is not None:
             return Credentials(_bearer(token, "token"))
         path = os.environ.get("MARTLET_TOKEN_FILE") or None if token_file is None else path
@@ -52,21 +98,57 @@ class Credentials:
             raise ValueError("A secret is given in place of a file's name. Use token=.")
         return Credentials(_read(os.fspath(path)), os.path.abspath(path))
 
-    def note_accepted(self, header: str | None) -> None:
-        self._accepted, self._refused_at = header, None
+    @property
+    def is_renewable(self) -> bool:
+        return self.path is not None or self._function is not None
 
-    def note_refused(self, header: str | None) -> bool:
-        """Returns whether the file may be about to get a new secret."""
-        if self._accepted != header:
-            return False
-        refused_at = self._refused_at = self._refused_at or time.monotonic()
-        return time.monotonic() - refused_at < ROTATION_SECONDS
+    async def current(self, runtime: Runtime, seconds: float) -> Secret:
+        """Returns the secret with which a request begins."""
+        if self._function is not None:
+            return await self.read_again(runtime, seconds)
+        return self._secret(self.header)
 
-    def read_again(self) -> None:
-        """Raises `OSError` or `ValueError` if the file has no secret."""
-        if self.path is not None and (header := _read(self.path)) != self.header:
+    async def read_again(self, runtime: Runtime, seconds: float) -> Secret:
+        """Raises `AccessDenied` if the file or the function has no secret."""
+        header = self.header
+        if self._function is not None:
+            header = await _call(self._function, runtime, seconds)
+        elif self.path is not None:
+            try:
+                header = _read(self.path)
+            except (OSError, ValueError) as cause:
+                message = f"Also correct the token file, which has no secret: {cause}"
+                raise AccessDenied(message) from cause
+        if self.header not in (None, header):
             self.has_changed = True
-            self.header = header
+        self.header = header
+        return self._secret(header)
+
+    def find(self, digest: str | None) -> Secret | None:
+        return next((s for s in self._known.values() if digest_of(s.header) == digest), None)
+
+    def _secret(self, header: str | None) -> Secret:
+        if (secret := self._known.get(header)) is None:
+            # History otherwise: (1) the first request with a new secret is a long poll; (2) another
+            # rotation ends it with 401; (3) the secret looks mistyped, and the watch does not wait.
+            was_valid = any(each.rotation_end > -math.inf for each in self._known.values())
+            secret = Secret(header, rotation_end=math.inf if was_valid else -math.inf)
+            # Other threads may be reading the old dictionary.
+            self._known = dict([*self._known.items(), (header, secret)][-SECRETS_MAX:])
+        return secret
+
+
+async def _call(function: TokenFunction, runtime: Runtime, seconds: float) -> str:
+    """Its errors are those of a request, so that a lock or a rollback treats them alike."""
+    try:
+        result = function()
+        text = await runtime.await_token(result, seconds) if inspect.isawaitable(result) else result
+        return _bearer(text if isinstance(text, str) else "", "Its result")
+    except Stopped:
+        raise
+    except Exception as cause:
+        message = f"Check the token function, which has returned no secret: {cause!r}"
+        raise AccessDenied(message, {"code": "unauthenticated"}) from cause
 
 
 def warning_of_missing_secret(initialize: _Initializer) -> _Initializer:
@@ -96,11 +178,12 @@ def digest_of(header: str | None) -> str:
 
 def _read(path: str) -> str:
     with open(path, encoding="latin-1") as file:
-        return _bearer(file.read(4 * SECRET_BYTES_MAX), f"The file {path!r}")
+        return _bearer(file.read(JWT_BYTES_MAX + SECRET_BYTES_MAX), f"The file {path!r}")
 
 
 def _bearer(text: str, source: str) -> str:
-    if not re.fullmatch(f"[!-~]{{1,{SECRET_BYTES_MAX}}}", secret := text.strip()):
+    limit = JWT_BYTES_MAX if text.count(".") == 2 else SECRET_BYTES_MAX
+    if not re.fullmatch(f"[!-~]{{1,{limit}}}", secret := text.strip()):
         raise ValueError(
             f"{source} must contain a secret and nothing else, as martlet token create prints it."
         )

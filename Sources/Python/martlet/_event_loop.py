@@ -65,6 +65,19 @@ class EventLoop:
             # Only a name needs a thread of the loop's executor, all of which may be busy.
             return await asyncio.get_running_loop().getaddrinfo(host, port, type=kind)
 
+    async def await_token(self, token: Awaitable[str], seconds: float) -> str:
+        task = asyncio.ensure_future(token)
+        ended: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+        task.add_done_callback(lambda _: _settle(ended, True))
+        try:
+            if await _within(seconds, ended, self._stop):
+                return task.result()
+            raise TimeoutError("It has not returned within the timeout.")
+        finally:
+            # Other requests may wait for a future that the function has returned.
+            if task is not token:
+                task.cancel()
+
     async def take_turn(self, seconds: float) -> Callable[[], None] | None:
         if self._stop is not None:
             return lambda: None

@@ -80,8 +80,8 @@ class Failure(NamedTuple):
 
     @property
     def is_denial(self) -> bool:
-        """Whether the token or a right is refused, and no new secret is expected."""
-        return self.status in (401, 403) and not self.is_temporary
+        """Whether the token or a right is refused."""
+        return self.status in (401, 403)
 
 
 def more_telling(earlier: Failure | None, later: Failure) -> Failure:

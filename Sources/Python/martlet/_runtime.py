@@ -76,6 +76,9 @@ class Runtime(Protocol):
     async def resolve(self, host: str, port: int) -> Sequence[tuple[Any, ...]]:
         """Returns the result of `getaddrinfo`."""
 
+    async def await_token(self, token: Awaitable[str], seconds: float) -> str:
+        """Returns the result of an asynchronous token function, or raises `TimeoutError`."""
+
     async def take_turn(self, seconds: float) -> Callable[[], None] | None:
         """Waits until a request may begin. Returns the function that ends its turn, or None."""
 
@@ -122,6 +125,11 @@ class Blocking:
 
     async def resolve(self, host: str, port: int) -> Sequence[tuple[Any, ...]]:
         return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+
+    async def await_token(self, token: Awaitable[str], seconds: float) -> str:
+        if isinstance(token, Coroutine):
+            token.close()
+        raise TypeError("Client needs a plain function. In asynchronous code, use AsyncClient.")
 
     async def take_turn(self, seconds: float) -> Callable[[], None] | None:
         # The caller's threads limit the number of requests.

@@ -10,6 +10,7 @@ import weakref
 from typing import Final
 
 from . import _sockets
+from ._credentials import Secret
 from ._http import BadResponse, Response
 from ._runtime import Runtime
 from ._values import Json
@@ -22,11 +23,12 @@ SILENCE_SECONDS_MAX: Final = 15
 class Stream:
     """All state is in this object, so a read that was cancelled can be repeated."""
 
-    def __init__(self, link: socket.socket, node: int, seconds: float) -> None:
+    def __init__(self, link: socket.socket, node: int, seconds: float, secret: Secret) -> None:
         #: The index of the node that sends it.
         self.node = node
         self.has_begun = False
         self._link = link
+        self._secret = secret
         self._process = os.getpid()
         self._response = Response()
         self._deadline = time.monotonic() + min(seconds, SILENCE_SECONDS_MAX)
@@ -57,6 +59,8 @@ class Stream:
                     events = [json.loads(line) for line in lines]
                 except ValueError as error:
                     raise BadResponse("an event is no JSON") from error
+                if not self.has_begun:
+                    self._secret.note(response.status)
                 self.has_begun = True
                 return events
         raise BadResponse("the stream has ended")

@@ -20,10 +20,11 @@ from typing import Any, Final, Protocol
 
 from . import _sockets
 from ._connections import Connections
-from ._credentials import Credentials, digest_of
+from ._credentials import Credentials, Secret, digest_of
 from ._errors import AccessDenied, MartletError, OutcomeUnknown, Overloaded, TooLarge, cause_of
 from ._failures import Failure, broken, interpret, more_telling
 from ._http import Response
+from ._renewal import Renewal
 from ._request import IdempotencyKey, Request, target_of
 from ._runtime import Runtime, Stopped
 from ._stream import Stream
@@ -114,10 +115,12 @@ class Transport:
         self._current = 0
 
     async def send(
-        self, runtime: Runtime, request: Request, timeout: float, *, is_uncertain: bool = False
+        self, runtime: Runtime, request: Request, timeout: float, *, sender: Secret | None = None
     ) -> Json:
-        """Returns the response. `is_uncertain` says that the request has been sent before."""
-        deadline, header = time.monotonic() + timeout, self.credentials.header
+        """Returns the response. `sender` is the secret with which it has been sent before."""
+        secret = sender or await self.credentials.current(runtime, timeout)
+        deadline, token = time.monotonic() + timeout, Renewal(self.credentials, runtime, secret)
+        token.is_uncertain = sender is not None
         end_turn = await runtime.take_turn(timeout * (1 - ATTEMPT_SHARE))
         if end_turn is None:
             raise Overloaded(
@@ -126,35 +129,38 @@ class Transport:
             )
         try:
             limit = self._limit(timeout)
-            return await self._send(runtime, request, header, limit, deadline, is_uncertain)
+            return await self._send(runtime, request, token, limit, deadline)
         finally:
             end_turn()
 
     async def repeat(self, runtime: Runtime, error: OutcomeUnknown, timeout: float) -> Json:
         if not error.request.idempotency_key:
             raise error
-        header = self.credentials.header
-        if self.credentials.has_changed and error._sender != digest_of(header):
-            raise _unknown_outcome(error.request, error._sender, _OTHER_SECRET) from error
+        source = self.credentials
         try:
-            return await self.send(runtime, error.request, timeout, is_uncertain=True)
-        except Overloaded as cause:
+            sender = source.find(error._sender) or await source.current(runtime, timeout)
+            # With a new client, the caller vouches for the token.
+            if source.has_changed and error._sender != digest_of(sender.header):
+                raise _unknown_outcome(error.request, error._sender, _OTHER_SECRET) from error
+            return await self.send(runtime, error.request, timeout, sender=sender)
+        except (AccessDenied, Overloaded) as cause:
             raise _unknown_outcome(error.request, error._sender, _advice(cause)) from cause
 
     async def open_stream(self, runtime: Runtime, request: Request, timeout: float) -> Stream:
         """Makes one attempt at the current node. Raises `OSError` if that fails."""
+        secret = await self.credentials.current(runtime, timeout)
         index, seconds = self._current, self._limit(timeout)
         node, connection = self.nodes[index], None
         try:
             connection = await node.take(runtime, seconds)
-            message = _message(node, request, self.credentials.header, seconds)
+            message = _message(node, request, secret.header, seconds)
             await _sockets.send(runtime, connection, message, seconds)
         except BaseException:
             self.leave(index)
             if connection is not None:
                 connection.close()
             raise
-        return Stream(connection, index, seconds)
+        return Stream(connection, index, seconds, secret)
 
     def leave(self, index: int) -> None:
         """Lets the next request begin at the node after one that has failed."""
@@ -168,27 +174,29 @@ class Transport:
         return timeout * ATTEMPT_SHARE if len(self.nodes) > 1 else timeout
 
     async def _send(
-        self,
-        runtime: Runtime,
-        request: Request,
-        header: str | None,
-        limit: float,
-        deadline: float,
-        is_uncertain: bool,
+        self, runtime: Runtime, request: Request, token: Renewal, limit: float, deadline: float
     ) -> Json:
         first = self._current
         order = [(first + step) % len(self.nodes) for step in range(len(self.nodes))]
         reported: Failure | None = None
         latest = deadline + request.wait
+
+        def seconds_left() -> float:
+            return max(min(limit, deadline - time.monotonic()), ATTEMPT_SECONDS_MIN)
+
+        async def send(sent: Request, secret: Secret) -> Json | Failure:
+            nonlocal deadline
+            remaining = deadline - time.monotonic()
+            received = await self._attempt(runtime, index, sent, secret, seconds_left())
+            # The time that a long poll has waited leaves the timeout to the other attempts.
+            deadline = min(time.monotonic() + remaining, latest)
+            return received
+
         for pause in pauses():
             for index in list(order):
-                remaining = deadline - time.monotonic()
-                if reported and remaining < ATTEMPT_SECONDS_MIN:
+                if reported and deadline - time.monotonic() < ATTEMPT_SECONDS_MIN:
                     break
-                seconds = max(min(limit, remaining), ATTEMPT_SECONDS_MIN)
-                outcome = await self._attempt(runtime, index, request, header, seconds)
-                # The time that a long poll has waited leaves the timeout to the other attempts.
-                deadline = min(time.monotonic() + remaining, latest)
+                outcome = await token.attempt(request, seconds_left(), send)
                 if not isinstance(outcome, Failure):
                     self._current = index
                     return outcome
@@ -196,16 +204,10 @@ class Transport:
                 if outcome.is_final:
                     self._current = index
                     raise error
-                is_uncertain |= outcome.is_uncertain and request.idempotency_key is not None
-                if is_uncertain and not request.idempotency_key:
+                token.is_uncertain |= outcome.is_uncertain and request.idempotency_key is not None
+                if token.is_uncertain and not request.idempotency_key:
                     self.leave(index)
                     raise _unknown_outcome(request, None, f"{_NO_KEY} {cause_of(error)}") from error
-                # The secret of an uncertain write never changes. History otherwise: (1) a write
-                # succeeds, and its response is lost; (2) the file gets another token; (3) the
-                # repetition finds no outcome of that token, and takes effect again.
-                if outcome.status == 401 and self.credentials.path and not is_uncertain:
-                    outcome = self._read_token(header, outcome)
-                    header = self.credentials.header
                 reported = more_telling(reported, outcome)
                 if not outcome.is_local:
                     order.clear()
@@ -223,28 +225,19 @@ class Transport:
             await runtime.sleep(wait)
         assert reported is not None
         error = reported.error
-        if is_uncertain:
+        if token.is_uncertain:
             advice = _OTHER_SECRET if error.code == "unauthenticated" else _advice(error)
-            raise _unknown_outcome(request, digest_of(header), advice) from error
+            raise _unknown_outcome(request, digest_of(token.secret.header), advice) from error
         raise error
 
-    def _read_token(self, refused: str | None, failure: Failure) -> Failure:
-        try:
-            self.credentials.read_again()
-        except (OSError, ValueError) as cause:
-            message = f"{failure.error} Also correct the token file, which has no secret: {cause}"
-            failure = failure._replace(error=AccessDenied(message, failure.error.problem))
-        is_new = self.credentials.header != refused
-        return failure._replace(is_temporary=is_new or self.credentials.note_refused(refused))
-
     async def _attempt(
-        self, runtime: Runtime, index: int, request: Request, header: str | None, seconds: float
+        self, runtime: Runtime, index: int, request: Request, secret: Secret, seconds: float
     ) -> Json | Failure:
         node, connection, response = self.nodes[index], None, Response()
         limit = seconds + request.wait
         try:
             connection = await node.take(runtime, limit)
-            message = _message(node, request, header, seconds)
+            message = _message(node, request, secret.header, seconds)
             await _sockets.send(runtime, connection, message, limit)
             while not response.is_complete:
                 response.feed(await _sockets.receive(runtime, connection, limit))
@@ -261,8 +254,7 @@ class Transport:
                 connection.close()
         if response.is_reusable:
             node.give_back(connection)
-        if response.status < 500 and response.status != 401:
-            self.credentials.note_accepted(header)
+        secret.note(response.status)
         body = bytes(response.body)
         if response.status == 200 and response.headers.get("content-type") == ARROW:
             return {"arrow": body, "next_cursor": response.headers.get("martlet-next-cursor")}

@@ -244,7 +244,10 @@ def _shuffled(client: Client) -> Client:
     urls = client.url.split(",")
     jitter.shuffle(urls)
     options = _authorized(client.authorization)
-    return Client(urls, timeout=client.timeout, tls_ca=client.tls_ca, **options)
+    shuffled = Client(urls, timeout=client.timeout, tls_ca=client.tls_ca, **options)
+    if client._transport.credentials.is_renewable:
+        shuffled._transport.credentials = client._transport.credentials
+    return shuffled
 
 
 def _authorized(header: str | None) -> dict[str, Any]:

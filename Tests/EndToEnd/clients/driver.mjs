@@ -1,9 +1,12 @@
 // Runs one operation of failure_table.py with the JavaScript client.
+import { readFile } from "node:fs/promises";
 import process from "node:process";
 import { Client, MartletError } from "../../../Sources/JavaScript/martlet.js";
 
 const [addresses, timeout, operation] = process.argv.slice(2);
-const db = new Client(addresses, { timeout: Number(timeout) });
+const file = process.env.DRIVER_FUNCTION_FILE;
+const credentials = file ? { token: () => readFile(file, "latin1") } : {};
+const db = new Client(addresses, { timeout: Number(timeout), ...credentials });
 
 async function run() {
   if (operation === "get") return (await db.get("n")).text;

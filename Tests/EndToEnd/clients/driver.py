@@ -1,6 +1,8 @@
 """Runs one operation of failure_table.py with the Python client."""
 
+import os
 import sys
+from pathlib import Path
 
 import martlet
 
@@ -19,7 +21,9 @@ def run(db: martlet.Client, operation: str) -> object:
 
 
 def main(addresses: str, timeout: str, operation: str) -> str:
-    with martlet.Client(addresses, timeout=int(timeout)) as db:
+    file = os.environ.get("DRIVER_FUNCTION_FILE")
+    credentials = {"token": Path(file).read_text} if file else {}
+    with martlet.Client(addresses, timeout=int(timeout), **credentials) as db:
         try:
             return f"ok {run(db, operation)}"
         except martlet.MartletError as error:

@@ -9,15 +9,19 @@ have commas between them, and the timeout is in whole seconds. The operations us
 
 The driver prints one line: `ok` and the value, or the code of the error. It prints `unreachable`
 if no node has responded, and `not_from_node` for a response without a node's problem document.
+With the variable `DRIVER_FUNCTION_FILE`, its token is a function that reads that file.
 """
 
 import contextlib
 import subprocess
+import tempfile
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
 from harness import WAIT_SECONDS, clean_environment, patience
-from scripted_nodes import Received, Reply, Script, proxy_page, refusal, scripted_address
+from scripted_nodes import Received, Renewal, Reply, Script, proxy_page, refusal, scripted_address
+from scripted_tokens import Tokens
 
 #: The timeout of a case that has to use a part of it, or all.
 SHORT_SECONDS = patience(2)
@@ -34,6 +38,9 @@ class Case:
     timeout: int = LONG_SECONDS
     #: The number of requests that the servers receive together, if the case prescribes it.
     requests: int | None = None
+    #: The variable that names the token file, and the secrets of the accepted requests in order.
+    source: str | None = None
+    secrets: Sequence[str] = ()
 
     def __str__(self) -> str:
         return f"{self.operation}-{self.name}".replace(" ", "-")
@@ -152,20 +159,52 @@ WATCHES = [
     Case("stalled page", "watch", [["answer", "stall"], ["answer"]], OK, 2 * SHORT_SECONDS),
 ]
 
-CASES = [*FAILOVER, *REFUSALS, *AFTER_A_DROP, *PROXIES, *WATCHES]
+
+def renewed(name: str, operation: str, steps: Script, outcome: str, secrets: str) -> list[Case]:
+    timeout = SHORT_SECONDS if outcome == UNKNOWN else LONG_SECONDS
+    sources = {"file": "MARTLET_TOKEN_FILE", "function": "DRIVER_FUNCTION_FILE"}
+    return [
+        Case(
+            f"renewed {kind} {name}", operation, [[*steps, "answer"], "stopped"], outcome, timeout,
+            source=source, secrets=secrets.split(),
+        )
+        for kind, source in sources.items()
+    ]  # fmt: skip
+
+
+#: A refused request takes any new secret, and an uncertain write only one of the same owner.
+TWO_ROTATIONS = [Renewal("1-2", "drop"), Renewal("1-3", "cut")]
+REPLACED_TWICE = [Renewal("2-1", WRONG_TOKEN), Renewal("1-2", "drop")]
+RENEWALS = [
+    *renewed("other token", "get", [Renewal("2-1", "drop")], OK, "1-1 2-1"),
+    *renewed("other token", "watch", [Renewal("2-1", "answer")], OK, "1-1 2-1"),
+    *renewed("other token", "increment", [Renewal("2-1", WRONG_TOKEN)], OK, "1-1 2-1"),
+    *renewed("drops and rotations", "increment", TWO_ROTATIONS, OK, "1-1 1-2 1-3"),
+    *renewed("drop and same subject", "increment", [Renewal("1-a-2", "drop")], OK, "1-a-1 1-a-2"),
+    *renewed("drop and other subject", "increment", [Renewal("1-b-1", "drop")], UNKNOWN, "1-a-1"),
+    *renewed("drop and no owner", "increment", [Renewal("2", "drop")], UNKNOWN, "1"),
+    *renewed("drop and earlier token", "repeat", REPLACED_TWICE, UNKNOWN, "1-1 2-1"),
+]
+
+CASES = [*FAILOVER, *REFUSALS, *AFTER_A_DROP, *PROXIES, *WATCHES, *RENEWALS]
 
 
 def check(case: Case, driver: Sequence[object], variables: Mapping[str, str] | None = None) -> None:
     """Runs a case with the command of a driver, which also gets these environment variables."""
     received: list[Received] = []
+    tokens, environment = None, clean_environment() | dict(variables or {})
     with contextlib.ExitStack() as servers:
+        if case.source:
+            folder = Path(servers.enter_context(tempfile.TemporaryDirectory()))
+            tokens = Tokens(folder / "token", case.secrets[0])
+            environment[case.source] = str(tokens.file)
         addresses = [
-            servers.enter_context(scripted_address(script, case.timeout, received))
+            servers.enter_context(scripted_address(script, case.timeout, received, tokens))
             for script in case.nodes
         ]
         done = subprocess.run(
             [*map(str, driver), ",".join(addresses), str(case.timeout), case.operation],
-            env=clean_environment() | dict(variables or {}),
+            env=environment,
             capture_output=True,
             text=True,
             timeout=min(WAIT_SECONDS, LONG_SECONDS / 4) + 4 * SHORT_SECONDS,
@@ -173,6 +212,7 @@ def check(case: Case, driver: Sequence[object], variables: Mapping[str, str] | N
     assert done.returncode == 0, done.stderr
     assert done.stdout.strip() == case.outcome, f"{done.stdout.strip()} is not {case.outcome}"
     assert case.requests in (None, len(received)), f"{len(received)} requests arrived"
+    assert not tokens or tokens.used == case.secrets, f"the secrets were {tokens.used}"
     if case.operation in ("increment", "repeat"):
         assert len(set(received)) <= 1, f"the attempts of a write differ: {received}"
         assert all(request.idempotency_key for request in received), "a write has no key"

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from harness import refusing_address
+from scripted_tokens import Tokens
 
 #: A slow response has so many pieces, and takes this share of the client's timeout. That is more
 #: than the third which one of several addresses gets, while each pause is far less.
@@ -34,8 +35,18 @@ class Reply:
 #: `answer` succeeds, and `slow` and `creep` do so in pieces. `drop` closes the connection after the
 #: request, and `cut` in the middle of the response. `hang` and `stall` keep it open there.
 Step = Reply | Literal["answer", "slow", "creep", "drop", "cut", "hang", "stall"]
+
+
+@dataclass(frozen=True)
+class Renewal:
+    """Ends the valid secret and puts another one into the file, before it takes a step."""
+
+    secret: str
+    step: Step
+
+
 #: `stopped` refuses connections. `cleartext` has an address with https, but no TLS.
-Script = Sequence[Step] | Literal["stopped", "cleartext"]
+Script = Sequence[Step | Renewal] | Literal["stopped", "cleartext"]
 
 
 def refusal(status: int, code: str, retry: str = "no", **fields: object) -> Reply:
@@ -54,14 +65,20 @@ class Received:
 
 
 class ScriptedNode(http.server.ThreadingHTTPServer):
-    def __init__(self, steps: Sequence[Step], timeout: float, received: list[Received]) -> None:
+    def __init__(
+        self, steps: Script, timeout: float, received: list[Received], tokens: Tokens | None
+    ) -> None:
         super().__init__(("127.0.0.1", 0), Player)
-        self.steps, self.received = list(steps), received
+        self.steps, self.received, self.tokens = list(steps), received, tokens
         self.durations = {"slow": timeout * SLOW_SHARE, "creep": timeout * CREEPING_SHARE}
         self.has_ended = threading.Event()
 
     def next_step(self) -> Step:
-        return self.steps.pop(0) if len(self.steps) > 1 else self.steps[0]
+        step = self.steps.pop(0) if len(self.steps) > 1 else self.steps[0]
+        if not isinstance(step, Renewal):
+            return step
+        self.tokens.replace(step.secret)
+        return step.step
 
 
 class Player(http.server.BaseHTTPRequestHandler):
@@ -79,6 +96,13 @@ class Player(http.server.BaseHTTPRequestHandler):
 
     def play(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if tokens := self.server.tokens:
+            if self.headers["Authorization"] != f"Bearer {tokens.valid}":
+                return self.respond(refusal(401, "unauthenticated"))
+            if self.path == "/v1/token":
+                description = json.dumps(tokens.description()).encode()
+                return self.respond(Reply(200, "application/json", description))
+            tokens.used.append(tokens.valid)
         self.server.received.append(Received(body, self.headers["Idempotency-Key"]))
         step = self.server.next_step()
         if step not in ("drop", "hang"):
@@ -110,14 +134,16 @@ class Player(http.server.BaseHTTPRequestHandler):
 
 
 @contextlib.contextmanager
-def scripted_address(script: Script, timeout: float, received: list[Received]) -> Iterator[str]:
+def scripted_address(
+    script: Script, timeout: float, received: list[Received], tokens: Tokens | None = None
+) -> Iterator[str]:
     """Yields the address of a new server, which appends its requests to `received`."""
     if script == "stopped":
         with refusing_address() as address:
             yield address
         return
     scheme, steps = ("https", ["drop"]) if script == "cleartext" else ("http", script)
-    with ScriptedNode(steps, timeout, received) as node:
+    with ScriptedNode(steps, timeout, received, tokens) as node:
         threading.Thread(target=node.serve_forever, args=[0.01], daemon=True).start()
         try:
             yield f"{scheme}://127.0.0.1:{node.server_port}"

@@ -113,3 +113,11 @@ def test_a_stream_gets_past_the_largest_commit(new_cluster, spark, tmp_path):
     finally:
         running.stop()
     assert spark.read.parquet(str(tmp_path / "rows")).count() == 100_002
+
+
+def test_a_task_follows_the_token_file_of_its_job(new_cluster, tmp_path):
+    cluster, file = new_cluster(1, tokens=True), tmp_path / "job.token"
+    cluster.command("token", "create", "job", "--role", "admin", "--file", file)
+    task = martlet.spark._shuffled(martlet.Client(cluster[0].url, token_file=file))
+    cluster.command("token", "rotate", "job", "--file", file)
+    assert task.increment("n") == 1
