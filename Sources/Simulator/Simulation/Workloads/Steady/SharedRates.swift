@@ -36,8 +36,9 @@ struct Bookings: SteadyWorkload {
     private mutating func note(_ reply: SteadyReply, in context: inout SteadyContext) {
         guard isChecking else {
             guard reply.isSuccess, let version = reply.version else { return }
+            let read = reply.results.first?.objects["entry"]?.text("value")
             // The last bookings of a rush are those around the change.
-            unchecked = unchecked.suffix(2) + [(version, reply.results.first?.text("value"))]
+            unchecked = unchecked.suffix(2) + [(version, read)]
             return
         }
         guard let booking = unchecked.popLast(), reply.isSuccess,
