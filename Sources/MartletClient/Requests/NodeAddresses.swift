@@ -80,11 +80,12 @@ package final class NodeAddresses {
         return try await current.upload(token?.secret.authorize(request) ?? request)
     }
 
-    /// Returns whether the response has refused the secret of an upload, and a new one has come.
-    package func renewToken(after response: ClientResponse, to upload: ClientRequest) async -> Bool
-    {
-        token?.secret.note(response, to: upload)
-        guard let token, response.status == 401 else { return false }
+    /// Returns whether a new secret has come after an upload got 401.
+    /// - Parameter hadBegun: the node had accepted the secret, which no response may have shown.
+    package func renewToken(after upload: ClientRequest, hadBegun: Bool) async -> Bool {
+        guard let token else { return false }
+        if hadBegun { token.secret.note(ClientResponse(status: 200), to: upload) }
+        token.secret.note(ClientResponse(status: 401), to: upload)
         return await token.renew(within: upload.timeout ?? .zero)
     }
 

@@ -90,7 +90,8 @@ struct RestoreTransfer {
         case .outcomeUnknown: (mayBeComplete, failure.status) = (true, .tryAgain)
         case .storeOutdated: failure.status = .no
         case .unauthenticated:
-            let isRenewed = await server.nodes.renewToken(after: response, to: request)
+            let hadBegun = problem.detail?.contains("The restore is unfinished") == true
+            let isRenewed = await server.nodes.renewToken(after: request, hadBegun: hadBegun)
             if isRenewed { failure.status = .tryAgain }
         default: break
         }
