@@ -9,6 +9,10 @@ private let rate = "exchange/rate"
 struct Bookings: SteadyWorkload {
     /// So many clients keep the rate locked without a gap, unless a writer stops them.
     static let clientCount = 6
+    /// With slow reader threads a writer may wait for minutes, which would take long to simulate.
+    /// A rush then ends after this many bookings.
+    private static let shortRush = 4
+    private static let slowVisit = Duration.microseconds(100)
 
     private let account: String
     private var unchecked: [(version: UInt64, rate: String?)] = []
@@ -22,7 +26,8 @@ struct Bookings: SteadyWorkload {
         if let reply { note(reply, in: &context) }
         // Like `Transfers`, the client rushes while a writer waits.
         let rushes = !isChecking && context.isRangeWriteWaiting && reply?.isSuccess == true
-        isChecking = step > 0 && !rushes
+        let mayGoOn = step < Self.shortRush || context.shape.visitTime < Self.slowVisit
+        isChecking = step > 0 && !(rushes && mayGoOn)
         guard isChecking else {
             let get: SimFields = ["op": "get", "key": .text(rate)]
             return .transaction([get, .increment(account)])
