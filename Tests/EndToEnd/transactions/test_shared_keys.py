@@ -72,5 +72,5 @@ def test_the_next_leader_lets_a_writer_wait_for_both_readers(tmp_path, program):
             refusal = successor.send("PUT", "/v1/kv/a?timeout_ms=500", "2")
             problem(refusal, 504, "deadline_exceeded")
             inject(node, "read.begin", "off")
-            assert ok(reader.result()).json()["results"][0]["value"] == "1"
+            assert ok(reader.result()).json()["results"][0]["entry"]["value"] == "1"
         store(cluster, a=2)
