@@ -74,7 +74,7 @@ def test_a_region_that_replays_its_log_clears_no_quota(new_cluster):
     for prefix in ("s/f", "s/fi", "s/fil"):
         node.kill()
         node.start()
-        node.succeed("PUT", "/v1/quotas/new", {"space": "kv", "prefix": prefix, "bytes": 10**6})
+        node.succeed("PUT", "/v1/quotas/new", {"space": "kv", "prefix": prefix, "bytes": 10**9})
         until(lambda: quotas(node)["new"]["used_bytes"], "a survey after the replay")
         assert "quota_cleared" not in node.log.read_text()
         assert put(node, "s/new").status == 507
