@@ -57,6 +57,8 @@ package struct Gateway {
 
     var runs = HostedRuns()
     let commitLimits: CommitLimits
+    /// Whether names also join for a leader that will refuse that. Only the simulator sets it.
+    package var alwaysJoinsNames = false
     var commits = Coordinators<TwoPhaseCommit>()
     var spare = SpareTimestamps()
     var resolvers = LockResolvers()

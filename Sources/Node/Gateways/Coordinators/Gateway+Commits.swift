@@ -22,8 +22,8 @@ extension Gateway {
         // loop. The waiting ones hold no locks, so the running one never waits for them.
         let isLarge = plan.byteCount / Limits.partsInFlight > commitLimits.bytes
         let work = TwoPhaseCommit(
-            plan, storesResults: routing.allowsAsyncOutcomes, joinsName: routing.joinsName(of: plan)
-        )
+            plan, storesResults: routing.allowsAsyncOutcomes,
+            joinsName: alwaysJoinsNames || routing.joinsName(of: plan))
         guard
             let (handle, mustWait) = commits.admit(
                 work, of: exchange, until: deadline, isQueued: isLarge)

@@ -153,12 +153,14 @@ final class SimNode {
         cores = []
         let sums = SimSums()
         for index in 0..<count {
-            let gateway = Gateway(
+            var gateway = Gateway(
                 address: UnitAddress(core: index, unit: .gateway), cores: count, info: info,
                 tokens: past.tokens,
                 commitLimits: commitLimits, feedLimits: settings.feed, sums: sums.add,
                 mutations: settings.mutations,
                 generator: &generator)
+            // Otherwise only a change of leaders would bring a joined name to a node of 0.4.0.
+            gateway.alwaysJoinsNames = id == 0
             let shard = Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,
                 replica: started[0], others: Array(started[1...]), past: past, settings: settings)
