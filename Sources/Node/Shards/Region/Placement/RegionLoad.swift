@@ -65,7 +65,7 @@ struct RegionLoad: Sendable {
     mutating func record(_ command: Command, oneOf count: Int) {
         let isWrite = command.isWrite
         if isWrite { window.writes += 1 } else { window.reads += 1 }
-        guard isSampling else { return }
+        guard isSampling else { return window.otherCommands += 1 }
         if isWrite, command.operationCount * count >= Limits.bulkWrites {
             window.bulkKeys += UInt64(command.operationCount)
         } else {
@@ -119,7 +119,12 @@ struct RegionLoad: Sendable {
         let milliseconds = (now.nanoseconds - start.nanoseconds) / 1_000_000
         rate = (window.reads + window.writes) * 1_000 / milliseconds
         writeRate = window.writes * 1_000 / milliseconds
-        isSampling = rate >= max(1, busyRate ?? .max)
+        // Work is estimated from sizes, and dense JSON on a slow processor takes so many times as
+        // long. Without this margin, costly commands would fill the loop below `busyRate`.
+        let workFactorMax: UInt64 = 8
+        let commandRate = window.otherCommands * 1_000 / milliseconds
+        let rateMax = commandRate + (rate - commandRate) * workFactorMax
+        isSampling = rateMax >= max(1, busyRate ?? .max)
         splitKey = busyRate == nil ? .failure(.measuring) : bestBorder
         let keys = isSampling && window.keys.count == Self.sampleCount ? window.keys.sorted() : []
         let middle = keys.dropFirst(keys.count / 4).dropLast(keys.count / 4)

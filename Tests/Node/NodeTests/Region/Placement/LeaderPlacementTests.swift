@@ -100,6 +100,12 @@ import Transactions
         #expect(try split?.get().border == Part.put("9").storedExtent?.start)
     }
 
+    @Test mutating func costlyCommandsSplitAlthoughTheirWorkIsUnderestimated() throws {
+        settings.busyStoreLoad = Limits.busyStoreLoad
+        serve(work: [70]) { Part.put("\($0 % 10)") }
+        #expect(try split?.get().place == RegionAllocation.Place(core: 1, of: 2))
+    }
+
     @Test mutating func aFullLoopAlwaysHasAReason() {
         settings.busyStoreLoad = Limits.busyStoreLoad
         serve { Part.put("\($0 % 10)") }
