@@ -50,7 +50,8 @@ enum MetricTable {
             // A recorded series has a level before its first colon and is no metric of a node.
             !name.contains(":") && ["martlet_", "process_"].contains { name.hasPrefix($0) }
         }
-        // A backup begins with this member.
-        return names.filter { !known.contains($0) && $0 != "martlet_backup" }
+        // A backup begins with the first, and the second is the generated Python package.
+        let others = ["martlet_backup", "martlet_client"]
+        return names.filter { !known.contains($0) && !others.contains($0) }
     }
 }
