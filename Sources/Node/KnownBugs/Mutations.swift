@@ -4,12 +4,15 @@ package struct Mutations: Hashable, Sendable {
     #if MARTLET_MUTATIONS
         private let active: Mutation?
         package var shortcut: ShortcutBug?
+        package var index: IndexBug?
 
         package init(_ active: Mutation? = nil) { self.active = active }
 
         package func has(_ mutation: Mutation) -> Bool { active == mutation }
 
         package func has(_ bug: ShortcutBug) -> Bool { shortcut == bug }
+
+        package func has(_ bug: IndexBug) -> Bool { index == bug }
     #else
         package init() {}
 
@@ -18,5 +21,8 @@ package struct Mutations: Hashable, Sendable {
 
         @inline(__always)
         package func has(_ bug: ShortcutBug) -> Bool { false }
+
+        @inline(__always)
+        package func has(_ bug: IndexBug) -> Bool { false }
     #endif
 }

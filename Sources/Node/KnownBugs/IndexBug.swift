@@ -1,0 +1,27 @@
+/// The known bugs of declared indexes (docs/dev/indexes.md). They are switched on like a
+/// `Mutation`.
+
+package enum IndexBug: String, CaseIterable, Hashable, Sendable {
+    /// A change of sections does not wait for the writes that were decided before it.
+    case writeSpansSectionChange
+    /// The builder indexes only the newest version of each key.
+    case builderSkipsOldVersions
+    /// Building and cleanup do not take turns, so an entry outlives its version.
+    case builderRacesCleanup
+    /// A region accepts definitions with a lower revision than it has seen.
+    case oldRevisionIsAccepted
+    /// A region splits before the sections above the border are built.
+    case splitSkipsSections
+    /// The sections of a merged region count as complete, although the copy has no entries.
+    case mergedSectionIsComplete
+    /// A probe does not see the claims of other transactions.
+    case probeMissesClaims
+    /// A probe takes a value as free although the change of its holder may still roll back.
+    case probeTrustsPendingDelete
+    /// A probe does not see the intents of its own transaction.
+    case probeIgnoresOwnIntents
+    /// A probe judges an expiry without waiting for the log entries before its timestamp.
+    case probePassesTouch
+    /// A unique index is checked for duplicates before all regions enforce it.
+    case checkPrecedesEnforcement
+}
