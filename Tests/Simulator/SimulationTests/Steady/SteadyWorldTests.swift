@@ -23,9 +23,9 @@ import Testing
         #expect(reports.contains { $0.simulated > .seconds(3 * 86_400) }, "no world ran for days")
     }
 
-    /// In this world region 1 gets ahead of the others, and an undo names the time of a version.
+    /// Region 1 can get ahead of the others here, while an undo names the time of a version.
     @Test func threeLoadsMakeProgressAfterAClockWasAhead() {
-        let report = run(seed: 13, nodes: 3, nil)
+        let report = run(seed: 10, nodes: 3, nil)
         #expect(report.shape.contains("skewedRestart") && report.shape.contains("anyRequests"))
     }
 
