@@ -24,7 +24,9 @@ extension World {
         let missing = missingBorders
         guard options.script == nil ? events.now < healsAt : !missing.isEmpty else { return }
         events.schedule(.regionsChange, after: splits.drawPause())
-        let outdated = nodes.firstIndex { $0.level < .current }
+        // A release that can split stays long enough to lead regions during commits.
+        let isLate = events.now + shape.duration / 4 >= healsAt
+        let outdated = nodes.firstIndex { $0.level < (isLate ? .current : .release2) }
         perform(splits.drawRound(missing: missing, outdated: outdated, groups: groups.ids))
     }
 
