@@ -64,10 +64,15 @@ package struct RuleLimits: Hashable, Sendable {
     package var versionsPerQueryStep = Limits.versionsPerQueryStep
     package var keptIntentBytes = Limits.keptIntentBytes
     package var keysPerUndo = Limits.keysPerUndo
+    package var visitsPerSectionStep = Limits.visitsPerSectionStep
+    package var indexEntryBytesPerPart = Limits.indexEntryBytesPerPart
 
     package init() {}
 
     /// The written keys of a part that keeps the limits above, and their size.
     var keysPerPart: Int { keysPerRangeDelete + Limits.operationsPerBatch }
     var keyBytesPerPart: Int { keyBytesPerRangeDelete + Limits.bodyBytes }
+    /// The entries after which an undo or a restore leaves the rest to its next request. Those of
+    /// one more row still fit.
+    var indexEntryBytesPerUndo: Int { indexEntryBytesPerPart / 2 }
 }

@@ -8,7 +8,7 @@
 ///     meta    stores           region 1
 ///     raw     g + id + name    that region, unless it is region 1: records such as its time
 ///     raw     r, t             the region whose range contains the key
-///     raw     l, o             the region of the versioned key that they are anchored at
+///     raw     i, l, o          the region of the versioned key that they are anchored at
 ///     raw     o of settings    region 1 (`SettingsOutcomes`)
 ///     raw     all others       region 1
 package import Base
@@ -80,7 +80,8 @@ extension RegionDescriptor {
         return ranges
     }
 
-    /// The spans with the keys of users between two borders, and with their locks and outcomes.
+    /// The spans with the keys of users between two borders, and with their locks, outcomes and
+    /// index entries.
     package static func spansOfKeys(in range: KeyRange) -> [KeySpan] {
         stored(RegionKeys(of: RegionDescriptor(route: .first, range: range)))
             .map { KeySpan(.raw, $0) }
@@ -90,6 +91,7 @@ extension RegionDescriptor {
         let outcomes = VersionedSpace.range(keys.versioned, under: OutcomeSpace.prefix)
         let settings = SettingsOutcomes.stored
         return [
+            VersionedSpace.range(keys.versioned, under: IndexSection.space),
             VersionedSpace.range(keys.versioned, under: PartLock.prefix),
             outcomes.intersection(KeyRange(end: settings.start)),
             settings.end.map { outcomes.intersection(KeyRange(start: $0)) },

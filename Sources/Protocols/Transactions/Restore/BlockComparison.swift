@@ -3,6 +3,7 @@
 /// The caller passes the stored keys of the range in order. Equal values are not written, so a
 /// block can be loaded any number of times. A block is small, but the range may have any number of
 /// other keys: after `Limits.deletionsPerLoad` of them the result names the range that is left.
+/// The same happens if the values have too many entries in indexes.
 package import Base
 package import Storage
 
@@ -30,6 +31,8 @@ package struct BlockComparison: Sendable {
     /// The entries in the range that have not been compared.
     private var waiting: Range<Int>
     private var deletions = RangeWeight.none
+    fileprivate var sections: IndexSections?
+    fileprivate var entryBytesLeft = Int.max
 
     /// - Parameter wall: entries that have expired by this time count as unlisted.
     package init(_ block: RestoreBlock, in range: KeyRange, at wall: WallTime) {
@@ -46,8 +49,9 @@ package struct BlockComparison: Sendable {
     ) -> ScanStep {
         while let next = waiting.first, block.compare(block.entries[next].key, with: key) < 0 {
             addMissing()
+            guard result.rest == nil else { return .stop }
         }
-        guard deletions.keys < Limits.deletionsPerLoad,
+        guard entryBytesLeft > 0, deletions.keys < Limits.deletionsPerLoad,
             deletions.keyBytes < Limits.deletedBytesPerLoad
         else {
             result.rest = KeyRange(start: Key(Bytes(key)), end: range.end)
@@ -79,7 +83,9 @@ package struct BlockComparison: Sendable {
     /// expired since.
     private mutating func addMissing() {
         let entry = block.entries[waiting.removeFirst()]
-        if entry.value == nil || hasExpired(entry.expiresAt) {
+        if entryBytesLeft <= 0 {
+            result.rest = KeyRange(start: block.key(of: entry), end: range.end)
+        } else if entry.value == nil || hasExpired(entry.expiresAt) {
             result.kept += 1
         } else {
             put(entry)
@@ -88,10 +94,9 @@ package struct BlockComparison: Sendable {
 
     private mutating func put(_ entry: RestoreBlock.Entry) {
         result.restored += 1
-        changes.append(
-            Change(
-                key: block.key(of: entry), value: block.value(of: entry), expiresAt: entry.expiresAt
-            ))
+        let (key, value) = (block.key(of: entry), block.value(of: entry))
+        if let sections, let value { entryBytesLeft -= sections.entryBytes(of: key, value) }
+        changes.append(Change(key: key, value: value, expiresAt: entry.expiresAt))
     }
 
     private func hasExpired(_ expiresAt: WallTime?) -> Bool {
@@ -105,6 +110,8 @@ extension RestoreBlock {
         _ undo: Transaction.Undo, with reader: VersionReader
     ) throws(StorageError) -> UndoRule.Finding {
         var comparison = BlockComparison(self, in: undo.range, at: reader.wall)
+        comparison.sections = reader.records.sections
+        comparison.entryBytesLeft = reader.limits.indexEntryBytesPerUndo
         let ending = try reader.scan(undo.range) { key, entry in
             comparison.visit(key, value: entry.value, expiresAt: entry.expiresAt)
         }

@@ -55,8 +55,10 @@ package struct GarbageSearch {
     }
 
     package struct Finding: Hashable, Sendable {
-        /// Stored keys, to be deleted together, with the entries of their expiries.
+        /// Stored keys, to be deleted together, with their entries in all indexes.
         package var keys: [Key] = []
+        /// The sections whose entries are among them.
+        package var sections = IndexSections()
         /// Number of versions among them.
         package var versionCount = 0
         /// Where the next step begins once they are deleted; nil at the end of the space.
@@ -86,7 +88,7 @@ package struct GarbageSearch {
     package func step(
         from start: Cursor, over view: any EngineView, isWanted: () -> Bool = { true }
     ) throws(StorageError) -> Finding {
-        var walk = GarbageWalk(self)
+        var walk = GarbageWalk(self, sections: try .stored(of: records, in: view))
         var range = VersionedSpace.range(scope.keys)
         // A split may have taken the key of the cursor.
         if range.contains(start.key) {
@@ -126,6 +128,8 @@ private struct GarbageWalk {
     /// The place of the present range in `Scope.written`.
     private var rangeIndex = 0
     private var bytes = 0
+    /// Entries of sections have a limit of their own, so that a step takes as many versions.
+    private var entryBytes = 0
     private var bytesRead = 0
     private var isUnwanted = false
     /// What the versions of the present key share.
@@ -135,8 +139,9 @@ private struct GarbageWalk {
     /// That version, if it is a deletion or an expiry record: it goes after all older ones.
     private var hidden: (key: Key, expiresAt: WallTime?)?
 
-    init(_ search: GarbageSearch) {
+    init(_ search: GarbageSearch, sections: IndexSections) {
         self.search = search
+        finding.sections = sections
         finding.allowance = search.scope.allowance
     }
 
@@ -195,6 +200,9 @@ private struct GarbageWalk {
                 finding.latest, parts.version.wall, content.expiresAt ?? finding.latest)
             if visible != nil {
                 add(Key(Bytes(stored)), content.expiresAt)
+                if !finding.sections.isEmpty, let count = content.valueCount {
+                    try addEntries(of: parts, .init(rebasing: record[..<count]))
+                }
                 finding.allowance?.reward(garbage: stored.count + record.count)
             } else if parts.version <= search.safePoint {
                 noteVisible(parts.version, content)
@@ -242,8 +250,18 @@ private struct GarbageWalk {
     }
 
     private var isFull: Bool {
-        isUnwanted || bytes >= search.scope.byteLimit
+        isUnwanted || bytes >= search.scope.byteLimit || entryBytes >= Limits.indexEntryBytesPerStep
             || finding.visits + bytesRead / Self.bytesPerVisit >= search.scope.visitLimit
+    }
+
+    private mutating func addEntries(
+        of key: VersionedSpace.Parts, _ value: UnsafeRawBufferPointer
+    ) throws(DecodeError) {
+        var row = Key.least
+        try VersionedSpace.decode(key.prefix, into: &row.bytes)
+        let entries = finding.sections.entries(of: row, value, at: key.version)
+        finding.keys += entries.storedKeys
+        entryBytes += entries.byteCount
     }
 
     private mutating func add(_ key: Key, _ expiresAt: WallTime?) {

@@ -35,7 +35,7 @@ package struct PendingWrites: Hashable, Sendable {
     /// Changed settings, with those that stay as they are.
     package var settings: ClusterSettings?
 
-    /// The writes that `encodeInAdvance` has taken out of `order` and `values`.
+    /// The writes that `encodeInAdvance` has taken out of `order` and `values`, and the entries.
     @Rare private var encoded: Encoded?
     /// What all writes add to a log entry, approximately.
     package private(set) var storedBytes = 0
@@ -43,10 +43,11 @@ package struct PendingWrites: Hashable, Sendable {
     private struct Encoded: Hashable, Sendable {
         /// Every key ends with a version, which `store` replaces.
         var batch = WriteBatch()
-        var count: Int
-        var areDeletions: Bool
+        var count = 0
+        var areDeletions = true
         var expiries: ClosedRange<WallTime>?
         var hull: KeyRange?
+        var entries: PendingEntries?
     }
 
     package init() {}
@@ -54,6 +55,18 @@ package struct PendingWrites: Hashable, Sendable {
     var order: [Key] { list.keys }
     package var isEmpty: Bool { count == 0 && processed.isEmpty && settings == nil }
     package var count: Int { order.count + (encoded?.count ?? 0) }
+
+    /// The entries in declared indexes. They are set after the last write.
+    var entries: PendingEntries? {
+        get { encoded?.entries }
+        set {
+            guard newValue != nil || encoded != nil else { return }
+            var changed = encoded ?? Encoded()
+            storedBytes += (newValue?.byteCount ?? 0) - (changed.entries?.byteCount ?? 0)
+            changed.entries = newValue
+            encoded = changed
+        }
+    }
 
     /// The smallest range with all written keys; nil if there is none.
     package var hull: KeyRange? {
@@ -76,7 +89,7 @@ package struct PendingWrites: Hashable, Sendable {
     /// Encodes the writes whose records do not depend on the version. A reader thread calls it for
     /// a complete decision, because an event loop would need 50 ms for the largest range delete.
     package mutating func encodeInAdvance(in records: RegionRecords) {
-        guard order.count > Limits.keysPerPart, encoded == nil else { return }
+        guard order.count > Limits.keysPerPart, encoded?.count ?? 0 == 0 else { return }
         var (fixed, timed) = (PendingWrites(), PendingWrites())
         for (key, write) in zip(order, values) {
             if case .put(_, .after) = write {
@@ -87,7 +100,7 @@ package struct PendingWrites: Hashable, Sendable {
         }
         var made = Encoded(
             count: fixed.count, areDeletions: fixed.areDeletions,
-            expiries: fixed.expiries(from: Timestamp.zero.wall), hull: fixed.hull)
+            expiries: fixed.expiries(from: Timestamp.zero.wall), hull: fixed.hull, entries: entries)
         fixed.store(at: .zero, in: records, into: &made.batch)
         (encoded, list, values) = (made, timed.list, timed.values)
     }
@@ -136,11 +149,15 @@ package struct PendingWrites: Hashable, Sendable {
         return range
     }
 
-    /// Adds a version of each written key, and an index entry for each expiring value.
+    /// Adds a version of each written key, with its entries in the `ExpiryIndex` and in sections.
     package func store(
         at version: Timestamp, in records: RegionRecords = .first, into batch: inout WriteBatch
     ) {
-        if let encoded { batch.append(encoded.batch.withKeys(at: version)) }
+        if let encoded {
+            encoded.batch.store(at: version, into: &batch)
+            encoded.entries?.plain.store(at: version, into: &batch)
+            encoded.entries?.unique.store(at: version, into: &batch)
+        }
         for (key, write) in zip(order, values) {
             var stored: Key { VersionedSpace.key(key, at: version) }
             switch write {
@@ -162,8 +179,9 @@ package struct PendingWrites: Hashable, Sendable {
 }
 
 extension WriteBatch {
-    /// The same operations, with this version at the end of each key.
-    fileprivate func withKeys(at version: Timestamp) -> WriteBatch {
+    /// Adds the same operations, with this version at the end of each key.
+    fileprivate func store(at version: Timestamp, into batch: inout WriteBatch) {
+        guard !isEmpty else { return }
         var arena = arena
         arena.withUnsafeMutableBytes { bytes in
             for operation in operations {
@@ -173,6 +191,6 @@ extension WriteBatch {
                     as: UInt64.self)
             }
         }
-        return WriteBatch(operations: operations, arena: arena)
+        batch.append(WriteBatch(operations: operations, arena: arena))
     }
 }

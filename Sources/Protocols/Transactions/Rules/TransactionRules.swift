@@ -92,6 +92,7 @@ extension Transaction {
             let mismatch = try evaluation.firstMismatch(of: comparisons)
             let branch = mismatch == nil ? then : otherwise
             for operation in branch { try evaluation.carryOut(operation) }
+            if let sections = reader.records.sections { try evaluation.addEntries(in: sections) }
             return .decided(
                 TransactionDecision(
                     mismatch: mismatch, results: evaluation.results, writes: evaluation.writes,

@@ -51,7 +51,7 @@ package struct UndoRule {
         let found = try reader.view.get(.raw, reader.records.safePoint, tier: .disk)
         let oldest = try SafePoint.read(found) ?? .zero
         guard target >= oldest else { return .expired(oldest: oldest) }
-        var walk = UndoWalk(undo, to: target, limit: limit, wall: reader.wall)
+        var walk = UndoWalk(undo, to: target, limit: limit, reader)
         var stored = VersionedSpace.range(undo.range)
         while !stored.isEmpty {
             guard reader.isWanted() else { return .unwanted }
@@ -81,6 +81,8 @@ private struct UndoWalk {
     private let target: Timestamp
     private let limit: UndoRule.Limit
     private let wall: WallTime
+    private let sections: IndexSections?
+    private var entryBytesLeft: Int
 
     private(set) var result: UndoResult
     private(set) var writes = PendingWrites()
@@ -108,11 +110,16 @@ private struct UndoWalk {
         var expiresAt: WallTime?
     }
 
-    init(_ undo: Transaction.Undo, to target: Timestamp, limit: UndoRule.Limit, wall: WallTime) {
+    init(
+        _ undo: Transaction.Undo, to target: Timestamp, limit: UndoRule.Limit,
+        _ reader: VersionReader
+    ) {
         self.undo = undo
         self.target = target
         self.limit = limit
-        self.wall = wall
+        wall = reader.wall
+        sections = reader.records.sections
+        entryBytesLeft = reader.limits.indexEntryBytesPerUndo
         result = UndoResult(target: target)
     }
 
@@ -211,9 +218,10 @@ private struct UndoWalk {
         try decoded.get()
         let key = Key(user)
         writtenBytes += prefix.count + (value?.count ?? 0)
-        if let value {
+        if let value = value.map({ Bytes($0) }) {
             result.restored += 1
-            writes.write(key, .put(Bytes(value), expiresAt.map { .at($0) } ?? .never))
+            entryBytesLeft -= sections?.entryBytes(of: key, value) ?? 0
+            writes.write(key, .put(value, expiresAt.map { .at($0) } ?? .never))
         } else {
             result.deleted += 1
             writes.write(key, .delete)
@@ -225,5 +233,6 @@ private struct UndoWalk {
 
     private var isFull: Bool {
         writes.count >= limit.keys || writtenBytes >= limit.bytes || visits >= limit.versions
+            || entryBytesLeft <= 0
     }
 }

@@ -44,7 +44,12 @@ package enum FinishRule {
         var decision = StepDecision(.finished(verdict))
         if case .committed(let version) = verdict {
             if isOversize(lock, limits) { keys = slice(of: keys, limits) }
-            commit(try intents(of: keys, in: view), at: version, records, &decision)
+            var writes = try intents(of: keys, in: view)
+            writes.updateEntries(in: records)
+            writes.removeIntentEntries(from: &decision.batch)
+            commit(writes, at: version, records, &decision)
+        } else {
+            try removeIntentEntries(of: lock.written, in: view, records, from: &decision.batch)
         }
         for key in keys { decision.batch.delete(.raw, Intent.key(of: key)) }
         guard keys.endIndex == lock.written.count else {
@@ -64,11 +69,14 @@ package enum FinishRule {
             return StepDecision(.undecided)
         }
         var decision = StepDecision(.finished(verdict))
-        decision.reserve(for: kept.writes)
+        var writes = kept.writes
+        writes.updateEntries(in: records)
+        decision.reserve(for: writes)
+        writes.removeIntentEntries(from: &decision.batch)
         if case .committed(let version) = verdict {
-            commit(kept.writes, at: version, records, &decision)
+            commit(writes, at: version, records, &decision)
         }
-        for key in kept.writes.order { decision.batch.delete(.raw, Intent.key(of: key)) }
+        for key in writes.order { decision.batch.delete(.raw, Intent.key(of: key)) }
         unlock(id, verdict, name: kept.name, kept.results, outcome, &decision.batch)
         return decision
     }
@@ -200,6 +208,18 @@ package enum FinishRule {
     }
 
     // MARK: Intents
+
+    /// Deletes the entries that the stored intents of these keys have in unique indexes.
+    static func removeIntentEntries(
+        of keys: [Key], in view: any EngineView, _ records: RegionRecords,
+        from batch: inout WriteBatch
+    ) throws(StorageError) {
+        guard var unique = records.sections else { return }
+        unique.all.removeAll { !$0.definition.isUnique }
+        var writes = try intents(of: keys.filter(unique.covers)[...], in: view)
+        writes.updateEntries(in: records.with(unique))
+        writes.removeIntentEntries(from: &batch)
+    }
 
     private static func hasNoIntent(_ key: Key) -> StorageError {
         .corrupt("the locked key \(Fingerprint(of: key.bytes)) has no intent")

@@ -5,6 +5,8 @@ package import Base
 package struct RegionRecords: Hashable, Sendable {
     /// The prefix of the region's own records; nil for region 1.
     private let prefix: Bytes?
+    /// The sections in which writes get entries; nil if there are none.
+    @Rare package internal(set) var sections: IndexSections?
 
     package static let first = RegionRecords(prefix: nil)
 
@@ -15,6 +17,11 @@ package struct RegionRecords: Hashable, Sendable {
     /// The record of the `CleanupProgress`.
     package var cleanup: Key {
         prefix.map { Key($0 + "cleanup".utf8) } ?? SystemSpace.key("cleanup")
+    }
+
+    /// The record of the `IndexSections`.
+    package var sectionsKey: Key {
+        prefix.map { Key($0 + "sections".utf8) } ?? SystemSpace.key("sections")
     }
 
     /// The prefix of the `ExpiryIndex`.

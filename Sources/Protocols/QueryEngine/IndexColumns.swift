@@ -1,0 +1,165 @@
+/// The columns of an index, and the cells that a value has in them.
+///
+/// A value is read exactly as a query reads it. The cells are part of stored keys, and the cleanup
+/// computes them again to find those keys. So the cells of every value are frozen.
+package import Base
+internal import JSONBytes
+package import QuerySyntax
+
+extension Limits {
+    /// Columns of one index. Each write under its prefix converts all of them.
+    package static let columnsPerIndex = 8
+    /// Bytes of the cells of one entry, so that a block of a table has several entries.
+    package static let indexCellBytes = 1 << 10
+    /// Elements of an indexed list. Each one costs about as much as a written key.
+    package static let indexedElements = 256
+}
+
+package struct IndexColumn: Hashable, Sendable {
+    package var name: Bytes
+    package var type: String
+    /// nil reads the top-level member with the column's name.
+    package var path: Bytes?
+    package var isDescending: Bool
+
+    package init(name: Bytes, type: String, path: Bytes? = nil, isDescending: Bool = false) {
+        self.name = name
+        self.type = type
+        self.path = path
+        self.isDescending = isDescending
+    }
+}
+
+package struct IndexCells: Hashable, Sendable {
+    /// One `GroupKey`, or one for each distinct element of the list.
+    package var keys: [Bytes]
+    package var hasNull: Bool
+}
+
+package struct IndexColumns: Hashable, Sendable {
+    /// The types have their usual spelling.
+    package let declared: [IndexColumn]
+    /// The place of the `json` column, whose elements are indexed.
+    package let list: Int?
+    /// It selects the declared columns.
+    let query: Query
+
+    /// The room for usual cells: two numbers and a short text.
+    private static let usualBytes = 80
+
+    package init(_ columns: [IndexColumn]) throws(QueryMistake) {
+        guard (1...Limits.columnsPerIndex).contains(columns.count) else {
+            throw QueryMistake(
+                .columns, nil,
+                "An index has 1 to \(Limits.columnsPerIndex) columns; this one has "
+                    + "\(columns.count). Name the members that queries compare or sort by.")
+        }
+        var text = QueryText()
+        text.columns = columns.map { .init(name: $0.name, type: $0.type, path: $0.path) }
+        query = try Query(text)
+        list = query.columns[columns.indices].firstIndex { $0.type == .json }
+        declared = zip(columns, query.columns).map {
+            IndexColumn(
+                name: $0.name, type: $1.type.name, path: $0.path, isDescending: $0.isDescending)
+        }
+        for place in columns.indices {
+            if let detail = mistake(at: place) { throw QueryMistake(.columns, place, detail) }
+        }
+    }
+
+    private func mistake(at place: Int) -> String? {
+        let column = query.columns[place]
+        guard column.source == .member else {
+            return "\(column.name.cited) is no member of a value. Leave it out: rows with equal "
+                + "members are in the order of their keys."
+        }
+        switch column.type {
+        case .digits:
+            return "decimal without a precision has no order. Use decimal(p,s), int64 or float64."
+        case .json where place != list:
+            return "An index has at most one json column. Declare an index for each list."
+        case .json where declared[place].isDescending:
+            return "The elements of a list have no order. Leave descending out."
+        default: return nil
+        }
+    }
+
+    /// All other properties follow from the declaration.
+    package static func == (left: Self, right: Self) -> Bool { left.declared == right.declared }
+    package func hash(into hasher: inout Hasher) { hasher.combine(declared) }
+
+    /// Returns nil for an *odd* value: it is no object, has a wrong type, or exceeds a limit.
+    // Hot path: every write under an index.
+    package func cells(of value: UnsafeRawBufferPointer) -> IndexCells? {
+        var row = RowReader(query)
+        var key = GroupKey(bytes: Bytes(capacity: Self.usualBytes))
+        var hasNull = false
+        var elements: [Bytes] = []
+        var listOffset = 0
+        do throws(QueryFailure) {
+            try row.begin(key: .init(start: nil, count: 0), value: value, version: 0)
+            for place in declared.indices {
+                let cell = try row.cell(place)
+                if case .null = cell { hasNull = true }
+                if place == list {
+                    guard let found = Self.elements(of: cell) else { return nil }
+                    (elements, listOffset) = (found, key.bytes.count)
+                } else if case .bytes(let text) = cell, text.count > Limits.indexCellBytes {
+                    return nil
+                } else {
+                    key.append(cell, isDescending: declared[place].isDescending)
+                }
+            }
+        } catch {
+            // A query that evaluates the row reports the mismatch.
+            return nil
+        }
+        // The bytes of a cell may belong to the reader.
+        withExtendedLifetime(row) {}
+        let others = key.bytes
+        let keys: [Bytes] =
+            list == nil
+            ? [others] : elements.map { Bytes(others[..<listOffset]) + $0 + others[listOffset...] }
+        guard keys.allSatisfy({ $0.count <= Limits.indexCellBytes }) else { return nil }
+        return IndexCells(keys: keys, hasNull: hasNull)
+    }
+
+    /// The distinct cells of the elements that `contains` can find, or else NULL; nil for too many.
+    private static func elements(of cell: Cell) -> [Bytes]? {
+        var found: [Key] = []
+        if case .bytes(let json) = cell {
+            _ = JSONScanner(json)?.forEachElement { element in
+                guard found.count <= Limits.indexedElements else { return }
+                var key = GroupKey()
+                switch JSONKind(json[element.start]) {
+                case .string:
+                    JSONStrings.withContent(of: element, in: json) { key.append(element: $0) }
+                case .number: key.append(element: json.part(element.range))
+                default: return
+                }
+                found.append(Key(key.bytes))
+            }
+        }
+        guard found.count <= Limits.indexedElements else { return nil }
+        guard found.isEmpty else { return Set(found).sorted().map(\.bytes) }
+        var null = GroupKey()
+        null.append(.null)
+        return [null.bytes]
+    }
+}
+
+extension GroupKey {
+    /// Precedes an element that is text, which could otherwise begin like a number.
+    private static let textElement: UInt8 = 3
+
+    /// Appends an element of a list, or the constant of `contains`. That condition finds `7`, `"7"`
+    /// and `7.0` alike, so all text that spells a number is a `float64`. Numbers that differ may
+    /// have equal cells, and the condition tells them apart.
+    mutating func append(element text: UnsafeRawBufferPointer) {
+        guard JSONScanner(text)?.number(at: 0) != text.count else {
+            return append(.float(Double(number: text) ?? .infinity))
+        }
+        bytes.append(Self.textElement)
+        append(.bytes(text))
+    }
+}

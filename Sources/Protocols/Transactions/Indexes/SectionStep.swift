@@ -1,0 +1,118 @@
+/// The bounded steps in which a leader builds a section, and deletes entries that it has given up.
+///
+/// A build indexes every stored version, because a query may read at one that predates the index.
+/// It leaves intents alone: their prewrites and finishes maintain the entries.
+internal import Base
+package import Storage
+
+package struct SectionStep: Hashable, Sendable {
+    /// The changes of entries. They belong into one log entry with the record of `after`.
+    package var batch = WriteBatch()
+    package let before: IndexSection
+    /// nil once a removed section has no entries any more.
+    package var after: IndexSection?
+
+    package var freesSpace: Bool { !before.isBuilding }
+}
+
+/// The versions that were stored when a build began.
+struct BuildExtent: Hashable, Sendable {
+    /// The stored key behind the last one. History without it: (1) an import appends keys faster
+    /// than the build reads them, (2) the build never ends, although these keys have their entries.
+    let end: Key
+    /// An estimate.
+    let byteCount: UInt64
+    var passedBytes: UInt64 = 0
+}
+
+extension IndexSection {
+    /// The bytes of a value that count as a further visit.
+    private static let bytesPerVisit = 1 << 10
+
+    fileprivate var isBuilding: Bool { backlog != nil && stage != .removing }
+
+    /// The progress of the build in thousandths. Only a finished one has them all.
+    package var builtPermille: UInt64 {
+        guard backlog != nil else { return 1_000 }
+        return extent.map { min(999, $0.passedBytes * 1_000 / max($0.byteCount, 1)) } ?? 0
+    }
+
+    /// Continues the build, or else the sweep. A step that is no longer wanted is only shorter.
+    package func step(
+        over view: any EngineView, limits: RuleLimits = RuleLimits(),
+        isWanted: () -> Bool = { true }
+    ) throws(StorageError) -> SectionStep {
+        var step = SectionStep(before: self, after: self)
+        guard hasWork else { return step }
+        var rest = stored.intersection(KeyRange(start: sweep ?? .least))
+        if isBuilding, let backlog {
+            if extent == nil { step.after?.extent = try measure(in: view) }
+            rest = VersionedSpace.range(keys)
+                .intersection(KeyRange(start: backlog, end: step.after?.extent?.end))
+        }
+        let next = try work(on: rest, of: view, limits, isWanted, into: &step)
+        if isBuilding { step.after?.backlog = next } else { step.after?.sweep = next }
+        if next == nil { step.after?.extent = nil }
+        if next == nil, stage == .removing { step.after = nil }
+        return step
+    }
+
+    /// - Returns: the stored key at which the next step begins; nil at the end of the range.
+    private func work(
+        on range: KeyRange, of view: any EngineView, _ limits: RuleLimits, _ isWanted: () -> Bool,
+        into step: inout SectionStep
+    ) throws(StorageError) -> Key? {
+        guard !range.isEmpty else { return nil }
+        var (visits, byteCount) = (0, 0)
+        var next: Key?
+        var damage: DecodeError?
+        _ = try view.scan(.raw, range, reverse: false, tier: .disk) { key, record in
+            visits += 1
+            guard visits + byteCount / Self.bytesPerVisit <= limits.visitsPerSectionStep,
+                step.batch.byteCount < Limits.indexEntryBytesPerStep,
+                !visits.isMultiple(of: Limits.visitsPerLook) || isWanted()
+            else {
+                next = Key(Bytes(key))
+                return .stop
+            }
+            byteCount += key.count + record.count
+            do throws(DecodeError) {
+                if isBuilding {
+                    try addEntries(ofStored: key, record, to: &step.batch)
+                } else if try !covers(entry(key, record).row) {
+                    step.batch.delete(.raw, Key(Bytes(key)))
+                }
+                return .more
+            } catch {
+                damage = error
+                return .stop
+            }
+        }
+        if let damage { throw .corrupt("a record under the index \(definition.name): \(damage)") }
+        step.after?.extent?.passedBytes += UInt64(byteCount)
+        return next
+    }
+
+    private func addEntries(
+        ofStored key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer,
+        to batch: inout WriteBatch
+    ) throws(DecodeError) {
+        guard let count = try VersionRecord.decode(record).valueCount else { return }
+        let parts = try VersionedSpace.parts(of: key)
+        var row = Key.least
+        try VersionedSpace.decode(parts.prefix, into: &row.bytes)
+        addEntries(of: row, .init(rebasing: record[..<count]), at: parts.version, to: &batch)
+    }
+
+    private func measure(in view: any EngineView) throws(StorageError) -> BuildExtent {
+        let versions = VersionedSpace.range(keys)
+        var end = versions.start
+        guard !versions.isEmpty else { return BuildExtent(end: end, byteCount: 0) }
+        _ = try view.scan(.raw, versions, reverse: true, tier: .disk) { key, _ in
+            end = Key(Bytes(key)).successor
+            return .stop
+        }
+        let sizes = try SizeEstimate(of: versions, in: view) { true }
+        return BuildExtent(end: end, byteCount: try sizes.bytes(below: versions.end))
+    }
+}
