@@ -52,6 +52,7 @@ package enum ResponseHeaderName: String, CaseIterable, Hashable, Sendable {
     case contentTypeOptions = "x-content-type-options"
     case entityTag = "etag"
     case expiresAt = "martlet-expires-at"
+    case index = "martlet-index"
     case location
     case nextCursor = "martlet-next-cursor"
     case proxyBuffering = "x-accel-buffering"

@@ -24,6 +24,7 @@ extension ResponseHeaderName {
         case .contentTypeOptions: "x-content-type-options"
         case .entityTag: "etag"
         case .expiresAt: "martlet-expires-at"
+        case .index: "martlet-index"
         case .location: "location"
         case .proxyBuffering: "x-accel-buffering"
         case .nextCursor: "martlet-next-cursor"

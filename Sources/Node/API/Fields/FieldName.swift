@@ -70,6 +70,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case stateLock, stateLockID
     case transaction, lock, endsWithConnection, reserve, lockMode, keep, mustBeAbsent
     case store, token, event, watches, level, slow, seconds
+    case index, paged, unique
 
     package var text: String {
         switch self {
@@ -213,6 +214,9 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .level: "level"
         case .slow: "slow_ms"
         case .seconds: "seconds"
+        case .index: "index"
+        case .paged: "paged"
+        case .unique: "unique"
         }
     }
 

@@ -11,7 +11,7 @@ package enum CrossOrigin {
     /// page could not send back the etag that it was given.
     private static let exposed: [ResponseHeaderName] = [
         .entityTag, .expiresAt, .nextCursor, .readVersion, .staleness, .servedBy, .requestID,
-        .retryAfter, .serverTiming,
+        .retryAfter, .serverTiming, .index,
         .allow, .acceptEncoding, .replayed, .acceptPatch, .acceptRanges, .contentRange, .location,
     ]
     fileprivate static let exposedText = Bytes(

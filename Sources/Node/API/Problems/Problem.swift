@@ -112,6 +112,11 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     // Quotas: 507, 404
     case quotaExceeded = "quota_exceeded"
     case quotaNotFound = "quota_not_found"
+    // 404, 409: about indexes
+    case indexNotFound = "index_not_found"
+    case indexExists = "index_exists"
+    case indexUnusable = "index_unusable"
+    case uniqueViolation = "unique_violation"
 
     package var status: Int {
         switch self {
@@ -158,7 +163,8 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .deadlineExceeded, .outcomeUnknown: 504
         case .versionNotSupported: 505
         case .diskFull, .quotaExceeded: 507
-        case .quotaNotFound: 404
+        case .quotaNotFound, .indexNotFound: 404
+        case .indexExists, .indexUnusable, .uniqueViolation: 409
         }
     }
 
@@ -173,6 +179,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .unauthenticated, .permissionDenied, .tokenNotFound, .lastAdmin: "no"
         case .restoring: "same_request"
         case .quotaExceeded, .quotaNotFound: "no"
+        case .indexNotFound, .indexExists, .indexUnusable, .uniqueViolation: "no"
         case .backupInvalid, .restoreNotFound, .rangeNotEmpty, .backupChain, .clockBehind,
             .restoreConflict:
             "no"
@@ -236,6 +243,8 @@ package struct Problem: Error, Hashable, Sendable {
         package var conflicts: [ConflictingKey] = []
         /// For a failed increment or patch of a versioned key, and for `type_mismatch`: that key.
         var key: Bytes?
+        /// The name of the index that refuses a write, a query or a restore.
+        var index: String?
         /// For a JSON Patch: the index of the step that is malformed or has failed.
         var step: Int?
         /// For `precondition_failed` in an open transaction: the index in `compare`.

@@ -231,6 +231,16 @@ extension ProblemCode {
             "The keys under a prefix take more space than its quota allows: new values are "
                 + "refused, reads and deletes continue. Delete keys, or raise the quota."
         case .quotaNotFound: "There is no such quota; GET /v1/quotas lists them."
+        case .indexNotFound: "There is no such index; GET /v1/indexes lists them."
+        case .indexExists:
+            "An index of this name has another definition, or is being removed. Choose another "
+                + "name, or remove that index and wait until it is gone."
+        case .indexUnusable:
+            "The index that the query names cannot serve it; the detail says why. Change the "
+                + "query, or leave index out."
+        case .uniqueViolation:
+            "Another key has the same values in the columns of a unique index. Nothing was "
+                + "written. Use other values, or change or delete the other key first."
         case .diskFull:
             "The disk is nearly full: writes are refused, reads and deletes continue. Writes are "
                 + "accepted again within seconds after enough was deleted, or when the disk is "

@@ -210,6 +210,7 @@ extension Problem.Particulars {
         if let actualVersion { json.member("actual_version", actualVersion) }
         if let oldestVersion { json.member("oldest_version", oldestVersion) }
         if let transactionID { json.member("txn_id", transactionID) }
+        if let index { json.member("index", index) }
         if let key { json.twin("key", "key_base64", key, alwaysBase64: forcesBase64) }
         if let step { json.member("step", step) }
         if let failedComparison { json.member("failed_compare", failedComparison) }
