@@ -49,7 +49,7 @@ final class Condition: Sendable {
                 "contains needs text or json, and \(described). Declare an array as json.")
         }
         try column.requireOrder(part, index)
-        guard operation != .prefix || column.type == .text || column.type == .bytes else {
+        guard operation != .prefix || column.type.hasBytes else {
             throw mistake("prefix needs text or bytes, and \(described). Use ge and lt.")
         }
         var (numbers, texts) = ([ExactNumber](), [Bytes]())
@@ -91,6 +91,7 @@ final class Condition: Sendable {
             let value = isNumber ? Double(number: constant) : Double(notFinite: constant)
             number = value.map { ExactNumber(whole: Int($0.rank)) }
         case .text: text = TextScan.isUTF8(constant) ? Bytes(constant) : nil
+        case .lowerText: text = TextScan.isUTF8(constant) ? constant.loweredText : nil
         case .bytes: text = Base64.decode(canonical: constant)
         case .bool, .digits, .json: break
         }

@@ -8,11 +8,11 @@ struct Containment: Sendable {
     private let search: PatternSearch?
     private let number: JSONNumber?
 
-    /// nil unless the column is `text` or `json`.
+    /// nil unless the column is text or `json`.
     init?(of constant: Bytes, in type: ColumnType) {
-        guard type == .text || type == .json else { return nil }
-        self.constant = constant
-        search = type == .text ? PatternSearch(constant) : nil
+        guard type == .text || type == .lowerText || type == .json else { return nil }
+        self.constant = type == .lowerText ? constant.loweredText : constant
+        search = type == .json ? nil : PatternSearch(self.constant)
         number = constant.withUnsafeBytes {
             JSONScanner($0)?.number(at: 0) == $0.count ? JSONNumber($0) : nil
         }

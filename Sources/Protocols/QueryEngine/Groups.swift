@@ -216,5 +216,5 @@ extension Accumulator {
 
 extension ColumnType {
     /// Whether the cells of an ordered type are bytes, and not numbers.
-    var hasBytes: Bool { self == .text || self == .bytes }
+    var hasBytes: Bool { self == .text || self == .lowerText || self == .bytes }
 }

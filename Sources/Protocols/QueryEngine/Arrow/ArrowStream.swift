@@ -40,7 +40,7 @@ package enum ArrowStream {
         // FloatingPoint: double precision.
         case .float64: (3, .table([.short(2)]))
         case .bytes: (4, .table([]))
-        case .text, .digits, .json: (5, .table([]))
+        case .text, .lowerText, .digits, .json: (5, .table([]))
         case .bool: (6, .table([]))
         // Decimal: precision, scale, bit width.
         case .decimal(let precision, let scale):

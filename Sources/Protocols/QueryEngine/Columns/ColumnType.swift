@@ -10,9 +10,12 @@ package enum ColumnType: Hashable, Sendable {
     case float64, text, bool, date, timestamp, bytes, json
     /// A date and a time of day without a zone.
     case localTimestamp
+    /// Text with A to Z lowered. Indexes store it, and Unicode's tables change between releases.
+    case lowerText
 
     private static let simple: [ColumnType] = [
-        .int64, .digits, .float64, .text, .bool, .date, .timestamp, .localTimestamp, .bytes, .json,
+        .int64, .digits, .float64, .text, .lowerText, .bool, .date, .timestamp, .localTimestamp,
+        .bytes, .json,
     ]
 
     static let names = (["decimal(p,s)"] + simple.map(\.name)).joined(separator: ", ")
@@ -39,6 +42,7 @@ package enum ColumnType: Hashable, Sendable {
         case .digits: "decimal"
         case .float64: "float64"
         case .text: "text"
+        case .lowerText: "text_lower"
         case .bool: "bool"
         case .date: "date"
         case .timestamp: "timestamp"
@@ -54,6 +58,13 @@ package enum ColumnType: Hashable, Sendable {
     /// The number of digits after the point; nil for types that are no exact numbers.
     var scale: Int? {
         if case .decimal(_, let scale) = self { scale } else { self == .int64 ? 0 : nil }
+    }
+}
+
+extension Sequence<UInt8> {
+    /// The form of a text in a column of `ColumnType.lowerText`.
+    var loweredText: Bytes {
+        map { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains($0) ? $0 | 0x20 : $0 }
     }
 }
 

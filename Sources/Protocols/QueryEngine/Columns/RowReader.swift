@@ -7,12 +7,39 @@ internal import JSONBytes
 internal import QuerySyntax
 
 struct RowReader {
-    private struct Slot {
+    fileprivate struct Slot {
         let type: ColumnType
         let source: Query.Column.Source
         var token = JSONScanner.Token(start: 0, end: 0, hasEscapes: false)
         /// The row in which the token was found, so that nothing has to be cleared between rows.
         var row = 0
+    }
+
+    /// What follows from the query alone. An index keeps it, because each write needs a reader.
+    struct Layout: Sendable {
+        fileprivate let slots: [Slot]
+        fileprivate let members: MemberTable
+        fileprivate let paths: PathReader?
+        fileprivate let trimmedPaths: PathReader?
+        fileprivate let usedMembers: [Int]
+        fileprivate let usesWholeValue: Bool
+        fileprivate let isInvalidNull: Bool
+
+        init(_ query: Query) {
+            slots = query.columns.map { Slot(type: $0.type, source: $0.source) }
+            let used = query.usedColumns.filter { query.columns[$0].source == .member }
+            let plain = used.filter { query.columns[$0].path == nil }
+            members = MemberTable(plain.map { (query.columns[$0].name, $0) })
+            paths = PathReader(
+                used.compactMap { place in query.columns[place].path.map { ($0, place) } })
+            trimmedPaths = PathReader(
+                used.filter { query.text.columns[$0].mayTrim }.map {
+                    (query.columns[$0].name.trimmed, $0)
+                })
+            usedMembers = used
+            usesWholeValue = query.usesWholeValue
+            isInvalidNull = query.text.isInvalidNull
+        }
     }
 
     private var slots: [Slot]
@@ -31,21 +58,13 @@ struct RowReader {
     private(set) var value = UnsafeRawBufferPointer(start: nil, count: 0)
     private(set) var version: UInt64 = 0
 
-    init(_ query: Query) {
-        slots = query.columns.map { Slot(type: $0.type, source: $0.source) }
-        let used = query.usedColumns.filter { query.columns[$0].source == .member }
-        let plain = used.filter { query.columns[$0].path == nil }
-        members = MemberTable(plain.map { (query.columns[$0].name, $0) })
-        paths = PathReader(
-            used.compactMap { place in query.columns[place].path.map { ($0, place) } })
-        trimmedPaths = PathReader(
-            used.filter { query.text.columns[$0].mayTrim }.map {
-                (query.columns[$0].name.trimmed, $0)
-            })
-        usedMembers = used
-        usesWholeValue = query.usesWholeValue
-        needsMembers = !used.isEmpty || usesWholeValue
-        isInvalidNull = query.text.isInvalidNull
+    init(_ query: Query) { self.init(Layout(query)) }
+
+    init(_ layout: Layout) {
+        (slots, members, usedMembers) = (layout.slots, layout.members, layout.usedMembers)
+        (paths, trimmedPaths) = (layout.paths, layout.trimmedPaths)
+        (usesWholeValue, isInvalidNull) = (layout.usesWholeValue, layout.isInvalidNull)
+        needsMembers = !usedMembers.isEmpty || usesWholeValue
     }
 
     /// The used columns that no row so far has, not even as null.
@@ -176,13 +195,14 @@ struct RowReader {
                 ? .number(number.floor) : nil
         case .digits: return .bytes(text)
         case .float64: return Double(number: text).map { .float($0) }
-        case .text, .bool, .date, .timestamp, .localTimestamp, .bytes, .json: return nil
+        case .text, .lowerText, .bool, .date, .timestamp, .localTimestamp, .bytes, .json: return nil
         }
     }
 
     private func convert(string text: UnsafeRawBufferPointer, to type: ColumnType) -> Cell? {
         switch type {
         case .text: .bytes(text)
+        case .lowerText: .bytes(scratch.keep(text.loweredText))
         case .date: TimeCell.days(of: text).map { .number(Int128($0)) }
         case .timestamp: TimeCell.microseconds(of: text).map { .number(Int128($0)) }
         case .localTimestamp: TimeCell.microseconds(ofLocalOrUTC: text).map { .number(Int128($0)) }
