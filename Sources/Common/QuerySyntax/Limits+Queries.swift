@@ -17,6 +17,13 @@ extension Limits {
     /// on its event loop.
     package static let groupsPerQuery = 10_000
     package static let groupBytesPerQuery = 8 << 20
+    /// Maximum number of groups at a time if only the best are wanted, which need no full sort.
+    package static let rankedGroupsAtOnce = 25_000
+    /// More of them are divided into four times as many shares, each of which reads the range.
+    package static let groupSharesFactor = 4
+    package static let groupSharesMax = 16
+    /// Maximum size of the cursor of a sorted page, which has the sorting columns of its last row.
+    package static let sortedCursorBytes = 8 << 10
     /// Maximum `limit` of a sorted query, and the number of its sorting columns. The rows are
     /// merged like groups, and have the same memory.
     package static let sortedRowsPerQuery = 10_000
@@ -24,6 +31,8 @@ extension Limits {
     /// Maximum number of listings and of queries with `group_by` or `order_by` on one core. They
     /// hold up to 256 MiB.
     package static let groupingQueriesPerCore = 32
+    /// Memory of the queries that wait for such a place on one core: about 2,000 ordinary ones.
+    package static let waitingQueryBytesPerCore = 16 << 20
 
     /// Maximum number of parts of a path. Each may scan most of a value again.
     package static let partsPerPath = 16
@@ -41,6 +50,12 @@ extension Limits {
     package static let inputBytesPerQueryStep = 32 << 20
     /// Regions without keys after which a page ends. Each may be full of deleted ones.
     package static let stepsPerPage = 16
+    /// Regions that a query asks at a time, and for one page, once it has used an index. Most of
+    /// these steps take only a few seeks.
+    package static let indexedStepsAtOnce = 16
+    package static let indexedStepsPerPage = 256
+    /// Rows of a step that runs ahead of its page, and is wasted if an earlier one fills the page.
+    package static let rowsPerStepAhead = 128
 
     /// Maximum and default number of ranges that a client asks for.
     package static let rangesPerRequest = 10_000

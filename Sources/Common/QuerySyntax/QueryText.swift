@@ -80,6 +80,12 @@ package struct QueryText: Hashable, Sendable {
     package var aggregates: [Aggregate] = []
     /// Whether a value of another type is NULL, instead of an error.
     package var isInvalidNull = false
+    /// The name of an index, or `noIndex`. With nil, each region chooses.
+    package var index: String?
+    /// Whether a full page of sorted rows or groups gets a cursor.
+    package var isPaged = false
+
+    package static let noIndex = "none"
 
     package init() {}
 }

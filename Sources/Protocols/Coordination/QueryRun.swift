@@ -1,9 +1,8 @@
 /// Carries out a query as bounded steps, each within one region, and joins their results.
 ///
 /// Region 1 names the version first. The state at a version never changes, so the steps may run in
-/// any order, and a step whose region has split is cut again. A page of rows is the first step that
-/// finds a key. Groups, sorted rows and sizes need the whole range, so several regions work at
-/// a time.
+/// any order, and a step whose region has split is cut again. A `StepJoiner` decides which steps
+/// are needed, and how many of them run at a time.
 internal import Base
 internal import Commands
 internal import QueryEngine
@@ -16,6 +15,9 @@ struct QueryRun: Sendable {
     private var version: Timestamp?
     private var joiner: any StepJoiner
     private var pieces: RangePieces
+    private var isReverse = false
+    /// Whether conditions on `_key` or a cursor have excluded some keys of the request.
+    private var isNarrowed = false
     private var isAskingForVersion = false
     /// See `Transaction.isIssued`.
     private var isIssued = false
@@ -23,31 +25,37 @@ struct QueryRun: Sendable {
 
     /// Returns nil unless the command is a query.
     init?(_ command: Command) {
-        guard case .transaction(let transaction) = command, let whole = transaction.query else {
+        guard case .transaction(let transaction) = command, var whole = transaction.query else {
             return nil
         }
         (asOf, use) = (transaction.asOf, transaction.useOfParts)
-        pieces = RangePieces(whole.isEmpty ? [] : [whole.range], in: .versioned)
-        // A step checks the version itself.
-        if case .version(let named) = asOf, !whole.isEmpty { version = named }
         switch whole.work {
         case .divide(let count): joiner = JoinedRanges(count: count)
         case .listColumns(let limit): joiner = JoinedColumns(keyLimit: limit)
-        case .evaluate(let query, let format, let limit) where query.isGrouped:
-            joiner = MergedSteps(whole.work, into: Groups(query, limit: limit), as: format)
-        case .evaluate(let query, let format, let limit) where query.isSorted:
-            joiner = MergedSteps(whole.work, into: SortedRows(query, limit: limit), as: format)
-        case .evaluate: joiner = FirstPage(whole)
+        case .evaluate(var query, let format, let limit):
+            query.scope.origin = query.scope.origin ?? whole.range
+            let keys = whole.range.intersection(query.keyBounds)
+            (isNarrowed, isReverse) = (keys != whole.range, query.keyOrder == .descending)
+            whole.range = keys
+            joiner =
+                query.isGrouped || query.isSorted
+                ? MergedSteps(query, as: format, limit: limit, over: keys)
+                : FirstPage(query, as: format, limit: limit, over: keys)
         }
+        pieces = RangePieces(whole.isEmpty ? [] : [whole.range], in: .versioned)
+        // A step checks the version itself.
+        if case .version(let named) = asOf, !whole.isEmpty { version = named }
     }
 
     /// Nil until the query has ended.
     var outcome: Outcome? {
         guard pieces.isDone, !isAskingForVersion else { return nil }
-        return failure
-            ?? version.map {
-                .transaction(TransactionOutcome(version: $0, results: [.queried(joiner.result)]))
-            }
+        guard failure == nil, let version else { return failure }
+        var result = joiner.result
+        // History: (1) the few rows that are read lack an optional member, (2) the client reports
+        // a misspelt name.
+        if isNarrowed || result.index != nil { result.missingColumns = [] }
+        return .transaction(TransactionOutcome(version: version, results: [.queried(result)]))
     }
 
     /// A transaction for one region that may be sent now.
@@ -57,7 +65,9 @@ struct QueryRun: Sendable {
             isAskingForVersion = true
             return (.transaction(Transaction(then: [], asOf: asOf)), .empty)
         }
-        guard let piece = pieces.next(by: map, limit: joiner.stepsAtOnce) else { return nil }
+        guard let piece = pieces.next(by: map, limit: joiner.stepsAtOnce, reverse: isReverse) else {
+            return nil
+        }
         let step = QueryStep(joiner.work(for: piece), over: piece)
         var read = Transaction(then: [.query(step)], asOf: .version(version), use: use)
         read.isIssued = isIssued
@@ -78,17 +88,18 @@ struct QueryRun: Sendable {
             case .queried(let result)? = found.results.first
         {
             pieces.finishPiece()
-            if failure == nil, !joiner.isComplete { pieces.add(joiner.add(result, of: piece)) }
+            if failure == nil, !joiner.isComplete {
+                let rests = joiner.add(result, of: piece)
+                pieces.add(isReverse ? rests.reversed() : rests)
+            }
         } else if let outcome {
             pieces.finishPiece()
-            failure = failure ?? outcome
+            if case .notUnderstood? = outcome.refusal { joiner.meetOutdatedStore() }
+            if !joiner.isComplete { failure = failure ?? outcome }
         } else {
             pieces.putBack(piece)
         }
-        if failure != nil || joiner.isComplete {
-            pieces.stop()
-        } else if pieces.isDone {
-            pieces.add(joiner.nextRound())
-        }
+        if failure != nil || joiner.isComplete { pieces.stop() }
+        if failure == nil, pieces.isDone { pieces.add(joiner.nextRound()) }
     }
 }

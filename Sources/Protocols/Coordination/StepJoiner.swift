@@ -5,96 +5,36 @@ internal import QuerySyntax
 
 protocol StepJoiner: Sendable {
     var stepsAtOnce: Int { get }
-    /// Whether the result is known, although not all keys may have been read.
+    /// Whether this round needs no further step, although not all keys may have been read.
     var isComplete: Bool { get }
     var result: QueryResult { get }
 
     func work(for piece: KeyRange) -> QueryStep.Work
-    /// Returns the keys of the piece that need another step.
+    /// Returns the keys of the piece that need another step, in ascending order.
     mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange]
     /// Returns the keys that need steps after all earlier ones have ended.
     mutating func nextRound() -> [KeyRange]
+    /// Learns that a leader is too old for its step. The query fails unless this completes it.
+    mutating func meetOutdatedStore()
 }
 
 extension StepJoiner {
     var stepsAtOnce: Int { Limits.regionsCountedAtOnce }
     mutating func nextRound() -> [KeyRange] { [] }
+    mutating func meetOutdatedStore() {}
 }
 
-/// A page of rows. It passes over a few regions without keys.
-struct FirstPage: StepJoiner {
-    private let whole: QueryStep
-    private(set) var result = QueryResult()
-    private(set) var isComplete = false
-    private var stepCount = 0
-    let stepsAtOnce = 1
-
-    init(_ whole: QueryStep) { self.whole = whole }
-
-    func work(for piece: KeyRange) -> QueryStep.Work { whole.work }
-
-    mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
-        result = step
-        stepCount += 1
-        isComplete = step.scannedCount > 0 || step.next != nil || stepCount == Limits.stepsPerPage
-        if step.next == nil, piece.end != whole.range.end { result.next = piece.end }
-        return []
-    }
-}
-
-/// The groups or the best rows of the whole range.
-struct MergedSteps<Merger: StepMerger>: StepJoiner {
-    private let evaluation: QueryStep.Work
-    private let format: RowFormat
-    private var merger: Merger
-    private var total = QueryResult()
-    /// The rests of pieces that need several steps, which are divided to be read in parallel.
-    private var undivided: Set<KeyRange> = []
-    private var divided: [KeyRange] = []
-
-    init(_ evaluation: QueryStep.Work, into merger: Merger, as format: RowFormat) {
-        self.evaluation = evaluation
-        self.format = format
-        self.merger = merger
-    }
-
-    var isComplete: Bool { total.failure != nil }
-
-    var result: QueryResult {
-        var result = total
-        do throws(QueryFailure) {
-            if !isComplete { result.page = try merger.rows(as: format) }
-        } catch {
-            result.failure = error
-        }
-        return result
-    }
-
-    func work(for piece: KeyRange) -> QueryStep.Work {
-        undivided.contains(piece) ? .divide(count: stepsAtOnce) : evaluation
-    }
-
-    mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
-        if undivided.remove(piece) != nil { return step.ranges.map(\.keys) }
-        if total.scannedCount == 0 {
-            total.missingColumns = step.missingColumns
+extension QueryResult {
+    /// Adds what a step reports beside its rows.
+    mutating func count(_ step: QueryResult) {
+        if scannedCount == 0 {
+            missingColumns = step.missingColumns
         } else if step.scannedCount > 0 {
-            total.missingColumns.removeAll { !step.missingColumns.contains($0) }
+            missingColumns.removeAll { !step.missingColumns.contains($0) }
         }
-        total.scannedCount += step.scannedCount
-        total.failure = step.failure
-        do throws(QueryFailure) {
-            try merger.merge(step)
-        } catch {
-            total.failure = error
-        }
-        guard let next = step.next else { return [] }
-        let rest = KeyRange(start: next, end: piece.end)
-        if !divided.contains(where: { $0.overlaps(rest) }) {
-            divided.append(rest)
-            undivided.insert(rest)
-        }
-        return [rest]
+        scannedCount += step.scannedCount
+        index = index ?? step.index
+        failure = step.failure
     }
 }
 

@@ -22,11 +22,12 @@ package struct Accumulator: Hashable, Sendable {
     fileprivate mutating func add(_ cell: Cell, by operation: Query.Aggregate.Operation) {
         switch (cell, operation) {
         case (.null, _): return
-        case (_, .count), (.bytes, .sum): break
-        case (.float(let other), .sum): FloatSum.add(other, to: &bytes)
+        case (_, .count), (.bytes, .sum), (.bytes, .average): break
+        case (.float(let other), .sum), (.float(let other), .average):
+            FloatSum.add(other, to: &bytes)
         case (.float(let other), .min): if count == 0 || other.rank < number { number = other.rank }
         case (.float(let other), .max): if count == 0 || other.rank > number { number = other.rank }
-        case (.number(let other), .sum):
+        case (.number(let other), .sum), (.number(let other), .average):
             let (sum, wraps) = number.addingReportingOverflow(other)
             number = sum
             if wraps { carry += other < 0 ? -1 : 1 }
@@ -43,13 +44,23 @@ package struct Accumulator: Hashable, Sendable {
         _ other: Accumulator, by operation: Query.Aggregate.Operation, of type: ColumnType
     ) {
         guard other.count > 0 else { return }
-        if operation == .sum, type == .float64 {
+        if operation == .sum || operation == .average, type == .float64 {
             count += other.count
             return FloatSum.merge(other.bytes, into: &bytes)
         }
         other.withValue(of: type) { add($0, by: operation) }
         count += other.count - 1
         carry += other.carry
+    }
+
+    /// The exact sum of a column of this type, divided by the count.
+    fileprivate func average(of type: ColumnType) -> Cell {
+        guard count > 0 else { return .null }
+        guard let scale = type.scale else {
+            return .float(FloatSum.value(of: bytes) / Double(count))
+        }
+        let unit = (0..<scale).reduce(Int128(1)) { unit, _ in unit * 10 }
+        return .float((Double(carry) * 0x1p128 + Double(number)) / (Double(count) * Double(unit)))
     }
 
     fileprivate func withValue(of type: ColumnType, _ body: (Cell) -> Void) {
@@ -82,19 +93,24 @@ package struct Group: Hashable, Sendable {
     private static let bytesPerPart = 64
 }
 
-package struct Groups: StepMerger {
+package struct Groups: Sendable {
     private let aggregates: [Query.Aggregate]
     private let query: Query
     private let limit: Int
+    private let countMax: Int
     package private(set) var all: [Group] = []
     private var places: [GroupKey: Int] = [:]
     private var byteCount = 0
     /// The key of the current row. Its memory is reused.
     private var key = GroupKey()
 
+    /// The groups of one step.
+    package init(_ query: Query) { self.init(query, limit: query.isSorted ? .max : nil) }
+
     /// - Parameter limit: the number of rows of a sorted result. All groups are kept until then.
-    package init(_ query: Query, limit: Int? = nil) {
+    package init(_ query: Query, limit: Int?) {
         self.limit = limit ?? .max
+        countMax = limit == nil ? Limits.groupsPerQuery : Limits.rankedGroupsAtOnce
         self.query = query
         aggregates = query.aggregates
     }
@@ -105,6 +121,7 @@ package struct Groups: StepMerger {
         if !query.groupColumns.isEmpty || all.isEmpty {
             key.bytes.removeAll(keepingCapacity: true)
             for column in query.groupColumns { key.append(try row.cell(column)) }
+            guard query.scope.share.contains(group: key.bytes) else { return }
             place = try placeOfKey()
         }
         for index in aggregates.indices {
@@ -116,7 +133,7 @@ package struct Groups: StepMerger {
     }
 
     package mutating func merge(_ step: QueryResult) throws(QueryFailure) {
-        let types = query.outputs.suffix(aggregates.count).map(\.type)
+        let types = aggregates.map(inputType)
         for group in step.groups {
             key.bytes = group.key
             let place = try placeOfKey()
@@ -127,6 +144,11 @@ package struct Groups: StepMerger {
         }
     }
 
+    private func inputType(of aggregate: Query.Aggregate) -> ColumnType {
+        guard aggregate.operation != .count, let column = aggregate.column else { return .int64 }
+        return query.columns[column].type
+    }
+
     /// Adds the group of the current key if it is new.
     private mutating func placeOfKey() throws(QueryFailure) -> Int {
         if let place = places[key] { return place }
@@ -135,7 +157,7 @@ package struct Groups: StepMerger {
         let group = Group(
             key: bytes, accumulators: Array(repeating: Accumulator(), count: aggregates.count))
         byteCount += group.byteCount
-        guard all.count < Limits.groupsPerQuery, byteCount <= Limits.groupBytesPerQuery else {
+        guard all.count < countMax, byteCount <= Limits.groupBytesPerQuery else {
             throw .tooManyGroups
         }
         places[GroupKey(bytes: bytes)] = all.count
@@ -156,52 +178,79 @@ package struct Groups: StepMerger {
         guard byteCount <= Limits.groupBytesPerQuery else { throw .tooManyGroups }
     }
 
-    /// Writes a row for each group. Without `order_by`, and among its ties, they are in the order
-    /// of their values, with NULL last. Without grouping columns there is always one row.
-    package func rows(as format: RowFormat) throws(QueryFailure) -> RowPage {
-        var groups = all.sorted { Key($0.key) < Key($1.key) }
-        if groups.isEmpty, query.groupColumns.isEmpty {
-            groups = [Group(key: [], accumulators: aggregates.map { _ in Accumulator() })]
-        }
-        if query.isSorted { groups = try best(of: groups) }
-        var writer = RowWriter(query.outputs, as: format)
-        for group in groups {
-            try forEachCell(of: group) { writer.append($0, at: $1) }
-            writer.endRow()
-        }
-        return writer.page
+    /// Makes room for another share, after all steps of the present one are merged.
+    package mutating func keepOnlyBest() throws(QueryFailure) {
+        all = try best().map(\.group)
+        places = [:]
+        byteCount = all.reduce(0) { $0 + $1.byteCount }
     }
 
-    private func best(of groups: [Group]) throws(QueryFailure) -> [Group] {
-        var ranked: [(order: Key, group: Group)] = []
-        for group in groups {
-            var parts = [GroupKey](repeating: GroupKey(), count: query.order.count)
-            try forEachCell(of: group) { cell, output in
-                guard let index = query.order.firstIndex(where: { $0.column == output }) else {
-                    return
-                }
-                parts[index].append(cell, isDescending: query.order[index].isDescending)
-            }
-            ranked.append((Key(parts.flatMap(\.bytes)), group))
+    package func rows(as format: RowFormat) throws(QueryFailure) -> RowPage {
+        try page(as: format).rows
+    }
+
+    /// A row for each of the best groups, and the order of the last one if there may be more.
+    package func page(
+        as format: RowFormat
+    ) throws(QueryFailure) -> (rows: RowPage, lastOrder: Bytes?) {
+        let best = try best()
+        var writer = RowWriter(query.outputs, as: format)
+        for (_, group) in best {
+            forEachCell(of: group, in: query.outputs.indices) { writer.append($0, at: $1) }
+            writer.endRow()
         }
-        return ranked.sorted { $0.order < $1.order }.prefix(limit).map(\.group)
+        return (writer.page, best.count == limit ? best.last?.order.bytes : nil)
+    }
+
+    /// Without `order_by`, and among its ties, groups are in the order of their values, with NULL
+    /// last. Without grouping columns there is always one group.
+    private func best() throws(QueryFailure) -> [(order: Key, group: Group)] {
+        let blank = Group(key: [], accumulators: aggregates.map { _ in Accumulator() })
+        var best: [(order: Key, group: Group)] = []
+        var wanted = KeyRange(start: query.scope.after.map { Key($0).successor } ?? .least)
+        var order = GroupKey()
+        for group in all.isEmpty && query.groupColumns.isEmpty ? [blank] : all {
+            try checkSums(of: group)
+            order.bytes.removeAll(keepingCapacity: true)
+            for each in query.order {
+                forEachCell(of: group, in: each.column..<each.column + 1) { cell, _ in
+                    order.append(cell, isDescending: each.isDescending)
+                }
+            }
+            order.bytes += group.key
+            guard wanted.contains(Key(order.bytes)) else { continue }
+            // A copy of the exact size, as in `placeOfKey`.
+            best.append((Key(order.bytes.withUnsafeBytes { Bytes($0) }), group))
+            guard best.count / 2 > limit else { continue }
+            best = Array(best.sorted { $0.order < $1.order }.prefix(limit))
+            wanted.end = best.last?.order
+        }
+        return Array(best.sorted { $0.order < $1.order }.prefix(limit))
+    }
+
+    private func checkSums(of group: Group) throws(QueryFailure) {
+        for index in aggregates.indices
+        where aggregates[index].operation == .sum && !group.accumulators[index].isValidSum {
+            throw .overflow(output: query.groupColumns.count + index)
+        }
     }
 
     private func forEachCell(
-        of group: Group, _ visit: (Cell, _ output: Int) -> Void
-    ) throws(QueryFailure) {
+        of group: Group, in outputs: Range<Int>, _ visit: (Cell, _ output: Int) -> Void
+    ) {
         let first = query.groupColumns.count
         var key = group.key[...]
-        for index in 0..<first {
-            GroupKey.take(query.outputs[index].type, from: &key) { visit($0, index) }
-        }
-        for (index, (aggregate, state)) in zip(first..., zip(aggregates, group.accumulators)) {
-            guard aggregate.operation != .sum || state.isValidSum else {
-                throw .overflow(output: index)
+        for index in 0..<first where outputs.lowerBound < first {
+            GroupKey.take(query.outputs[index].type, from: &key) {
+                if outputs.contains(index) { visit($0, index) }
             }
-            if aggregate.operation == .count {
-                visit(.number(Int128(state.count)), index)
-            } else {
+        }
+        for index in outputs where index >= first {
+            let (aggregate, state) = (aggregates[index - first], group.accumulators[index - first])
+            switch aggregate.operation {
+            case .count: visit(.number(Int128(state.count)), index)
+            case .average: visit(state.average(of: inputType(of: aggregate)), index)
+            case .sum, .min, .max:
                 state.withValue(of: query.outputs[index].type) { visit($0, index) }
             }
         }

@@ -18,6 +18,7 @@ package struct Query: Hashable, Sendable {
     struct Aggregate: Hashable, Sendable {
         enum Operation: String, CaseIterable, Hashable, Sendable {
             case count, sum, min, max
+            case average = "avg"
         }
 
         let operation: Operation
@@ -40,6 +41,7 @@ package struct Query: Hashable, Sendable {
     }
 
     package private(set) var text: QueryText
+    package var scope = QueryScope()
     /// The declared columns, then `_key`, `_version` and `_value` unless they are declared. The
     /// other properties name columns by their places here.
     private(set) var columns: [Column] = []
@@ -77,7 +79,9 @@ package struct Query: Hashable, Sendable {
     }
 
     /// All other properties follow from the text.
-    package static func == (left: Query, right: Query) -> Bool { left.text == right.text }
+    package static func == (left: Query, right: Query) -> Bool {
+        left.text == right.text && left.scope == right.scope
+    }
     package func hash(into hasher: inout Hasher) { hasher.combine(text) }
 
     /// Makes every column read only the member with its exact name.
@@ -117,6 +121,12 @@ package struct Query: Hashable, Sendable {
     var needsRelease5: Bool {
         isSorted || !alternatives.isEmpty || conditions.contains(where: \.isSearch)
             || usesWholeValue || comparesLocalTimeWithZ
+    }
+
+    var needsRelease7: Bool {
+        scope.needsRelease7 || text.isPaged || text.index ?? QueryText.noIndex != QueryText.noIndex
+            || aggregates.contains { $0.operation == .average }
+            || text.columns.contains { $0.type == "text_lower" }
     }
 
     private var comparesLocalTimeWithZ: Bool {
@@ -285,8 +295,8 @@ package struct Query: Hashable, Sendable {
         guard let operation = Aggregate.Operation(rawValue: given.operation) else {
             throw QueryMistake(
                 .aggregates, index,
-                "\(Bytes(given.operation.utf8).cited) is no aggregate. Use count, sum, min or max. "
-                    + "An average is a sum divided by a count.")
+                "\(Bytes(given.operation.utf8).cited) is no aggregate. Use count, sum, avg, min "
+                    + "or max.")
         }
         var name = Bytes(operation.rawValue.utf8)
         var type = ColumnType.int64
@@ -324,14 +334,15 @@ extension Query.Column {
         case .min, .max:
             try requireOrder(.aggregates, index)
             return type
-        case .sum where type == .float64: return type
-        case .sum:
+        case .sum where type == .float64, .average where type == .float64: return type
+        case .sum, .average:
             guard let scale = type.scale else {
                 throw QueryMistake(
                     .aggregates, index,
                     "\(name.cited) is \(type.name), which has no sum. Declare it as int64, as "
                         + "float64, or with a precision and a scale, such as decimal(38,6).")
             }
+            if operation == .average { return .float64 }
             return .decimal(precision: ExactNumber.precisionMax, scale: scale)
         }
     }

@@ -51,6 +51,25 @@ package struct QueryStep: Hashable, Sendable {
         if case .evaluate(let query, _, _) = work { query.needsRelease5 } else { false }
     }
 
+    /// Whether a leader of `ProgramLevel.release6` would refuse it, or return other rows.
+    package var needsRelease7: Bool {
+        if case .evaluate(let query, _, _) = work { query.needsRelease7 } else { false }
+    }
+
+    /// An estimate of its memory in a gateway, where the text is kept as written and as checked.
+    package var byteCount: Int {
+        let (bytesPerRequest, bytesPerTerm, bytesPerConstant) = (4 << 10, 1 << 10, 128)
+        guard case .evaluate(let query, _, _) = work else {
+            return bytesPerRequest + range.byteCount
+        }
+        let constants = (query.text.conditions + query.text.alternatives).lazy.flatMap(\.constants)
+        let terms = query.text.columns.count + query.outputs.count
+        let fixed = bytesPerRequest + range.byteCount + (query.scope.after?.count ?? 0)
+        return constants.reduce(fixed + terms * bytesPerTerm) {
+            $0 + 2 * $1.count + bytesPerConstant
+        }
+    }
+
     /// Whether no key has to be read. HEAD asks for no rows, and so only learns the version.
     package var isEmpty: Bool {
         if case .evaluate(_, _, limit: 0) = work { true } else { range.isEmpty }
@@ -65,6 +84,8 @@ package enum QueryFailure: Error, Hashable, Sendable {
     case sortedRowsTooLarge
     /// A sum has more than 38 digits.
     case overflow(output: Int)
+    /// The index that the query names does not fit it. The reason is a clause.
+    case indexUnusable(reason: String)
 
     /// The fact in words. For a mismatch, the sentence lacks the key as its subject.
     package func fact(in query: Query) -> String {
@@ -82,6 +103,9 @@ package enum QueryFailure: Error, Hashable, Sendable {
                 : "has \(String(decoding: shown, as: UTF8.self)) in \(column.name.cited), which is "
                     + "no \(column.type.name). \(advice)"
         case .mismatch: return "has a value that is no JSON object. Correct it"
+        case .indexUnusable(let reason):
+            let name = Bytes((query.text.index ?? "").utf8)
+            return "The index \(name.cited) cannot serve this query: \(reason)"
         case .tooManyGroups:
             return "The result has more than \(Limits.groupsPerQuery) groups, or more than "
                 + "\(Limits.groupBytesPerQuery) bytes"
@@ -123,6 +147,17 @@ package struct QueryResult: Hashable, Sendable {
     package var skippedCount = 0
     /// The first key that was not read; nil if the range was read to its end.
     package var next: Key?
+    /// Where a backward walk has paused: the keys below this one were not read.
+    package var unreadEnd: Key?
+    /// The name of the index that was used.
+    package var index: String?
+    /// Where a step of sorted rows or groups has paused in an index. The keys below `next` need
+    /// another step, with this as `QueryScope.position`.
+    package var position: Bytes?
+    /// Whether the section of the step's position is gone, so that the query has to begin again.
+    package var isPositionLost = false
+    /// The `SortedRow.order` that ends a full sorted page. Only a gateway sets it.
+    package var lastOrder: Bytes?
     package var failure: QueryFailure?
 
     package init() {}
@@ -134,10 +169,4 @@ package struct QueryResult: Hashable, Sendable {
         let divided = ranges.reduce(0) { $0 + $1.keys.byteCount }
         return page.bytes.count + grouped + sorted + listed + divided
     }
-}
-
-/// Merges the steps of a query whose rows are known only after its whole range has been read.
-package protocol StepMerger: Sendable {
-    mutating func merge(_ step: QueryResult) throws(QueryFailure)
-    func rows(as format: RowFormat) throws(QueryFailure) -> RowPage
 }

@@ -8,6 +8,9 @@ package struct RowsAnswer: Hashable, Sendable {
     /// The text of each string, the JSON of other values, and nil for NULL.
     package private(set) var rows: [[Bytes?]] = []
     package private(set) var nextCursor: Bytes?
+    package private(set) var index: Bytes?
+    package private(set) var version: Bytes?
+    package private(set) var scannedCount = 0
     /// The columns that no key of the page has; nil if it has read no key.
     package private(set) var missingColumns: [Bytes]?
 
@@ -16,10 +19,14 @@ package struct RowsAnswer: Hashable, Sendable {
         guard let members = document.withUnsafeBytes(Self.members),
             let list = members.last(where: { $0.name.elementsEqual("rows".utf8) })?.text
         else { return nil }
-        nextCursor = members.last { $0.name.elementsEqual("next_cursor".utf8) }?.text
-        if members.last(where: { $0.name.elementsEqual("scanned".utf8) })?.text != Bytes("0".utf8) {
-            let list = members.last { $0.name.elementsEqual("missing_columns".utf8) }?.text
-            missingColumns = (list ?? []).withUnsafeBytes(Self.strings)
+        func member(_ name: String) -> Bytes? {
+            members.last { $0.name.elementsEqual(name.utf8) }?.text
+        }
+        (nextCursor, index, version) = (member("next_cursor"), member("index"), member("version"))
+        let scanned = member("scanned").flatMap { Int(String(decoding: $0, as: UTF8.self)) }
+        scannedCount = scanned ?? 0
+        if scanned != 0 {
+            missingColumns = (member("missing_columns") ?? []).withUnsafeBytes(Self.strings)
         }
         var isValid = true
         let isArray = list.withUnsafeBytes { text in

@@ -57,10 +57,10 @@ package struct SortedRow: Hashable, Sendable {
     }
 }
 
-package struct SortedRows: StepMerger {
+package struct SortedRows: Sendable {
     private let outputs: [Query.Output]
     private let limit: Int
-    private var all: [SortedRow] = []
+    package private(set) var all: [SortedRow] = []
 
     package init(_ query: Query, limit: Int?) {
         outputs = query.outputs
@@ -78,6 +78,11 @@ package struct SortedRows: StepMerger {
         guard all.reduce(0, { $0 + $1.byteCount }) <= Limits.groupBytesPerQuery else {
             throw .sortedRowsTooLarge
         }
+    }
+
+    /// The rows, and the order of the last one if there may be more.
+    package func page(as format: RowFormat) -> (rows: RowPage, lastOrder: Bytes?) {
+        (rows(as: format), all.count == limit ? all.last?.order : nil)
     }
 
     package func rows(as format: RowFormat) -> RowPage {

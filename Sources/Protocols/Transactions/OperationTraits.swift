@@ -199,6 +199,7 @@ extension Transaction.Comparison {
 extension QueryStep {
     @inline(never)
     fileprivate var level: ProgramLevel {
-        needsRelease5 ? .release5 : needsRelease4 ? .release4 : .release3
+        if needsRelease7 { return .release7 }
+        return needsRelease5 ? .release5 : needsRelease4 ? .release4 : .release3
     }
 }

@@ -80,7 +80,7 @@ struct QueryTests {
         ("a:int64", "a.eq.01", "", "is not"), ("a:int64", "a.is_null.1", "", "takes no constant"),
         ("a:int64", "a.prefix.1", "", "prefix needs"), ("a:decimal", "a.lt.1", "", "has no order"),
         ("a:decimal", "", "sum.a", "has no sum"), ("a:json", "", "min.a", "has no order"),
-        ("a:int64", "", "avg.a", "is no aggregate"), ("a:int64", "", "sum", "needs a column"),
+        ("a:int64", "", "mean.a", "is no aggregate"), ("a:int64", "", "sum", "needs a column"),
         ("a:int64", "", "count,count", "two columns"),
         ("a.b:int64", "a.c.eq.1", "", "no column \"a.c\""), ("a:float64", "a.lt.0x1", "", "is not"),
         ("a.b:int64", "a.b.like.1", "", "\"like\" is no"),

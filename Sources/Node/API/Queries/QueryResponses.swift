@@ -167,6 +167,10 @@ extension Problem {
                 .answerTooLarge,
                 "\(fact). Lower the limit, or select _key and read the large values afterwards.",
                 limit: Limits.groupBytesPerQuery)
+        case .indexUnusable:
+            self.init(
+                .invalidArgument,
+                "\(fact). Leave index out, or compare the query with GET /v1/indexes.")
         case .overflow:
             self.init(
                 .numberOverflow,

@@ -64,6 +64,7 @@ extension Gateway {
 
     mutating func abandonRun(_ handle: HostedRun.Handle, at now: Now, into effects: inout Effects) {
         runs.abandon(handle)
+        if runs.isWaiting(handle) { return continueRun(handle, at: now, into: &effects) }
         for part in runs.partsInFlight(of: handle) where requests[part]?.isExpired == false {
             giveUp(part, at: now, into: &effects)
         }
@@ -87,6 +88,7 @@ extension Gateway {
         }
         proceed(
             run.exchange, with: run.outcomes, endsRequest: run.endsRequest, at: now, into: &effects)
+        if let next = runs.admitNext() { continueRun(next, at: now, into: &effects) }
     }
 }
 

@@ -20,6 +20,8 @@ package struct HostedRun: Sendable {
     fileprivate var coordinator: CrossRegionRun
     fileprivate let exchange: CommandExchange.Handle
     fileprivate let hasGroups: Bool
+    /// The size of a query that waits for a place, and sends no part until then.
+    fileprivate var waitingBytes: Int?
     fileprivate var parts: [(exchange: CommandExchange.Handle, part: CrossRegionRun.Part)] = []
     fileprivate var endsRequest = false
 }
@@ -45,12 +47,15 @@ package struct HostedRuns: Sendable {
 
     private var hosted = Slab<HostedRun>()
     private var groupingCount = 0
+    /// The queries beyond `Limits.groupingQueriesPerCore`, the oldest first.
+    private var waiting: [HostedRun.Handle] = []
+    private var waitingBytes = 0
 
     package init() {}
 
-    /// Whether the run may begin. Only the groups of queries need a limit of their own.
+    /// Whether the run may begin or wait. Only the groups of queries need a limit of their own.
     package func hasRoom(for run: [Command]) -> Bool {
-        groupingCount < Limits.groupingQueriesPerCore || !run[0].hasGroups
+        waitingBytes < Limits.waitingQueryBytesPerCore || !run[0].hasGroups
     }
 
     package mutating func begin(
@@ -58,10 +63,32 @@ package struct HostedRuns: Sendable {
         options: CrossRegionRun.ReadOptions = .init()
     ) -> HostedRun.Handle {
         let hasGroups = run[0].hasGroups
-        if hasGroups { groupingCount += 1 }
         let coordinator = CrossRegionRun(run, rule: rule, options: options)
-        return hosted.insert(
+        let handle = hosted.insert(
             HostedRun(coordinator: coordinator, exchange: exchange, hasGroups: hasGroups))
+        guard hasGroups else { return handle }
+        if groupingCount < Limits.groupingQueriesPerCore, waiting.isEmpty {
+            groupingCount += 1
+        } else {
+            let byteCount = run[0].queryStep?.byteCount ?? 0
+            hosted[handle]?.waitingBytes = byteCount
+            waitingBytes += byteCount
+            waiting.append(handle)
+        }
+        return handle
+    }
+
+    /// Gives a free place to the query that has waited longest. The caller sends its parts.
+    package mutating func admitNext() -> HostedRun.Handle? {
+        guard !waiting.isEmpty, groupingCount < Limits.groupingQueriesPerCore else { return nil }
+        let handle = waiting.removeFirst()
+        waitingBytes -= hosted[handle]?.waitingBytes.take() ?? 0
+        groupingCount += 1
+        return handle
+    }
+
+    package func isWaiting(_ handle: HostedRun.Handle) -> Bool {
+        !waiting.isEmpty && hosted[handle]?.waitingBytes != nil
     }
 
     /// The request to which a run belongs; nil if the run has ended.
@@ -73,7 +100,7 @@ package struct HostedRuns: Sendable {
     package mutating func nextPart(
         of handle: HostedRun.Handle, by map: RegionMap
     ) -> CrossRegionRun.Part? {
-        hosted[handle]?.coordinator.nextPart(by: map)
+        isWaiting(handle) ? nil : hosted[handle]?.coordinator.nextPart(by: map)
     }
 
     package mutating func sent(
@@ -108,7 +135,12 @@ package struct HostedRuns: Sendable {
     package mutating func conclude(_ handle: HostedRun.Handle) -> Conclusion? {
         guard let outcomes = hosted[handle]?.coordinator.outcomes, let run = hosted.remove(handle)
         else { return nil }
-        if run.hasGroups { groupingCount -= 1 }
+        if let byteCount = run.waitingBytes {
+            waitingBytes -= byteCount
+            waiting.removeAll { $0 == handle }
+        } else if run.hasGroups {
+            groupingCount -= 1
+        }
         return Conclusion(
             exchange: run.exchange, outcomes: outcomes, endsRequest: run.endsRequest,
             unneeded: run.parts.map(\.exchange))
@@ -116,7 +148,9 @@ package struct HostedRuns: Sendable {
 }
 
 extension Command {
-    fileprivate var hasGroups: Bool {
-        if case .transaction(let read) = self { read.query?.hasGroups == true } else { false }
+    fileprivate var queryStep: QueryStep? {
+        if case .transaction(let read) = self { read.query } else { nil }
     }
+
+    fileprivate var hasGroups: Bool { queryStep?.hasGroups == true }
 }

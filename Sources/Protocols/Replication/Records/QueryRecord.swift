@@ -13,8 +13,43 @@ package enum QueryRecord {
                 bytes.appendField(2, varint: format.rawValue)
                 bytes.appendField(3, optionalVarint: limit.map { UInt64($0) })
                 append(query.text, to: &bytes)
+                bytes.appendField(13, optionalBytes: query.text.index.map { Bytes($0.utf8) })
+                bytes.appendField(14, bool: query.text.isPaged)
+                guard query.scope != QueryScope() else { break }
+                bytes.appendMessage(15) { append(query.scope, to: &$0) }
             }
         }
+    }
+
+    /// Identifies the rows of a query and their order. Frozen, because sorted cursors have it.
+    package static func hash(of query: Query) -> UInt64 {
+        var bytes = Bytes()
+        append(query.text, to: &bytes)
+        return Fingerprint(of: bytes).low
+    }
+
+    private static func append(_ scope: QueryScope, to bytes: inout Bytes) {
+        if let origin = scope.origin { bytes.appendField(1, range: origin) }
+        bytes.appendField(2, optionalBytes: scope.after)
+        bytes.appendField(3, optionalBytes: scope.position)
+        bytes.appendField(4, varint: UInt64(scope.share.number))
+        bytes.appendField(5, varint: UInt64(scope.share.count - 1))
+    }
+
+    private static func scope(_ reader: WireReader) throws(DecodeError) -> QueryScope {
+        var reader = reader
+        var scope = QueryScope()
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: scope.origin = try reader.range(field)
+            case 2: scope.after = try reader.copied(field)
+            case 3: scope.position = try reader.copied(field)
+            case 4: scope.share.number = try reader.count(field)
+            case 5: scope.share.count = try reader.count(field) + 1
+            default: try reader.skip(field)
+            }
+        }
+        return scope
     }
 
     private static func append(_ text: QueryText, to bytes: inout Bytes) {
@@ -43,7 +78,7 @@ package enum QueryRecord {
     package static func work(_ reader: WireReader) throws(DecodeError) -> QueryStep.Work {
         var reader = reader
         let start = reader.offset
-        var text = QueryText()
+        var (text, scope) = (QueryText(), QueryScope())
         var (count, limit, keyLimit) = (0, Int?.none, Int?.none)
         var format: RowFormat? = .elements
         while let field = try reader.next() {
@@ -71,6 +106,9 @@ package enum QueryRecord {
                 let term = try Term(reader.message(field))
                 text.order.append(
                     .init(column: term.column ?? [], isDescending: term.word == "desc"))
+            case 13: text.index = try reader.text(field)
+            case 14: text.isPaged = try reader.bool(field)
+            case 15: scope = try Self.scope(reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -80,7 +118,9 @@ package enum QueryRecord {
         if let keyLimit { return .listColumns(keyLimit: keyLimit) }
         guard count == 0 else { return .divide(count: count) }
         do throws(QueryMistake) {
-            return .evaluate(try Query(text), format, limit: limit)
+            var query = try Query(text)
+            query.scope = scope
+            return .evaluate(query, format, limit: limit)
         } catch {
             throw DecodeError(expected: "a query with valid \(error.part.rawValue)", offset: start)
         }
@@ -149,7 +189,7 @@ extension QueryRecord {
                 bytes.appendField(8, optionalVarint: column.map { UInt64($0) })
                 bytes.appendField(9, bytes: shown)
             case .tooManyGroups: bytes.appendField(10, bool: true)
-            case .sortedRowsTooLarge: break
+            case .sortedRowsTooLarge, .indexUnusable: break
             case .overflow: invariant(false, "only the gateway knows the final sums")
             }
             for place in result.missingColumns {
@@ -165,6 +205,13 @@ extension QueryRecord {
                 }
             }
             bytes.appendField(16, bool: result.failure == .sortedRowsTooLarge)
+            bytes.appendField(17, optionalBytes: result.unreadEnd?.bytes)
+            bytes.appendField(18, optionalBytes: result.index.map { Bytes($0.utf8) })
+            bytes.appendField(19, optionalBytes: result.position)
+            bytes.appendField(20, bool: result.isPositionLost)
+            if case .indexUnusable(let reason)? = result.failure {
+                bytes.appendField(21, optionalBytes: Bytes(reason.utf8))
+            }
         }
     }
 
@@ -212,6 +259,11 @@ extension QueryRecord {
             case 14: result.skippedCount = try reader.count(field)
             case 15: result.sortedRows.append(try sortedRow(reader.message(field)))
             case 16: result.failure = try reader.bool(field) ? .sortedRowsTooLarge : nil
+            case 17: result.unreadEnd = Key(try reader.copied(field))
+            case 18: result.index = try reader.text(field)
+            case 19: result.position = try reader.copied(field)
+            case 20: result.isPositionLost = try reader.bool(field)
+            case 21: result.failure = .indexUnusable(reason: try reader.text(field))
             default: try reader.skip(field)
             }
         }

@@ -1,0 +1,71 @@
+/// A page of unsorted rows, in the order of their keys.
+///
+/// A scan ends the page with the first step that finds a key. Through an index, most regions have
+/// few rows or none. So they are asked at the same time, and the page takes their rows while they
+/// fit. A lookup then has one page and no cursor.
+internal import Base
+internal import QueryEngine
+internal import QuerySyntax
+
+struct FirstPage: StepJoiner {
+    private let query: Query
+    private let format: RowFormat
+    private let limit: Int?
+    /// The keys that the page does not cover yet.
+    private var rest: KeyRange
+    /// The steps that have ended before an earlier one, by the starts of their pieces.
+    private var early: [Key: (step: QueryResult, end: Key?)] = [:]
+    private var stepCount = 0
+    private(set) var result = QueryResult()
+    private(set) var isComplete = false
+
+    init(_ query: Query, as format: RowFormat, limit: Int?, over range: KeyRange) {
+        (self.query, self.format, self.limit, rest) = (query, format, limit, range)
+    }
+
+    var stepsAtOnce: Int {
+        result.index == nil ? 1 : max(1, Limits.indexedStepsAtOnce - early.count)
+    }
+
+    private var rowsLeft: Int? { limit.map { $0 - result.page.rowCount } }
+
+    func work(for piece: KeyRange) -> QueryStep.Work {
+        let ahead = min(rowsLeft ?? .max, Limits.rowsPerStepAhead)
+        return .evaluate(query, format, limit: piece.start == rest.start ? rowsLeft : ahead)
+    }
+
+    mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
+        early[piece.start] = (step, piece.end)
+        while !isComplete, let (step, end) = early.removeValue(forKey: rest.start) {
+            if fits(step) { append(step, endingAt: end) } else { isComplete = true }
+        }
+        return []
+    }
+
+    /// A page of Arrow has one record batch. A failure after some rows belongs to the next page.
+    private func fits(_ step: QueryResult) -> Bool {
+        guard result.page.rowCount > 0 else { return true }
+        guard step.failure == nil else { return false }
+        return step.page.rowCount == 0
+            || format != .arrow && step.page.rowCount <= rowsLeft ?? .max
+                && result.page.bytes.count + step.page.bytes.count <= Limits.bytesPerPage
+    }
+
+    private mutating func append(_ step: QueryResult, endingAt end: Key?) {
+        if result.page.rowCount == 0 {
+            result.page = step.page
+        } else if step.page.rowCount > 0 {
+            if format == .elements { result.page.bytes.append(UInt8(ascii: ",")) }
+            result.page.bytes += step.page.bytes
+            result.page.rowCount += step.page.rowCount
+        }
+        result.count(step)
+        result.next = step.next ?? (end == rest.end ? nil : end)
+        rest.start = result.next ?? rest.start
+        stepCount += 1
+        let stepsMax = result.index == nil ? Limits.stepsPerPage : Limits.indexedStepsPerPage
+        isComplete =
+            step.failure != nil || step.next != nil || rowsLeft == 0 || stepCount >= stepsMax
+            || step.index == nil && step.scannedCount > 0
+    }
+}

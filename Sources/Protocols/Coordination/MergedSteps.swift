@@ -1,0 +1,149 @@
+/// The groups or the best rows of a whole range, whose steps may end in any order.
+///
+/// Rows that are sorted by `_key` are complete as soon as no unread key can precede them. If the
+/// best of too many groups are wanted, the range is read once for each share of the groups.
+internal import Base
+internal import QueryEngine
+internal import QuerySyntax
+
+struct MergedSteps: StepJoiner {
+    private var query: Query
+    private let format: RowFormat
+    private let limit: Int?
+    private let whole: KeyRange
+    private var groups: Groups
+    private var best: SortedRows
+    private var total = QueryResult()
+    /// The rests of pieces that need several steps, which are divided to be read in parallel.
+    private var undivided: Set<KeyRange> = []
+    private var divided: [KeyRange] = []
+    /// The pieces that continue in the middle of an index.
+    private var positions: [(piece: KeyRange, position: Bytes)] = []
+    /// With a `keyOrder`: the unread keys in ascending order, and the rows that precede them all.
+    private var unread: [KeyRange]
+    private var settledCount = 0
+    /// Whether all that was merged is discarded, after the steps in flight have ended.
+    private var beginsAgain = false
+
+    init(_ query: Query, as format: RowFormat, limit: Int?, over range: KeyRange) {
+        (self.query, self.format, self.limit) = (query, format, limit)
+        (whole, unread) = (range, [range])
+        groups = Groups(query, limit: limit)
+        best = SortedRows(query, limit: limit)
+    }
+
+    /// The first keys usually have the rows of a `keyOrder`, so other steps would be wasted.
+    var stepsAtOnce: Int {
+        if total.index != nil { return Limits.indexedStepsAtOnce }
+        let mayEndSoon = query.keyOrder != nil && total.scannedCount < Limits.versionsPerQueryStep
+        return mayEndSoon ? 1 : Limits.regionsCountedAtOnce
+    }
+
+    var isComplete: Bool { beginsAgain || total.failure != nil || settledCount == limit }
+
+    var result: QueryResult {
+        var result = total
+        guard total.failure == nil else { return result }
+        if settledCount == limit { result.missingColumns = [] }
+        do throws(QueryFailure) {
+            (result.page, result.lastOrder) =
+                query.isGrouped ? try groups.page(as: format) : best.page(as: format)
+        } catch {
+            result.failure = error
+        }
+        return result
+    }
+
+    func work(for piece: KeyRange) -> QueryStep.Work {
+        guard !undivided.contains(piece) else { return .divide(count: Limits.regionsCountedAtOnce) }
+        var query = query
+        query.scope.position = positions.first { $0.piece == piece }?.position
+        return .evaluate(query, format, limit: limit.map { $0 - settledCount })
+    }
+
+    mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
+        if undivided.remove(piece) != nil { return step.ranges.map(\.keys) }
+        // History: (1) a step counts half of an index, (2) the index is removed, or the region
+        // splits, (3) the next step begins at the start, and counts those rows again.
+        positions.removeAll { $0.piece == piece }
+        guard !step.isPositionLost, !positions.contains(where: { $0.piece.overlaps(piece) }) else {
+            beginsAgain = true
+            return []
+        }
+        total.count(step)
+        do throws(QueryFailure) {
+            if query.isGrouped { try groups.merge(step) } else { try best.merge(step) }
+        } catch {
+            total.failure = error
+        }
+        if total.failure == .tooManyGroups, query.isSorted, limit != nil,
+            query.scope.share.count < Limits.groupSharesMax
+        {
+            query.scope.share.count *= Limits.groupSharesFactor
+            beginsAgain = true
+        }
+        let rests = rests(of: piece, after: step)
+        if let order = query.keyOrder { settle(piece, except: rests, in: order) }
+        return rests
+    }
+
+    mutating func nextRound() -> [KeyRange] {
+        if beginsAgain {
+            query.scope.share.number = 0
+            self = MergedSteps(query, as: format, limit: limit, over: whole)
+            return [whole]
+        }
+        guard !isComplete, query.scope.share.number + 1 < query.scope.share.count else { return [] }
+        do throws(QueryFailure) {
+            try groups.keepOnlyBest()
+        } catch {
+            total.failure = error
+            return []
+        }
+        query.scope.share.number += 1
+        (divided, undivided) = ([], [])
+        return [whole]
+    }
+
+    /// Such a store knows no shares, so the client gets the answer of that store's release.
+    mutating func meetOutdatedStore() {
+        if query.scope.share.count > 1 { total.failure = .tooManyGroups }
+    }
+
+    /// The keys of a piece that need further steps, in ascending order.
+    private mutating func rests(of piece: KeyRange, after step: QueryResult) -> [KeyRange] {
+        var rests: [KeyRange] = []
+        if let end = step.unreadEnd { rests.append(KeyRange(start: piece.start, end: end)) }
+        if let position = step.position {
+            let keys = KeyRange(start: step.unreadEnd ?? piece.start, end: step.next ?? piece.end)
+            positions.append((keys, position))
+            rests.append(keys)
+        }
+        if let next = step.next { rests.append(KeyRange(start: next, end: piece.end)) }
+        rests.removeAll(where: \.isEmpty)
+        // Each part would walk through the whole index.
+        if step.index == nil, stepsAtOnce > 1, let rest = rests.first,
+            !divided.contains(where: rest.overlaps)
+        {
+            divided.append(rest)
+            undivided.insert(rest)
+        }
+        return rests
+    }
+
+    /// A leader below level 11 reads forwards for both directions, so any keys may be left.
+    private mutating func settle(
+        _ piece: KeyRange, except rests: [KeyRange], in order: Query.KeyOrder
+    ) {
+        let others = unread.flatMap {
+            [$0.rest(after: piece, reverse: true), $0.rest(after: piece)]
+        }
+        unread = (others.filter { !$0.isEmpty } + rests).sorted { $0.start < $1.start }
+        let settled =
+            order == .ascending
+            ? KeyRange(end: unread.first?.start) : whole.rest(after: unread.last ?? .empty)
+        settledCount = best.all.partitionPoint {
+            query.key(inOrder: $0.order).map(settled.contains) == true
+        }
+    }
+}

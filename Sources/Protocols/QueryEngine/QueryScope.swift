@@ -1,0 +1,31 @@
+/// What a gateway adds to the text of a query for one of its steps.
+package import Base
+
+package struct QueryScope: Hashable, Sendable {
+    /// One of `count` disjoint sets of groups, which are told apart by a hash.
+    package struct Share: Hashable, Sendable {
+        package var number = 0
+        package var count = 1
+
+        package init() {}
+
+        func contains(group key: Bytes) -> Bool {
+            count == 1 || Fingerprint(of: key).low % UInt64(count) == number
+        }
+    }
+
+    /// The bounds of the client's first page, which decide whether an index may be used.
+    ///
+    /// A leader below level 11 skips them, and scans forwards. A gateway below that level sends
+    /// none. Its steps must scan forwards too, because it continues only at `QueryResult.next`.
+    package var origin: KeyRange?
+    /// The `SortedRow.order` of the last row or group of the previous page.
+    package var after: Bytes?
+    /// The `QueryResult.position` of the previous step over the same keys.
+    package var position: Bytes?
+    package var share = Share()
+
+    package init() {}
+
+    var needsRelease7: Bool { after != nil || position != nil || share.count > 1 }
+}
