@@ -43,6 +43,7 @@ package struct IndexColumns: Hashable, Sendable {
     package let list: Int?
     /// It selects the declared columns.
     let query: Query
+    private let layout: RowReader.Layout
 
     /// The room for usual cells: two numbers and a short text.
     private static let usualBytes = 80
@@ -57,6 +58,7 @@ package struct IndexColumns: Hashable, Sendable {
         var text = QueryText()
         text.columns = columns.map { .init(name: $0.name, type: $0.type, path: $0.path) }
         query = try Query(text)
+        layout = RowReader.Layout(query)
         list = query.columns[columns.indices].firstIndex { $0.type == .json }
         declared = zip(columns, query.columns).map {
             IndexColumn(
@@ -91,7 +93,7 @@ package struct IndexColumns: Hashable, Sendable {
     /// Returns nil for an *odd* value: it is no object, has a wrong type, or exceeds a limit.
     // Hot path: every write under an index.
     package func cells(of value: UnsafeRawBufferPointer) -> IndexCells? {
-        var row = RowReader(query)
+        var row = RowReader(layout)
         var key = GroupKey(bytes: Bytes(capacity: Self.usualBytes))
         var hasNull = false
         var elements: [Bytes] = []

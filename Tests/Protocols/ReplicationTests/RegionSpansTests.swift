@@ -1,9 +1,11 @@
 // Which region owns a stored key, and that a snapshot cannot contain the keys of another region.
 import Base
+import QueryEngine
 import Raft
 import Replication
 import Storage
 import Testing
+import Transactions
 
 @Suite struct RegionSpansTests {
     private static func region(_ id: UInt64, _ start: String, _ end: String?) -> RegionDescriptor {
@@ -35,6 +37,39 @@ import Testing
         }
         #expect(owners(.meta, StoreTable.key) == [1])
         #expect(owners(.meta, AppliedRecord.key(of: .first)).isEmpty)
+    }
+
+    @Test func aSectionMovesWithItsRegionAndCountsForItsWholePrefix() throws {
+        let index = try IndexDefinition(
+            name: "n", prefix: Key(utf8: "t/"), columns: [.init(name: [0x6E], type: "int64")])
+        let border = KeySpace.versioned.border(at: Key(utf8: "t/b/7"))
+        let halves = [(GroupID(2), KeyRange(end: border)), (.first, KeyRange(start: border))].map {
+            RegionDescriptor(route: RegionRoute(region: $0, epoch: 2), range: $1)
+        }
+        var batch = WriteBatch()
+        var entries: [KeyRange] = []
+        for region in halves {
+            var sections = IndexSections()
+            sections.all = [IndexSection(index, keys: region.versionedRange)]
+            sections.store(in: region.route.region.records, into: &batch)
+            batch.put(.meta, RegionDescriptor.key(of: region.route.region), region.encoded)
+            entries.append(sections.all[0].stored)
+            for own in [
+                sections.all[0].stored, .init(only: region.route.region.records.sectionsKey),
+            ] {
+                let owners = halves.filter { $0.dataRanges.contains(where: own.overlaps) }
+                #expect(owners == [region])
+            }
+        }
+        let engine = MemoryEngine()
+        try engine.write(batch, sync: false)
+        func counted(_ prefix: String, in span: KeyRange = .all) throws -> [KeyRange] {
+            try SectionSpans(of: [span], in: engine.view())
+                .entries(of: VersionedSpace.range(KeyRange(prefix: Key(utf8: prefix))))
+        }
+        #expect(try counted("t/") == entries)
+        #expect(try counted("", in: halves[1].range) == [entries[1]])
+        #expect(try counted("t/b/").isEmpty)
     }
 
     @Test func theRecordKeepsItsBytes() throws {

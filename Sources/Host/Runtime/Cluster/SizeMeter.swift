@@ -41,8 +41,14 @@ final class SizeMeter: @unchecked Sendable {
         run(then: done) { [engine] in
             var answer = Survey.Answer()
             answer.coverage = Coverage(of: spans.current, around: ranges)
+            let hasEntries = try engine.bytes(ofStored: KeyRange.all.sections) > 0
+            let sections = try hasEntries ? SectionSpans(of: spans.all, in: engine.view()) : .init()
             for range in ranges {
                 var byteCount: UInt64 = 0
+                for entries in sections.entries(of: range) {
+                    guard Clocks.monotonic() < deadline else { return nil }
+                    byteCount += try engine.bytes(ofStored: entries)
+                }
                 for span in spans.all where span.overlaps(range) {
                     guard Clocks.monotonic() < deadline else { return nil }
                     let piece = span.intersection(range)
@@ -115,13 +121,17 @@ final class SizeMeter: @unchecked Sendable {
 
 extension KeyRange {
     /// The outcomes and verdicts that belong to the versioned keys among these stored ones.
-    var outcomes: KeyRange {
+    var outcomes: KeyRange { anchored(under: OutcomeSpace.prefix) }
+    /// The entries of the sections that begin at these keys.
+    var sections: KeyRange { anchored(under: IndexSection.space) }
+
+    private func anchored(under first: UInt8) -> KeyRange {
         func moved(_ bound: Key?) -> Key {
             guard let bytes = bound?.bytes, bytes.first ?? 0 <= VersionedSpace.prefix else {
-                return Key([OutcomeSpace.prefix + 1])
+                return Key([first + 1])
             }
             let rest = bytes.first == VersionedSpace.prefix ? bytes.dropFirst() : []
-            return Key([OutcomeSpace.prefix] + rest)
+            return Key([first] + rest)
         }
         return KeyRange(start: moved(start), end: moved(end))
     }

@@ -82,17 +82,19 @@ package enum EngineRead: Hashable, Sendable {
             return try read.run(
                 on: view ?? engine.view(), of: time.group, tier: tier, limits: limits, isWanted)
         case .decide(let transaction, let wall):
+            let records = try time.group.records.withSections(in: engine.latest)
             let ruling = try EngineRead.ruling(
                 of: transaction, view ?? transaction.view(of: engine), wall: wall, tier: tier,
-                records: time.group.records, limits: limits, isWanted)
+                records: records, limits: limits, isWanted)
             guard case .decided(var decision) = ruling else { return .ruled(ruling) }
-            decision.writes.encodeInAdvance(in: time.group.records)
+            decision.writes.encodeInAdvance(in: records)
             return .ruled(.decided(decision))
         case .commitStep(let step, let wall):
+            let records = try time.group.records.withSections(in: engine.latest)
             return .ruled(
                 try EngineRead.ruling(
-                    of: step, engine.view(), wall: wall, records: time.group.records,
-                    limits: limits, isWanted))
+                    of: step, engine.view(), wall: wall, records: records, limits: limits, isWanted)
+            )
         case .changes(let read):
             return try read.run(
                 on: view ?? engine.view(), of: time.group.records, tier: tier, isWanted)

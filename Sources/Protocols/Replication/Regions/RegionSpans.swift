@@ -121,6 +121,20 @@ extension RegionDescriptor {
         }
     }
 
+    /// All descriptors that have a record.
+    package static func all(in view: any EngineView) throws(StorageError) -> [RegionDescriptor] {
+        var records: [Bytes] = []
+        _ = try view.scan(.meta, keys, reverse: false, tier: .disk) { _, record in
+            records.append(Bytes(record))
+            return .more
+        }
+        do throws(DecodeError) {
+            return try records.map(RegionDescriptor.init(decoding:))
+        } catch {
+            throw .corrupt("the descriptor of a region: \(error)")
+        }
+    }
+
     /// The first descriptor that a batch writes; nil if it writes none.
     static func written(by batch: WriteBatch) throws(DecodeError) -> RegionDescriptor? {
         let found = batch.operations.first {
