@@ -13,7 +13,9 @@ final class QuotaHost: Sendable {
     /// The stored keys that count for the exceeded quotas.
     var exceeded: [KeyRange] { ranges.withLock { $0 } }
 
-    func reclaim(_ new: [KeyRange]) { ranges.withLock { $0 = new + new.map(\.outcomes) } }
+    func reclaim(_ new: [KeyRange]) {
+        ranges.withLock { $0 = new + new.map(\.outcomes) + new.map(\.sections) }
+    }
 
     func survey(_ asked: [KeyRange]) {
         surveyor.peers.later { [surveyor] peers in

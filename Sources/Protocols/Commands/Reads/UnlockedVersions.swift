@@ -38,7 +38,7 @@ package enum UnlockedVersions {
     ) throws(StorageError) -> Timestamp {
         guard own != .all else { return .newest }
         var proofs = [(keys: own, version: Timestamp.newest)]
-        for region in try descriptors(in: view) {
+        for region in try RegionDescriptor.all(in: view) {
             let keys = region.versionedRange
             guard !keys.isEmpty, keys != own else { continue }
             let found = try view.get(.raw, region.route.region.records.safePoint, tier: .disk)
@@ -54,20 +54,5 @@ package enum UnlockedVersions {
             next = proof.keys.end
         }
         return next == nil ? proofs.map(\.version).min() ?? .zero : .zero
-    }
-
-    private static func descriptors(
-        in view: any EngineView
-    ) throws(StorageError) -> [RegionDescriptor] {
-        var records: [Bytes] = []
-        _ = try view.scan(.meta, RegionDescriptor.keys, reverse: false, tier: .disk) { _, record in
-            records.append(Bytes(record))
-            return .more
-        }
-        do throws(DecodeError) {
-            return try records.map(RegionDescriptor.init(decoding:))
-        } catch {
-            throw .corrupt("the descriptor of a region: \(error)")
-        }
     }
 }
