@@ -126,7 +126,7 @@ package struct Query: Hashable, Sendable {
     var needsRelease7: Bool {
         scope.needsRelease7 || text.isPaged || text.index ?? QueryText.noIndex != QueryText.noIndex
             || aggregates.contains { $0.operation == .average }
-            || text.columns.contains { $0.type == "text_lower" }
+            || columns.contains { $0.type == .lowerText }
     }
 
     private var comparesLocalTimeWithZ: Bool {

@@ -5,16 +5,16 @@ from repairs import repaired
 
 QUERY_PATHS = ("/v1/query", "/v1/columns", "/v1/ranges")
 PARTS = {"columns", "select", "where", "group_by", "aggregates", "limit", "cursor", "at"}
-PARTS |= {"where_any", "order_by"}
+PARTS |= {"where_any", "order_by", "index", "paged"}
 SAMPLES = {
     "GET": [
-        {"columns": "a:json,b:int64", "where": ["b.is_null"], "limit": 5},
+        {"columns": "a:json,b:int64", "where": ["b.is_null"], "limit": 5, "index": "none"},
         {"columns": "a:text", "where_any": ["a.contains.x"], "order_by": "a.desc", "limit": 5},
         {"columns": "a:text", "group_by": "a", "aggregates": "count,max._version"}],
     "POST": [
         {"columns": [{"name": "_key", "type": "bytes"}], "select": ["_version", "_key"]},
         {"columns": [{"name": "a", "type": "int64"}], "order_by": [{"column": "a"}], "limit": 5,
-         "where_any": [{"column": "a", "op": "is_null"}]},
+         "where_any": [{"column": "a", "op": "is_null"}], "paged": True},
         {"columns": [{"name": "a", "type": "int64"}], "aggregates": [{"op": "sum", "column": "a"}],
          "where": [{"column": "a", "op": "in", "values": ["1", "2"]}]}]}
 

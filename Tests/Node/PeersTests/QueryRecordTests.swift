@@ -82,6 +82,32 @@ import Transactions
         #expect(received == commands)
     }
 
+    @Test func onlyWhatAnEarlierLeaderMaySkipKeepsItsLevel() throws {
+        var plain = QueryText()
+        try plain.add(columns: Bytes("n:int64".utf8))
+        var texts = Array(repeating: plain, count: 9)
+        (texts[0].index, texts[2].index, texts[3].isPaged) = (QueryText.noIndex, "best", true)
+        texts[4].add(aggregates: Bytes("avg.n".utf8))
+        try texts[5].add(columns: Bytes("t:text_lower".utf8))
+        var queries = try texts.map { try Query($0) }
+        (queries[1].scope.origin, queries[6].scope.after, queries[7].scope.position) = (
+            .all, [2], []
+        )
+        (queries[8].scope.share.number, queries[8].scope.share.count) = (3, 4)
+        let commands = queries.map {
+            let step = QueryStep(.evaluate($0, .lines, limit: nil), over: .all)
+            return Command.transaction(Transaction(then: [.query(step)]))
+        }
+        #expect(commands[..<2].allSatisfy { $0.level == .release3 })
+        #expect(commands[2...].allSatisfy { $0.level == .release7 })
+        var received: [Command] = []
+        let sent = RegionRequest(number: 1, deadline: .origin, commands: commands)
+        if case .request(let request) = try Self.transmit(.request(sent)) {
+            received = request.commands
+        }
+        #expect(received == commands)
+    }
+
     @Test func results() throws {
         var state = Accumulator()
         (state.count, state.number, state.carry, state.bytes) = (2, .min + 5, -1, [0])
@@ -95,11 +121,13 @@ import Transactions
         (column.name, column.isNested, column.count) = ([97], true, 2)
         (column.kinds, column.wholeDigits, column.scale) = (6, 1 << 40, 3)
         (full.columns, full.omitsColumns, full.skippedCount) = ([FoundColumn(), column], true, 1)
+        (full.unreadEnd, full.index, full.position, full.isPositionLost) = (Key([2]), "a", [], true)
         full.missingColumns = [0, 2]
         full.sortedRows = [SortedRow(), SortedRow(order: [2, 97], content: [123, 125])]
         let failures: [QueryFailure?] = [
             nil, .tooManyGroups, .mismatch(Key([1]), column: 0, shown: [49]),
             .mismatch(Key([1]), column: nil, shown: []), .sortedRowsTooLarge,
+            .indexUnusable(reason: "it does not exist"),
         ]
         let outcomes = failures.map { failure in
             var failed = QueryResult()

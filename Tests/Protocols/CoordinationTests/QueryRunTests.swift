@@ -119,6 +119,25 @@ private struct Cluster {
         #expect(next == nil && lines == Bytes(expected.joined().utf8))
     }
 
+    @Test(arguments: 0..<4 as Range<UInt64>, ["_key", "_key.desc", "n"])
+    func sortedPagesHaveEachKeyOnce(seed: UInt64, order: String) throws {
+        var cluster = try Cluster(seed: seed)
+        var text = try Self.query("").text
+        text.add(order: Bytes(order.utf8))
+        var (query, lines, scannedCount) = (try Query(text), Bytes(), 0)
+        for _ in 0..<100 {
+            let page = try cluster.result(of: .evaluate(query, .lines, limit: 17), over: .all)
+            lines += page.page.bytes
+            scannedCount += page.scannedCount
+            guard let last = page.lastOrder else { break }
+            query.scope.after = last
+        }
+        var numbers = Cluster.keys.compactMap { cluster.numbers[$0] }
+        if order == "n" { numbers.sort() } else if order == "_key.desc" { numbers.reverse() }
+        #expect(lines == Bytes(numbers.map { "{\"n\":\($0)}\n" }.joined().utf8))
+        #expect(order == "n" || scannedCount == numbers.count)
+    }
+
     @Test(arguments: [1, 60, 500]) func aListingCountsTheFirstKeysOnce(limit: Int) throws {
         var cluster = try Cluster(seed: UInt64(limit))
         let result = try cluster.result(of: .listColumns(keyLimit: limit), over: .all)

@@ -93,4 +93,15 @@ struct QueryTests {
         }
         #expect(mistake?.detail.firstRange(of: fact) != nil)
     }
+
+    @Test func anAverageWeighsRowsAndNotSteps() throws {
+        let steps = ([#"{"a":1}"#, #"{"a":2}"#, "{}", #"{"a":2}"#], [#"{"a":9}"#])
+        for type in ["int64", "decimal(9,2)", "float64"] {
+            let average = try query("a:" + type, "avg.a")
+            #expect(try rows(average, steps.0, steps.1) == [#"{"avg_a":3.5}"#])
+            #expect(try rows(average, ["{}"]) == [#"{"avg_a":null}"#])
+        }
+        let large = [#"{"a":9e37}"#, #"{"a":9e37}"#]
+        #expect(try rows(query("a:decimal(38,0)", "avg.a"), large, large) == [#"{"avg_a":9e+37}"#])
+    }
 }

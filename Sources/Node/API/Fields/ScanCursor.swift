@@ -88,29 +88,35 @@ package struct ScanCursor: Hashable, Sendable {
             record.appendPrefixed(transaction.anchor.bytes)
             record.appendPrefixed(transaction.name)
         }
-        Self.appendChecksum(to: &record)
-        return Base64.encodeForURL(record)
+        return Self.text(of: record)
     }
 
-    private static func appendChecksum(to record: inout Bytes) {
+    static func text(of record: Bytes) -> Bytes {
+        Base64.encodeForURL(record + checksum(of: record))
+    }
+
+    private static func checksum(of record: Bytes) -> Bytes {
         let checksum = Fingerprint(of: record).low
-        for shift in [UInt64(24), 16, 8, 0] {
-            record.append(UInt8(truncatingIfNeeded: checksum >> shift))
+        return [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: checksum >> $0) }
+    }
+
+    /// Checks the checksum and the first byte, and returns the bytes between them.
+    static func record(in text: Bytes, format: UInt8) throws(DecodeError) -> ByteCursor {
+        let whole = try Base64.decode(text)
+        guard whole.count > 4 else { throw DecodeError(expected: "a cursor", offset: 0) }
+        let record = Bytes(whole.dropLast(4))
+        guard whole.suffix(4).elementsEqual(checksum(of: record)) else {
+            throw DecodeError(expected: "the cursor's checksum", offset: record.count)
         }
+        var cursor = ByteCursor(record)
+        guard try cursor.readByte() == format else {
+            throw DecodeError(expected: "cursor version \(format)", offset: 0)
+        }
+        return cursor
     }
 
     package init(text: Bytes) throws(DecodeError) {
-        let record = try Base64.decode(text)
-        guard record.count > 4 else { throw DecodeError(expected: "a cursor", offset: 0) }
-        var checked = Bytes(record.dropLast(4))
-        Self.appendChecksum(to: &checked)
-        guard checked == record else {
-            throw DecodeError(expected: "the cursor's checksum", offset: record.count - 4)
-        }
-        var cursor = ByteCursor(Bytes(record.dropLast(4)))
-        guard try cursor.readByte() == Self.formatVersion else {
-            throw DecodeError(expected: "cursor version \(Self.formatVersion)", offset: 0)
-        }
+        var cursor = try Self.record(in: text, format: Self.formatVersion)
         let flags = Flags(rawValue: try cursor.readByte("flags"))
         isOfReplicas = flags.contains(.isOfReplicas)
         guard !isOfReplicas || flags.contains(.hasVersion) else {

@@ -3,6 +3,7 @@ internal import Base
 internal import JSONBytes
 internal import QueryEngine
 internal import QuerySyntax
+internal import Replication
 internal import Transactions
 
 func queryResponse(
@@ -25,10 +26,20 @@ func queryResponse(
     response.requestID = requestID
     response.isStorable = false
     response.set(.readVersion, version)
+    if let index = result.index { response.set(.index, index) }
     guard case .query(let cursor) = answer else { return response }
-    let next = result.next.map {
+    var next = result.next.map {
         cursor.continued(at: KeyRange(start: $0, end: cursor.rest.end), version: outcome.version)
             .text
+    }
+    if query.text.isPaged, let last = result.lastOrder {
+        let sorted = SortedCursor(
+            range: cursor.origin, version: outcome.version, queryHash: QueryRecord.hash(of: query),
+            after: last)
+        next = sorted.text
+        guard next?.count ?? 0 <= Limits.sortedCursorBytes else {
+            return Response(.cursorTooLarge, requestID: requestID)
+        }
     }
     response.set(.vary, Response.CommonValues.accept)
     if format == .arrow {
@@ -40,6 +51,7 @@ func queryResponse(
     var rest = JSONWriter(pretty: request.answer.isPretty)
     rest.beginObject()
     rest.member("scanned", result.scannedCount)
+    if let index = result.index { rest.member("index", index) }
     if result.scannedCount > 0, !result.missingColumns.isEmpty {
         rest.write(missing: result.missingColumns, of: query.text.columns)
     }
@@ -146,6 +158,12 @@ extension Problem {
     /// The first bytes of a key that the text shows. The member `key` has all of them.
     private static let mismatchKeyBytes = 200
 
+    fileprivate static let cursorTooLarge = Problem(
+        .answerTooLarge,
+        "The sorting columns and the key of the last row do not fit into a cursor of "
+            + "\(Limits.sortedCursorBytes) bytes. Sort by shorter values, or leave paged out.",
+        limit: Limits.sortedCursorBytes)
+
     fileprivate init(_ failure: QueryFailure, of query: Query) {
         let fact = failure.fact(in: query)
         switch failure {
@@ -169,8 +187,9 @@ extension Problem {
                 limit: Limits.groupBytesPerQuery)
         case .indexUnusable:
             self.init(
-                .invalidArgument,
+                .indexUnusable,
                 "\(fact). Leave index out, or compare the query with GET /v1/indexes.")
+            self.index = query.text.index
         case .overflow:
             self.init(
                 .numberOverflow,

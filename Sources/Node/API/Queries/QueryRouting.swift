@@ -3,6 +3,7 @@ internal import Base
 internal import Commands
 internal import QueryEngine
 internal import QuerySyntax
+internal import Replication
 internal import Transactions
 
 extension Router {
@@ -11,17 +12,19 @@ extension Router {
 
     func query(_ request: Request, _ parameters: Fields) throws(Problem) -> CommandRequest {
         guard request.method == .post else {
-            let query = try parameters.checked(try parameters.queryText())
+            var query = try parameters.checked(try parameters.queryText())
             let limit = try Self.limit(of: query, parameters)
+            let range = try parameters.bounds()?.range ?? .all
+            query.scope.origin = range
             let step = QueryStep(
-                .evaluate(query, .lines, limit: request.method == .head ? 0 : limit),
-                over: try parameters.bounds()?.range ?? .all)
+                .evaluate(query, .lines, limit: request.method == .head ? 0 : limit), over: range)
             return Self.request(step, at: try parameters.asOf(), .queryStream)
         }
-        let allowed = Fields.queryNames.union(FieldNames(.cursor))
+        let allowed = Fields.queryNames.union(FieldNames(.cursor, .paged))
         return try Self.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
-            let query = try fields.checked(try fields.queryText(of: body))
-            let cursor = try fields.queryCursor(hasPages: !query.isGrouped && !query.isSorted)
+            var query = try fields.checked(try fields.queryText(of: body))
+            let (cursor, after) = try fields.position(of: query)
+            (query.scope.origin, query.scope.after) = (cursor.origin, after)
             let format: RowFormat =
                 Self.prefers(.arrow, request.headers)
                 ? .arrow : try parameters.flag(.pretty) == true ? .lines : .elements
@@ -83,7 +86,7 @@ extension Fields {
     static let queryNames = boundNames.union(
         FieldNames(
             .at, .limit, .columns, .select, .conditions, .groupBy, .aggregates, .invalid, .whereAny,
-            .orderBy))
+            .orderBy, .index))
 
     fileprivate func checked(_ text: QueryText) throws(Problem) -> Query {
         var text = text
@@ -92,6 +95,10 @@ extension Fields {
             throw mistake(.invalidArgument, .invalid, "Must be the text error or null.")
         }
         text.isInvalidNull = invalid == "null"
+        text.index = try self.text(.index) { String(decoding: $0, as: UTF8.self) }
+        if let name = text.index, name.isEmpty || name.utf8.count > Limits.columnNameBytes {
+            throw mistake(.invalidArgument, .index, "Must be the name of an index, or none.")
+        }
         do throws(QueryMistake) {
             return try Query(text)
         } catch {
@@ -99,7 +106,7 @@ extension Fields {
         }
     }
 
-    private func problem(_ mistake: QueryMistake) -> Problem {
+    func problem(_ mistake: QueryMistake) -> Problem {
         let element = place == .body ? mistake.index.map { "/\($0)" } : nil
         return .mistake(
             .invalidArgument, at: place.pointer(to: mistake.part.rawValue) + (element ?? ""),
@@ -152,6 +159,8 @@ extension Fields {
                 column: try each.required(.column), isDescending: try each.flag(.descending) == true
             )
         }
+        // Unsorted rows always have pages, and unsorted groups never need them.
+        text.isPaged = try flag(.paged) == true && !text.order.isEmpty
         text.aggregates = try objects(.aggregates, of: body, FieldNames(.operation, .column, .name))
         {
             (each) throws(Problem) in
@@ -162,7 +171,7 @@ extension Fields {
         return text
     }
 
-    private func objects<Element>(
+    func objects<Element>(
         _ name: FieldName, of body: JSONValue, _ allowed: FieldNames,
         _ read: (Fields) throws(Problem) -> Element
     ) throws(Problem) -> [Element] {
@@ -189,30 +198,37 @@ extension Fields {
         return .init(column: try required(.column), operation: operation, constants: constants)
     }
 
-    private func required(_ name: FieldName) throws(Problem) -> Bytes {
+    func required(_ name: FieldName) throws(Problem) -> Bytes {
         guard let bytes = try bytes(name) else {
             throw mistake(.invalidArgument, name, "Required: a string.")
         }
         return bytes
     }
 
-    private func word(_ name: FieldName) throws(Problem) -> String {
+    func word(_ name: FieldName) throws(Problem) -> String {
         String(decoding: try required(name), as: UTF8.self)
     }
 
-    /// The keys and the version of the first page, or of the next one. The cursor is that of a
-    /// plain scan, so a scan can continue a query and the reverse.
-    fileprivate func queryCursor(hasPages: Bool) throws(Problem) -> ScanCursor {
-        var cursor = try scanCursor(ofVersions: true)
-        if !hasPages || cursor.isReverse || cursor.delimiter != nil, try cursorText() != nil {
-            throw mistake(
-                .cursorMismatch, .cursor,
-                "Only a query of unsorted rows has pages. Send next_cursor with the same query.")
+    /// The keys and the version of a page, and the sorted row after which it begins.
+    fileprivate func position(of query: Query) throws(Problem) -> (ScanCursor, after: Bytes?) {
+        let sorted = try cursorText().flatMap {
+            // `unsortedCursor` reports a text that is no cursor of either kind.
+            $0.count > Limits.sortedCursorBytes ? nil : try? SortedCursor(text: $0)
         }
-        guard cursor.transaction == nil else {
-            throw mistake(
-                .cursorMismatch, .cursor,
-                "Belongs to an open transaction, which a query would leave. Send it to /v1/scan.")
+        var cursor: ScanCursor
+        if let sorted {
+            guard query.text.isPaged, sorted.queryHash == QueryRecord.hash(of: query),
+                try bounds()?.range ?? sorted.range == sorted.range
+            else {
+                throw mistake(
+                    .cursorMismatch, .cursor,
+                    "Continues another query. Repeat the body of the first page, and change only "
+                        + "limit and index.")
+            }
+            cursor = ScanCursor(origin: sorted.range)
+            cursor.version = sorted.version
+        } else {
+            cursor = try unsortedCursor(hasPages: !query.isGrouped && !query.isSorted)
         }
         let at = try timestamp(.at)
         if let at, let pinned = cursor.version, at != pinned {
@@ -221,6 +237,22 @@ extension Fields {
                 "Differs from the query that the cursor continues. Leave it out.")
         }
         cursor.version = at ?? cursor.version
+        return (cursor, sorted?.after)
+    }
+
+    /// The cursor is that of a plain scan, so a scan can continue a query and the reverse.
+    private func unsortedCursor(hasPages: Bool) throws(Problem) -> ScanCursor {
+        let cursor = try scanCursor(ofVersions: true)
+        if !hasPages || cursor.isReverse || cursor.delimiter != nil, try cursorText() != nil {
+            throw mistake(
+                .cursorMismatch, .cursor,
+                "Continues a scan or another query. Send next_cursor with the same query.")
+        }
+        guard cursor.transaction == nil else {
+            throw mistake(
+                .cursorMismatch, .cursor,
+                "Belongs to an open transaction, which a query would leave. Send it to /v1/scan.")
+        }
         return cursor
     }
 }

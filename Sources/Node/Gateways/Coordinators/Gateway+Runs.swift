@@ -33,6 +33,10 @@ extension Gateway {
             var options = CrossRegionRun.ReadOptions(hasOracle: routing.leader(of: .first) == .here)
             options.checksNamedVersions = rules.checksNamedVersions
             options.joinsInOrder = rules.joinsPiecesInOrder
+            var run = run
+            if run[0].isQuery, let caller = requests[handle]?.context.caller {
+                run[0].confineOrigin(to: caller)
+            }
             let hosted = runs.begin(
                 run, of: handle, rule: requests[handle]?.reads.rule, options: options)
             requests[handle]?.worker = .run(hosted)
@@ -106,13 +110,32 @@ extension CommandRequest {
     /// A store below level 10 reads only the exact name of a column. Until the last upgrade all
     /// regions do so, because a sum would otherwise lack the rows of that store.
     mutating func forbidTrimming() {
-        guard case .transaction(var transaction)? = commands.first,
+        commands[0].changeQuery { query, _ in query.forbidTrimming() }
+    }
+}
+
+extension Command {
+    /// Access is checked for the rest of a cursor, and its origin is only the client's claim.
+    ///
+    /// History: (1) a tenant sends a cursor whose origin is the prefix of all tenants, (2) the step
+    /// walks through their entries, (3) its work tells how many of their values meet a condition.
+    fileprivate mutating func confineOrigin(to caller: Token) {
+        changeQuery { query, range in
+            guard let origin = query.scope.origin,
+                caller.lack(of: .range(.read, .versioned, origin)) != nil
+            else { return }
+            query.scope.origin = range
+        }
+    }
+
+    fileprivate mutating func changeQuery(_ change: (inout Query, KeyRange) -> Void) {
+        guard case .transaction(var transaction) = self,
             case .query(var step)? = transaction.then.first,
             case .evaluate(var query, let format, let limit) = step.work
         else { return }
-        query.forbidTrimming()
+        change(&query, step.range)
         step.work = .evaluate(query, format, limit: limit)
         transaction.then = [.query(step)]
-        commands = [.transaction(transaction)]
+        self = .transaction(transaction)
     }
 }

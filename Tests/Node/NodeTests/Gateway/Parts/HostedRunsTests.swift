@@ -3,9 +3,12 @@ import Base
 import Commands
 import Coordination
 import Node
+import QueryEngine
+import QuerySyntax
 import Raw
 import Replication
 import Testing
+import Transactions
 
 @Suite struct HostedRunsTests {
     private var runs = HostedRuns()
@@ -53,6 +56,28 @@ import Testing
         _ = end(1, .refused(.outcomeUnknown("lost")), .cutShort)
         let conclusion = end(2, written)
         #expect(conclusion?.endsRequest == true)
+    }
+
+    @Test mutating func queriesWaitForAPlaceInTheirOrder() {
+        let step = QueryStep(.listColumns(keyLimit: 1), over: .all)
+        let query = [Command.transaction(Transaction(then: [.query(step)]))]
+        var all: [HostedRun.Handle] = []
+        for _ in 0..<10_000 where runs.hasRoom(for: query) {
+            all.append(runs.begin(query, of: Fixture.handle(8)))
+        }
+        let places = Limits.groupingQueriesPerCore
+        #expect(all.count == places + Limits.waitingQueryBytesPerCore / step.byteCount)
+        #expect(runs.hasRoom(for: writes))
+        // A waiting query that leaves frees no place.
+        for (left, expected) in [(all[places], nil), (all[0], Optional(all[places + 1]))] {
+            let part = runs.nextPart(of: all[places + 1], by: Fixture.splitMap)
+            runs.abandon(left)
+            let (conclusion, admitted) = (runs.conclude(left), runs.admitNext())
+            #expect(conclusion?.outcomes == [.refused(.deadlineExceeded)])
+            #expect(part == nil && admitted == expected && runs.hasRoom(for: query))
+        }
+        let part = runs.nextPart(of: all[places + 1], by: Fixture.splitMap)
+        #expect(part != nil && runs.isWaiting(all[places + 2]))
     }
 
     @Test mutating func aReturnedPartIsSentAgain() {
