@@ -102,11 +102,16 @@ extension ArchiveWriter {
             update(known) { $0.noteEnd(of: backup) }
             log("info", "archive_backup", "stored \(backup.folder)")
         } catch {
-            if !parts.backup.parts.isEmpty {
-                // The first failure is reported, and retention deletes what stays.
-                try? await ArchiveRetention(discarding: parts.backup).delete(from: archive.store)
-            }
+            if !parts.backup.parts.isEmpty { await discard(parts.backup) }
             throw error
+        }
+    }
+
+    private func discard(_ backup: ArchivedBackup) async {
+        do throws(CommandFailure) {
+            try await ArchiveRetention(discarding: backup).delete(from: archive.store)
+        } catch {
+            log("archive_failed", "parts of \(backup.folder) stay until they are pruned", error)
         }
     }
 

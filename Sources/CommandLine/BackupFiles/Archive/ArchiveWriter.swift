@@ -24,6 +24,8 @@ package final class ArchiveWriter: Sendable {
     /// What the last line says, once the commits from before a stop are restorable.
     private let reachAtStop = Mutex<String?>(nil)
     private let stopRequested = Atomic(false)
+    /// Whether the last check of the newest backups has failed. Only the first failure is logged.
+    private let hasCheckFailed = Atomic(false)
     /// The backups of the last listing. With `--raw-every 1m`, reading their ends again would take
     /// ten thousand requests a minute.
     private let listedBackups = Mutex<[ArchivedBackup]>([])
@@ -128,12 +130,20 @@ package final class ArchiveWriter: Sendable {
     func checkNewestBackups() async {
         guard let known = current else { return }
         let store = archive.store
+        var failure: CommandFailure?
         for name in known.newestEnds {
-            // A failed read proves no loss, and must not keep the commits from being stored.
-            let isMissing = try? await BlockingCall<Bool>.run { () throws(CommandFailure) in
-                try store.get(name) == nil
+            do throws(CommandFailure) {
+                let isMissing = try await BlockingCall<Bool>.run { () throws(CommandFailure) in
+                    try store.get(name) == nil
+                }
+                if isMissing { return reportLoss(in: known) }
+            } catch {
+                // A failed read proves no loss, and must not keep the commits from being stored.
+                failure = error
             }
-            if isMissing == true { return reportLoss(in: known) }
+        }
+        if !hasCheckFailed.exchange(failure != nil, ordering: .relaxed), let failure {
+            log("archive_failed", "the newest backups cannot be checked", failure)
         }
     }
 

@@ -26,16 +26,26 @@ package struct ScratchFolder: Sendable {
     /// Renames the folder first, so that a running compaction can add no file.
     package func remove() {
         let doomed = path + ".old"
-        guard rename(path, doomed) == 0 else { return }
-        // What cannot be listed makes rmdir fail, which is reported.
-        for entry in (try? DirectoryStore.entries(of: doomed)) ?? [] {
-            unlink("\(doomed)/\(entry.name)")
+        guard rename(path, doomed) == 0 else {
+            // The handler of a signal may have removed it already.
+            if errno != ENOENT { warn(ofRemaining: path, SystemError.last.reason) }
+            return
         }
-        guard rmdir(doomed) != 0 else { return }
+        do throws(SystemError) {
+            for entry in try DirectoryStore.entries(of: doomed) {
+                unlink("\(doomed)/\(entry.name)")
+            }
+            guard rmdir(doomed) == 0 else { throw SystemError.last }
+        } catch {
+            warn(ofRemaining: doomed, error.reason)
+        }
+    }
+
+    private func warn(ofRemaining folder: String, _ reason: String) {
         report(
             Diagnosis(
-                .warning, "temp_dir_unusable", "\(doomed): \(SystemError.last.reason)",
-                advice: "rm -r \(shellQuoted(doomed))"), format: .text)
+                .warning, "temp_dir_unusable", "\(folder): \(reason)",
+                advice: "rm -r \(shellQuoted(folder))"), format: .text)
     }
 
     fileprivate func failure(_ reason: String) -> CommandFailure {
