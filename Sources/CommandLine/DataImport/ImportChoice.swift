@@ -58,10 +58,15 @@ struct ImportChoice {
 
     private func refusal(of chosen: ImportOptions, at stored: StoredKeys) async -> CommandFailure {
         let prefix = advice.ownPrefix
-        // A failure here must not hide the refusal, and the advice to delete is always right.
-        let fitting = try? await StoredTable(below: prefix, in: stored)
-            .options(toUpdateFrom: advice.source, chosen: chosen)
+        var fitting: ImportOptions?
         var update = "to update that table, delete it first, because its keys may have another form"
+        do throws(CommandFailure) {
+            fitting = try await StoredTable(below: prefix, in: stored)
+                .options(toUpdateFrom: advice.source, chosen: chosen)
+        } catch {
+            // A failed request must neither hide the refusal nor make the user delete a table.
+            update = "whether this file can update that table is unknown\(error.codeNote)"
+        }
         if let fitting {
             let more = fitting.rowNumbers ? " --replace --prune" : ""
             update = "or\(ImportOptions.word("prefix", prefix))\(more), to update that table"

@@ -146,8 +146,20 @@ private struct ClusterClock {
         {
             time = Moment.time(ofVersion: version)
         } else {
-            // A proxy may remove the header, which leaves the clock of this machine.
-            time = (try? TimeText.read(response["date"] ?? "")) ?? .current
+            time = Self.time(inHeader: response["date"] ?? "")
+        }
+    }
+
+    /// A proxy may remove the header, which leaves the clock of this machine.
+    private static func time(inHeader date: String) -> WallTime {
+        do { return try TimeText.read(date) } catch {
+            report(
+                Diagnosis(
+                    .warning, "clock_unknown",
+                    "the cluster has not told its time, so expiries follow this machine's clock",
+                    advice: "date -u   # if that is wrong, correct it and repeat the import"),
+                format: .text)
+            return .current
         }
     }
 

@@ -38,24 +38,29 @@ package struct ImportRun {
                 let isUsed = diagnosis.code == ImportChoice.usedPrefixCode
                 let advice = ImportAdvice(source: source, options: isUsed ? options : run.options)
                 failure.diagnosis = await withEmptyPrefix(diagnosis, advice)
-                if await advisesKeysBesideOthers(diagnosis) {
-                    failure.diagnosis?.advice?.append(
-                        "; the prefix has keys, so an update needs the options of their import")
+                if let note = await noteOnOtherKeys(diagnosis) {
+                    failure.diagnosis?.advice?.append("; \(note)")
                 }
             }
             throw failure
         }
     }
 
-    /// Whether advice has chosen the form of the keys for a prefix of the user that is not empty.
-    private func advisesKeysBesideOthers(_ diagnosis: Diagnosis) async -> Bool {
+    /// Warns if advice has chosen the form of the keys for a prefix of the user that is not empty.
+    private func noteOnOtherKeys(_ diagnosis: Diagnosis) async -> String? {
         guard let prefix = options.keyPrefix, let command = diagnosis.advice,
             command.contains(ImportOptions.word("prefix", prefix) + " "),
             command.contains(ImportAdvice.completeNote)
-        else { return false }
-        // A failure of these requests must not hide the diagnosis.
-        let hasKeys = try? await stored.mayRead(prefix) ? stored.forReport.hasKeys(prefix) : nil
-        return hasKeys == true
+        else { return nil }
+        let need = "an update needs the options of their import"
+        do throws(CommandFailure) {
+            guard try await stored.mayRead(prefix),
+                try await stored.forReport.hasKeys(prefix) == true
+            else { return nil }
+            return "the prefix has keys, so \(need)"
+        } catch {
+            return "the prefix was not checked\(error.codeNote), and if it has keys, \(need)"
+        }
     }
 
     /// Changes the prefix that advice has derived from the file's name, if it has keys.
@@ -66,11 +71,17 @@ package struct ImportRun {
             return diagnosis
         }
         // A failure of this search must not hide the diagnosis, so the advice admits the doubt.
-        if let empty = try? await stored.forReport.emptyPrefix(like: advice.ownPrefix) {
+        var (empty, cause) = (String?.none, "")
+        do throws(CommandFailure) {
+            empty = try await stored.forReport.emptyPrefix(like: advice.ownPrefix)
+        } catch {
+            cause = ", because this check has failed\(error.codeNote)"
+        }
+        if let empty {
             command.replaceSubrange(range, with: ImportOptions.word("prefix", empty))
         } else {
             command += command.contains("   # ") ? "; " : "   # "
-            command += "first check that the prefix is empty"
+            command += "first check that the prefix is empty\(cause)"
         }
         var changed = diagnosis
         changed.advice = command

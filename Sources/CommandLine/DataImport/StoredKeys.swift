@@ -169,14 +169,20 @@ extension AnswerObject {
         let code = problem.text("code") ?? ""
         guard code != "key_not_found" else { return }
         let status = Int(problem.number("status") ?? 500)
+        let isRefusedByIndex = ["unique_violation", "type_mismatch"].contains(code)
         throw CommandFailure(
             ServerProblem.exitStatus(of: code, status: status), TextTable.printable(code),
             (line.map { "line \($0): " } ?? "") + (problem.text("detail") ?? "no detail given"),
-            advice: "repeat the command: importing an entry twice does no harm")
+            advice: isRefusedByIndex
+                ? "correct that line, and repeat the command; lines near it may have been imported"
+                : "repeat the command: importing an entry twice does no harm")
     }
 }
 
 extension CommandFailure {
+    /// Tells advice why one of its checks is missing.
+    var codeNote: String { diagnosis.map { " (\($0.code))" } ?? "" }
+
     var isWorthRepeating: Bool {
         [.tryAgain, .outcomeUnknown, .unreachable].contains(status)
             && diagnosis?.code != "not_martlet"
