@@ -242,7 +242,7 @@ package final class Cluster {
     /// A node that refuses the credentials or the host name has not looked for a recorded outcome.
     private static func isTemporary(_ reply: Reply, to call: HTTPCall, _ isUncertain: Bool) -> Bool
     {
-        if isUncertain { return ![200, 409, 410, 413].contains(reply.status) }
+        if isUncertain { return ![200, 409, 410, 413, 422].contains(reply.status) }
         if isAboveQuota(reply) { return false }
         if call.isRecent, reply.status == 503, isOutdated(reply) { return false }
         if call.isOptional {
@@ -286,6 +286,15 @@ package final class Cluster {
                 .insufficientPrivilege, "Martlet has refused the request",
                 hint: "Give martlet.attach a token_file whose token may read and write the keys "
                     + "that begin with the schema's name and a slash.")
+        case 409 where member("code", of: reply) == "unique_violation":
+            throw .duplicate(
+                inDeclaredIndex: Bytes((member("index", of: reply) ?? "").utf8),
+                key: JSON(reply.body).object?.bytes("key", "key_base64").map { Key($0) })
+        case 422 where member("index", of: reply) != nil:
+            error = SQLError(
+                .dataException, "a row does not fit a unique index of Martlet",
+                hint: "Compare its values with the columns that martlet index list shows.",
+                showing: JSON(reply.body).object?.bytes("key", "key_base64").map { Key($0) })
         case _ where isAboveQuota(reply):
             error = SQLError(
                 .diskFull, "a storage quota of Martlet is exceeded",

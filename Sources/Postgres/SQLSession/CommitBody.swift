@@ -132,7 +132,8 @@ extension SQLTransaction {
                 let body = try Cluster.body(of: try sendOnce(call("then")))
                 return try CommitResponse(body, comparisons: comparisons.count, reads: 0).failure
             }
-            guard reply.status == 409 else {
+            guard Cluster.member("code", of: reply) != "unique_violation", reply.status == 409
+            else {
                 if try Cluster.body(of: reply).version != nil { return nil }
                 throw .unexpectedResponse("a commit without a version")
             }

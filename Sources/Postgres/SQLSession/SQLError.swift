@@ -65,6 +65,17 @@ package struct SQLError: Error, Sendable {
             hint: "Repeat the transaction.", showing: key)
     }
 
+    /// The cluster checks an index of `martlet index create` at the commit.
+    static func duplicate(inDeclaredIndex name: Bytes, key: Key?) -> SQLError {
+        var error = SQLError(
+            .uniqueViolation, "duplicate key value violates unique constraint \(quoted(name))",
+            detail: key.map { "Another row has the values of the key \(quoted($0.bytes))." },
+            hint: "Use other values. martlet index list shows the columns of this index.",
+            showing: key)
+        error.constraint = name
+        return error
+    }
+
     static var lostLock: SQLError {
         SQLError(
             .serializationFailure, "the transaction has lost the lock of a selected row",

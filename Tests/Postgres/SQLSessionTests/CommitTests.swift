@@ -46,6 +46,15 @@ struct CommitTests {
         #expect(error?.staleTable == nil)
     }
 
+    @Test func aDuplicateInADeclaredIndexIsNoConflict() {
+        let problem = #"{"code":"unique_violation","index":"email","key":"shop/users/1"}"#
+        let nodes = ScriptedTransport([.reply(409, problem)])
+        let error = commit(on: nodes)
+        #expect(error?.state == .uniqueViolation)
+        #expect(error?.constraint == Bytes("email".utf8))
+        #expect(nodes.requests.count == 1)
+    }
+
     @Test func aCommitWaitsForALeaseAndRestoresExpiredGuards() throws {
         let leased = Step.found("leased by another", Users.description)
         let nodes = ScriptedTransport([
