@@ -65,7 +65,7 @@ struct SecretFile {
     /// Returns the only word of the file.
     func read() throws(CommandFailure) -> String {
         // A mistaken `--token-file "$TOKEN"` must not put the secret into a log.
-        guard path.firstMatch(of: /^ml[tp]_[0-9a-f]{16}/) == nil else {
+        guard path.firstMatch(of: /^(ml[tp]_[0-9a-f]{16}|eyJ[\w-]+\.ey[\w-]+\.)/) == nil else {
             throw CommandFailure(
                 Diagnosis(
                     .error, "token_unreadable", "a secret is given in place of a file's name",
