@@ -13,50 +13,123 @@ extension Client {
     ///   - select: the columns of the result, also `_key`, `_version` and `_value`.
     ///   - conditions: all of these must hold.
     ///   - whereAny: one of these must hold too, so an empty list is refused.
-    ///   - aggregates: as in `count,sum.likes`.
+    ///   - aggregates: as in `count,sum.likes,avg.likes`.
     ///   - orderBy: as in `likes.desc,title`. Without groups it needs a `limit`.
     ///   - invalidNull: reads a value of another type as null, instead of failing.
+    ///   - index: the name of the index to use, or `none` for a scan. By default the nodes choose.
     ///   - onMissingColumns: gets the used columns that no value has, which are probably misspelt.
     ///     It is called when the last page has arrived, and its error ends the iteration.
     public func query(
         _ keys: Keys, columns: String = "", select: String? = nil,
         where conditions: [Condition] = [], whereAny: [Condition]? = nil, groupBy: String = "",
         aggregates: String = "", orderBy: String = "", limit: Int? = nil, invalidNull: Bool = false,
-        at version: Version? = nil, onMissingColumns: (@Sendable ([String]) throws -> Void)? = nil
+        index: String? = nil, at version: Version? = nil,
+        onMissingColumns: (@Sendable ([String]) throws -> Void)? = nil
     ) -> Pages<Document> {
-        Pages(limit: limit, onMissingColumns: onMissingColumns) {
-            guard whereAny?.isEmpty != true else {
-                throw MartletError(argument: "whereAny needs a condition. Pass nil for all rows.")
-            }
-            let keepsSpaces = try await hasNamesWithSpaces(columns, in: keys, at: version)
-            func list(_ text: String) -> Bytes {
-                keepsSpaces ? Bytes(text.utf8) : Self.withoutSpaces(Bytes(text.utf8))
-            }
-            var text = try QueryText(columns: list(columns))
-            text.selection = select.map { QueryText.names(in: list($0)) }
-            text.conditions = try conditions.map { try $0.text.get() }
-            text.alternatives = try whereAny?.map { try $0.text.get() } ?? []
-            text.groupColumns = QueryText.names(in: list(groupBy))
-            text.add(aggregates: list(aggregates))
-            text.add(order: list(orderBy))
-            text.isInvalidNull = invalidNull
-            return { [text] in try await rows(of: text, in: keys, at: version, cursor: $0, rest: $1)
+        let arguments = QueryArguments(
+            keys: keys, columns: columns, select: select, conditions: conditions,
+            whereAny: whereAny, groupBy: groupBy, aggregates: aggregates, orderBy: orderBy,
+            invalidNull: invalidNull, index: index)
+        return Pages(limit: limit, onMissingColumns: onMissingColumns) {
+            let text = try await queryText(of: arguments, at: version)
+            return {
+                let page = try await rows(of: text, in: keys, at: version, cursor: $0, rest: $1)
+                return Pages.Part(
+                    elements: page.rows, cursor: page.cursor, missingColumns: page.missingColumns)
             }
         }
     }
 
-    private func rows(
+    /// Returns one page of a `query`, also of a sorted one. The same call with its cursor continues
+    /// at the same version. Groups have only one page.
+    /// - Parameter limit: by default 100 rows, or all groups.
+    public func queryPage(
+        _ keys: Keys, columns: String = "", select: String? = nil,
+        where conditions: [Condition] = [], whereAny: [Condition]? = nil, groupBy: String = "",
+        aggregates: String = "", orderBy: String = "", limit: Int? = nil, invalidNull: Bool = false,
+        index: String? = nil, at version: Version? = nil, cursor: String? = nil
+    ) async throws -> RowPage {
+        let arguments = QueryArguments(
+            keys: keys, columns: columns, select: select, conditions: conditions,
+            whereAny: whereAny, groupBy: groupBy, aggregates: aggregates, orderBy: orderBy,
+            invalidNull: invalidNull, index: index)
+        var text = try await queryText(of: arguments, at: version)
+        let isGrouped = !text.groupColumns.isEmpty || !text.aggregates.isEmpty
+        text.isPaged = !text.order.isEmpty && !isGrouped
+        let limit = limit ?? (isGrouped ? nil : RowPage.rowsDefault)
+        return try await rows(of: text, in: keys, at: version, cursor: cursor, rest: limit)
+    }
+
+    /// A part of the result of a query.
+    public struct RowPage: Sendable {
+        public let rows: [Document]
+        /// Continues the query, also in another process; nil on the last page.
+        public let cursor: String?
+        public let version: Version
+        /// The index that the nodes have used; nil for a scan.
+        public let index: String?
+        /// The number of stored rows that they have read for this page.
+        public let scanned: Int
+        /// The columns that none of those rows has; nil if there were none.
+        let missingColumns: [String]?
+
+        /// As many as `page` returns.
+        static let rowsDefault = 100
+
+        package init(_ body: [UInt8]) throws { try self.init(try required(ReceivedObject(body))) }
+
+        init(_ page: ReceivedObject) throws {
+            rows = try page.elements("rows").map(Document.init)
+            cursor = page.text("next_cursor")
+            version = try required(page.number("version"))
+            index = page.text("index")
+            scanned = try required(page.number("scanned"))
+            missingColumns = scanned == 0 ? nil : try page.texts("missing_columns")
+        }
+    }
+
+    /// The arguments that all kinds of queries take.
+    struct QueryArguments: Sendable {
+        let keys: Keys
+        let columns: String
+        let select: String?
+        let conditions: [Condition]
+        let whereAny: [Condition]?
+        let groupBy: String
+        let aggregates: String
+        let orderBy: String
+        let invalidNull: Bool
+        let index: String?
+    }
+
+    func queryText(of given: QueryArguments, at version: Version?) async throws -> QueryText {
+        guard given.whereAny?.isEmpty != true else {
+            throw MartletError(argument: "whereAny needs a condition. Pass nil for all rows.")
+        }
+        let keepsSpaces = try await hasNamesWithSpaces(given.columns, in: given.keys, at: version)
+        func list(_ text: String) -> Bytes {
+            keepsSpaces ? Bytes(text.utf8) : Self.withoutSpaces(Bytes(text.utf8))
+        }
+        var text = try QueryText(columns: list(given.columns))
+        text.selection = given.select.map { QueryText.names(in: list($0)) }
+        text.conditions = try given.conditions.map { try $0.text.get() }
+        text.alternatives = try given.whereAny?.map { try $0.text.get() } ?? []
+        text.groupColumns = QueryText.names(in: list(given.groupBy))
+        text.add(aggregates: list(given.aggregates))
+        text.add(order: list(given.orderBy))
+        text.isInvalidNull = given.invalidNull
+        text.index = given.index
+        return text
+    }
+
+    func rows(
         of text: QueryText, in keys: Keys, at version: Version?, cursor: String?, rest: Int?
-    ) async throws -> Pages<Document>.Part {
+    ) async throws -> RowPage {
         let body = text.body(at: version?.description, rest: rest, cursor: cursor?.keyBytes) {
             if let start = keys.start { $0.twin("start", "start_base64", start) }
             if let end = keys.end { $0.twin("end", "end_base64", end) }
         }
-        let page = try await pool.read(ClientRequest(post: "/v1/query", [], body))
-        return Pages.Part(
-            elements: try page.elements("rows").map(Document.init),
-            cursor: page.text("next_cursor"),
-            missingColumns: page.number("scanned") == 0 ? nil : try page.texts("missing_columns"))
+        return try RowPage(try await pool.read(ClientRequest(post: "/v1/query", [], body)))
     }
 
     /// Whether the spaces after the commas of a list of columns belong to the names of members.
@@ -89,13 +162,13 @@ extension Client {
     private static let space = UInt8(ascii: " ")
 
     /// Removes the spaces that precede the items of a list.
-    private static func withoutSpaces(_ list: Bytes) -> Bytes {
+    static func withoutSpaces(_ list: Bytes) -> Bytes {
         Bytes(QueryText.names(in: list).map { $0.drop { $0 == space } }.joined(separator: ",".utf8))
     }
 }
 
 extension QueryText {
-    fileprivate init(columns: Bytes) throws {
+    init(columns: Bytes) throws {
         self.init()
         do throws(QueryMistake) { try add(columns: columns) } catch {
             throw MartletError(argument: error.detail)

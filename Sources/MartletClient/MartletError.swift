@@ -15,6 +15,13 @@ public struct MartletError: Error, CustomStringConvertible, LocalizedError {
         case moment
     }
 
+    /// A row whose values another row has in a unique index. A repetition does not help.
+    public struct UniqueViolation: Sendable, Hashable {
+        public let index: String
+        /// The key of the refused row. The row that has the values is never named.
+        public let key: [UInt8]
+    }
+
     typealias Sender = (source: TokenSource, secret: KnownSecret)
 
     /// A stable name: a problem code of the node, `unreachable`, `certificate_rejected` or
@@ -28,6 +35,8 @@ public struct MartletError: Error, CustomStringConvertible, LocalizedError {
     public private(set) var key: [UInt8]?
     /// With `patch_failed`, the index of the step.
     public private(set) var step: Int?
+    /// Set if the code is `unique_violation`.
+    public private(set) var uniqueViolation: UniqueViolation?
     /// The write that `Client.repeat` sends again.
     var pending: Client.Write?
     /// The secret of its last attempt, unless the client has a fixed one.
@@ -61,6 +70,15 @@ public struct MartletError: Error, CustomStringConvertible, LocalizedError {
 
     init(argument detail: String) { self.init("invalid_argument", detail) }
 
+    init(violated index: Client.Index) {
+        self.init(
+            "unique_violation",
+            "Stored rows violate the index \(index.name), and indexes() lists some of them. "
+                + "Correct them and create it again, or remove it.")
+        key = index.violations.first
+        uniqueViolation = UniqueViolation(index: index.name, key: key ?? [])
+    }
+
     init(_ error: ClientError) {
         switch error {
         case .invalidURL:
@@ -91,6 +109,9 @@ public struct MartletError: Error, CustomStringConvertible, LocalizedError {
         key = problem?.bytes("key")
         conflict = problem?.json("conflicts") == nil ? nil : response
         step = problem?.number("step")
+        if code == "unique_violation" {
+            uniqueViolation = UniqueViolation(index: problem?.text("index") ?? "", key: key ?? [])
+        }
         retryAfter = .seconds(problem?.number("retry_after") ?? UInt16(0))
         mayHaveHappened = status == 500 || code == "outcome_unknown" || response.isSuccess
         switch status {

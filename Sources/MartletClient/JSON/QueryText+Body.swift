@@ -17,8 +17,10 @@ extension QueryText {
         try writeRange(&json)
         write(to: &json)
         if isInvalidNull { json.member("invalid", "null") }
+        if let index { json.member("index", index) }
+        if isPaged { json.member("paged", true) }
         if let version { json.member("at", version) }
-        // A sorted result has only one page, so its limit must not be lowered.
+        // A sorted result may have only one page, so its limit must not be lowered.
         if let rest {
             json.member("limit", order.isEmpty ? min(rest, Limits.versionsPerQueryStep) : rest)
         }

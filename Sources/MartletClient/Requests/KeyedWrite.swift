@@ -14,7 +14,7 @@ package struct KeyedWrite: Sendable {
     /// The refusals that a node records as the outcome of a write.
     private static let recordedCodes = [
         "precondition_failed", "key_not_found", "not_a_number", "number_overflow", "txn_conflict",
-        "not_json", "patch_failed", "patch_too_large",
+        "not_json", "patch_failed", "patch_too_large", "unique_violation", "type_mismatch",
     ]
     /// The refusals that depend only on the bytes of a request. An unknown field or parameter is
     /// none of them, because the node of an earlier attempt may run a later release.

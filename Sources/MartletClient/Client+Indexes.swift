@@ -1,0 +1,128 @@
+/// Declared indexes. Both changes do no harm twice, so they are repeated like reads.
+internal import Base
+internal import HTTPCore
+internal import QuerySyntax
+
+extension Client {
+    /// Declares an index on the JSON values of a prefix, unless the same one exists. After a
+    /// failure it may exist, and the call may be repeated.
+    /// - Parameters:
+    ///   - columns: members and their types, as in `tags:json,likes:int64`.
+    ///   - descending: the columns that queries sort downwards, as in `likes`.
+    ///   - wait: returns when the index is ready, and throws if stored rows violate it.
+    @discardableResult
+    public func createIndex(
+        _ name: String, prefix: any MartletKey, columns: String, descending: String = "",
+        unique: Bool = false, wait: Bool = true
+    ) async throws -> Index {
+        let target = try Index.target(of: name)
+        let body = try Index.definition(
+            prefix: prefix.keyBytes, columns: columns, descending: descending, isUnique: unique)
+        let request = ClientRequest(
+            "PUT", target, headers: [ClientHeader("content-type", "application/json")], body: body)
+        let declared = try Index(try await pool.read(request))
+        guard wait else { return declared }
+        let index = try await poll(declared, at: target, while: "building")
+        if index.state == "violated" { throw MartletError(violated: index) }
+        guard index.state != "removing" else {
+            throw MartletError(
+                "index_not_found", "Another client has removed the index. Create it again.")
+        }
+        return index
+    }
+
+    /// All indexes of the cluster, in the order of their names.
+    public func indexes() async throws -> [Index] {
+        try await pool.read("/v1/indexes").objects("indexes").map(Index.init)
+    }
+
+    /// Removes an index, and returns whether it was found. Its rows stay.
+    /// - Parameter wait: returns when the name is free again.
+    @discardableResult
+    public func removeIndex(_ name: String, wait: Bool = true) async throws -> Bool {
+        let target = try Index.target(of: name)
+        var wasFound = false
+        do {
+            let index = try Index(try await pool.read(ClientRequest("DELETE", target)))
+            wasFound = true
+            if wait { _ = try await poll(index, at: target, while: "removing") }
+            return true
+        } catch let error as MartletError where error.code == "index_not_found" {
+            return wasFound
+        }
+    }
+
+    private func poll(_ first: Index, at target: Bytes, while state: String) async throws -> Index {
+        var (index, pauses) = (first, RetryPauses(within: nil, first: .milliseconds(50)))
+        while index.state == state {
+            guard await pauses.wait() else { throw CancellationError() }
+            index = try Index(try await pool.read(ClientRequest("GET", target)))
+        }
+        return index
+    }
+
+    public struct Index: Sendable {
+        public struct Column: Sendable, Hashable {
+            public let name: String
+            public let type: String
+            /// The path of a nested member; nil for the member with the column's name.
+            public let path: String?
+            public let isDescending: Bool
+        }
+
+        public let name: String
+        public let prefix: [UInt8]
+        public let columns: [Column]
+        public let isUnique: Bool
+        /// `building`, `ready`, `violated` or `removing`.
+        public let state: String
+        /// The progress from 0 to 1, while it is building.
+        public let builtRatio: Double?
+        /// The keys of some rows that violate it.
+        public let violations: [[UInt8]]
+
+        init(_ object: ReceivedObject) throws {
+            name = try required(object.text("name"))
+            prefix = try required(object.bytes("prefix"))
+            columns = try object.objects("columns").map {
+                Column(
+                    name: try required($0.text("name")), type: try required($0.text("type")),
+                    path: $0.text("path"), isDescending: $0.flag("descending") == true)
+            }
+            isUnique = object.flag("unique") == true
+            state = try required(object.text("state"))
+            builtRatio = Double(String(decoding: object.json("built_ratio") ?? [], as: UTF8.self))
+            let rows = object.json("violations") == nil ? [] : try object.objects("violations")
+            violations = try rows.map { try required($0.bytes("key")) }
+        }
+
+        /// The node checks the name. These ones would lead a proxy to another route.
+        package static func target(of name: String) throws -> [UInt8] {
+            guard !["", ".", ".."].contains(name), !name.utf8.contains(UInt8(ascii: "/")) else {
+                throw MartletError(argument: "The name of an index is one word, such as by-email.")
+            }
+            return "/v1/indexes/".utf8 + PercentCoding.encode(Bytes(name.utf8))
+        }
+
+        /// The body that declares an index.
+        package static func definition(
+            prefix: [UInt8], columns: String, descending: String, isUnique: Bool
+        ) throws -> [UInt8] {
+            let columns = try QueryText(columns: withoutSpaces(Bytes(columns.utf8))).columns
+            let descending = QueryText.names(in: withoutSpaces(Bytes(descending.utf8)))
+            guard Set(descending).isSubset(of: columns.map(\.name)) else {
+                throw MartletError(
+                    argument: "Only columns of the index can be descending. Name them without "
+                        + "their types.")
+            }
+            let list = columns.map { column in
+                let name = String(decoding: column.name, as: UTF8.self)
+                return SentObject().with("name", text: name).with("type", text: column.type)
+                    .with("path", text: column.path == nil ? nil : name)
+                    .with("descending", flag: descending.contains(column.name))
+            }
+            return SentObject().with("prefix", bytes: prefix).with("columns", list: list)
+                .with("unique", flag: isUnique).json
+        }
+    }
+}

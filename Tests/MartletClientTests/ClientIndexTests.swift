@@ -1,0 +1,75 @@
+// Declared indexes, pages of sorted rows, and followed queries.
+import MartletClient
+import Testing
+
+@Suite struct ClientIndexTests {
+    @Test func sortedPagesUseAnIndexAndKeepTheirVersion() async throws {
+        try await withNode { db, _ in
+            try await db.txn(then: (0..<30).map { try .put("p/\($0)", ["a": ["n": $0]]) })
+            try await db.createIndex("best", prefix: "p/", columns: "a.n:int64", descending: "a.n")
+            let listed = try #require(try await db.indexes().first)
+            #expect(listed.state == "ready" && listed.prefix == "p/".keyBytes)
+            #expect(listed.columns.map(\.isDescending) == [true])
+            func page(_ index: String, _ cursor: String?) async throws -> Client.RowPage {
+                try await db.queryPage(
+                    "p/", columns: "a.n:int64", orderBy: "a.n.desc", limit: 1, index: index,
+                    cursor: cursor)
+            }
+            let first = try await page("best", nil)
+            #expect(first.index == "best" && first.scanned < 30)
+            try await db.delete("p/28")
+            let second = try await page("none", first.cursor)
+            #expect(second.index == nil && second.version == first.version)
+            #expect((first.rows + second.rows).map(\.text) == [#"{"a.n":29}"#, #"{"a.n":28}"#])
+            #expect(try await db.removeIndex("best"))
+            #expect(try await db.removeIndex("best") == false)
+        }
+    }
+
+    @Test func aDuplicateIsNoConflict() async throws {
+        try await withNode { db, _ in
+            func declare() async throws -> MartletError? {
+                try await failure {
+                    try await db.createIndex("e", prefix: "u/", columns: "e:text", unique: true)
+                }
+            }
+            for key in ["u/1", "u/2"] { try await db.put(key, ["e": "a"]) }
+            #expect(try await declare()?.uniqueViolation?.index == "e")
+            try await db.delete("u/2")
+            #expect(try await declare() == nil)
+            var calls = 0
+            let error = try await failure {
+                try await db.transact {
+                    calls += 1
+                    try $0.put("u/3", ["e": "a"])
+                }
+            }
+            #expect(error?.uniqueViolation?.key == "u/3".keyBytes)
+            #expect(calls == 1)
+        }
+    }
+
+    @Test func aFollowedQueryYieldsEachNewResult() async throws {
+        try await withNode { db, _ in
+            var results = db.follow("p/", columns: "n:int64").makeAsyncIterator()
+            var result = try await results.next()
+            #expect(result?.rows.isEmpty == true)
+            try await db.put("p/1", ["n": 1])
+            result = try await results.next()
+            #expect(result?.rows.map(\.text) == [#"{"n":1}"#])
+        }
+    }
+
+    @Test func equalRowsAreSkippedAndOneSlowRunKeepsThePace() throws {
+        let now = ContinuousClock.now
+        var followed = FollowedRows()
+        for (version, seconds, pause) in [(1, 1, 4), (2, 30, 4), (3, 2, 8)] {
+            let body = #"{"rows":[{}],"scanned":1,"version":"\#(version)"}"#
+            let page = try Client.RowPage(body.keyBytes)
+            let result = followed.note([page], after: .seconds(seconds), at: now)
+            #expect((result != nil) == (version == 1))
+            #expect(followed.version == page.version)
+            #expect(followed.pauseEnd == now + .seconds(pause))
+        }
+    }
+}
