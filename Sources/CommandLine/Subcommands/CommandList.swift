@@ -7,8 +7,8 @@ package enum CommandList {
         TouchCommand<RawOptions>.self, IncrementCommand<RawOptions>.self,
         ScanCommand<RawOptions>.self, CountCommand<RawOptions>.self,
         ExportCommand<RawOptions>.self, ImportCommand<RawOptions>.self, KvCommand.self,
-        TxnCommand.self, BackupCommand.self, VerifyCommand.self, RestoreCommand.self,
-        ArchiveCommand.self,
+        IndexCommand.self, TxnCommand.self, BackupCommand.self, VerifyCommand.self,
+        RestoreCommand.self, ArchiveCommand.self,
     ]
 
     package static let cluster: [any ParsableCommand.Type] = [

@@ -180,7 +180,7 @@ import Testing
         "count", "kv", "kv get", "kv put", "kv delete", "kv scan", "kv count", "kv touch",
         "kv increment", "kv export", "kv import", "kv undo", "kv txn", "import", "export",
         "kv query", "kv columns", "quota", "quota set", "archive list", "encrypt", "decrypt",
-        "events", "bundle",
+        "index", "index create", "index list", "index remove",
         "txn list", "region list", "region split", "region move", "moves", "settings", "undrain",
         "du", "top", "slow", "requests list", "requests cancel", "kv history", "region merge",
     ])

@@ -104,7 +104,7 @@ package struct NodeClient {
 
     /// What a request changes. It determines the advice after a lost response.
     package enum Change {
-        case nothing, key, stores, regions, tokens, quotas
+        case nothing, key, stores, regions, tokens, quotas, indexes
         /// A write whose command gives its own advice. Like all writes it goes to one node only.
         case unnamed
     }
@@ -279,6 +279,8 @@ package struct NodeClient {
             return ended("outcome_unknown", .outcomeUnknown, tokensAdvice)
         case _ where changes == .quotas:
             return ended("outcome_unknown", .outcomeUnknown, quotasAdvice)
+        case _ where changes == .indexes:
+            return ended("outcome_unknown", .outcomeUnknown, indexesAdvice)
         case .responseTimedOut: return ended("timeout", .tryAgain, "--timeout 60s")
         default: return ended("unreachable", .unreachable, "curl -v \(client.origin)/livez")
         }
@@ -307,6 +309,8 @@ package struct NodeClient {
     var tokensAdvice: String { command("token list", because: "shows the tokens") }
 
     var quotasAdvice: String { command("quota list", because: "shows the quotas") }
+
+    package var indexesAdvice: String { command("index list", because: "shows the indexes") }
 
     package var hasToken: Bool { rules.token.path != nil }
 

@@ -112,6 +112,9 @@ package struct ServerProblem {
         case .outcomeUnknown where changes == .tokens, .tokenNotFound: server.tokensAdvice
         case .outcomeUnknown where changes == .quotas, .quotaNotFound, .quotaExceeded:
             server.quotasAdvice
+        case .outcomeUnknown where changes == .indexes, .indexNotFound, .indexExists,
+            .indexUnusable, .uniqueViolation:
+            server.indexesAdvice
         case .unauthenticated where server.isTokenFileUnreadable:
             server.command("token show", because: "tells why the token file has no secret now")
         case .unauthenticated:
@@ -157,7 +160,7 @@ package struct ServerProblem {
     package static func exitStatus(of code: String, status: Int) -> ExitStatus {
         switch ProblemCode(rawValue: code) {
         case .keyNotFound, .tokenNotFound, .requestNotFound, .preconditionFailed, .patchFailed: .no
-        case .quotaNotFound: .no
+        case .quotaNotFound, .indexNotFound: .no
         case .diskFull, .quotaExceeded: .disk
         case .outcomeUnknown: .outcomeUnknown
         case .changeInProgress, .notLeader: .tryAgain

@@ -2,6 +2,7 @@
 /// Afterwards it waits for the cluster without a limit.
 internal import API
 package import Base
+private import Glibc
 internal import HTTPCore
 internal import MartletClient
 
@@ -19,6 +20,13 @@ package struct WatchFeed {
 
     /// The version up to which all commits have been returned.
     package var version: String? { position.version }
+
+    /// Whether the reader of a pipe has ended, as `head` does. A watch of idle keys would otherwise
+    /// not notice it.
+    package static var isOutputClosed: Bool {
+        var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
+        return poll(&output, 1, 0) > 0 && Int32(output.revents) & POLLERR != 0
+    }
 
     /// - Parameter hasBegun: a snapshot has been delivered, so a failure is no reason to give up.
     package init(_ query: [String], since version: String?, hasBegun: Bool, at server: NodeClient) {

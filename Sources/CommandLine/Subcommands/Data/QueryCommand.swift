@@ -20,12 +20,13 @@ struct QueryCommand: AsyncParsableCommand {
             Each key is a row, and the members of its JSON object are the columns, beside
             _key and _version. The types are int64, decimal(p,s), decimal, float64, text,
             bool, date, timestamp, timestamp_ntz, bytes and json. NULL is printed as \\N.
+            The type text_lower reads A to Z as a to z, in values and in constants.
             A name such as address.city is a path. kv columns lists names and types.
 
               martlet kv query users/ -c name:text,age:int64 --where age.ge.18
               martlet kv query users/ -c city:text --select _key --where city.is_null
               martlet kv query posts/ -c likes:int64 --order-by likes.desc --limit 10 \\
-                --select _key,_value
+                --select _key,_value --follow
               martlet kv query orders/ -c 'channel:text,amount:decimal(12,2)' \\
                 --group-by channel --aggregates count,sum.amount
             """)
@@ -69,13 +70,22 @@ struct QueryCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Print count, count.COLUMN, sum.COLUMN, min.COLUMN or max.COLUMN.", valueName: "list"))
+            "Print count, count.COLUMN, sum.COLUMN, avg.COLUMN, min.COLUMN or max.COLUMN.",
+            valueName: "list"))
     var aggregates: [String] = []
 
     @Flag(help: "Read a value of another type as NULL, instead of failing.") var invalidNull = false
 
     @Option(help: ArgumentHelp("Print at most this many rows. [all]", valueName: "n"))
     var limit: Int?
+
+    @Option(
+        help: ArgumentHelp(
+            "Use this index, or with none read all rows. [the nodes choose]", valueName: "name"))
+    var index: String?
+
+    @Flag(help: "Print all rows as one line of JSON, and again whenever they differ.")
+    var follow = false
 
     @OptionGroup var moment: AnyMoment
     @OptionGroup var form: TextForm
@@ -84,6 +94,12 @@ struct QueryCommand: AsyncParsableCommand {
 
     func validate() throws {
         if let limit, limit < 1 { throw ValidationError("--limit is 1 or more.") }
+        if follow, !moment.isNewest {
+            throw ValidationError("--follow and --at exclude each other.")
+        }
+        if follow, output.output ?? .json != .json {
+            throw ValidationError("--follow prints JSON, so leave out --output.")
+        }
         let query = try query()
         if query.isGrouped, limit != nil, orderBy.isEmpty {
             throw ValidationError(
@@ -98,6 +114,7 @@ struct QueryCommand: AsyncParsableCommand {
     private func query() throws -> Query {
         var text = QueryText()
         text.isInvalidNull = invalidNull
+        text.index = index
         text.selection = select.map { QueryText.names(in: Bytes($0.utf8)) }
         text.groupColumns = QueryText.names(in: Bytes((groupBy ?? "").utf8))
         for list in aggregates { text.add(aggregates: Bytes(list.utf8)) }
@@ -119,6 +136,32 @@ struct QueryCommand: AsyncParsableCommand {
             $0 != nil
         }
         warnOfIgnored(["--base64": form.base64 && !hasRange], "on a query without a range")
+        guard !follow else { return try await printChanges(from: server) }
+        var isFirst = true
+        let missing = try await readPages(from: server) { body, page in
+            if output.isDocument {
+                try output.emitDocument(body, isFirst: isFirst)
+            } else {
+                page.emitTable(aligned: output.isAligned)
+            }
+            isFirst = false
+        }
+        warn(ofMissing: missing, at: server)
+    }
+
+    private func printChanges(from server: NodeClient) async throws {
+        try await QueryFollower(of: try range.parameters(form), at: server).run { isFirst in
+            var bodies: [Bytes] = []
+            let missing = try await readPages(from: server) { body, _ in bodies.append(body) }
+            if isFirst { warn(ofMissing: missing, at: server) }
+            return bodies
+        }
+    }
+
+    /// Runs the query once, and returns the columns that no value has.
+    private func readPages(
+        from server: NodeClient, _ take: (Bytes, RowsAnswer) throws -> Void
+    ) async throws -> [Bytes] {
         let (given, version) = (try query().text, try await moment.version(at: server))
         let text = try await resolvingSpaces(in: given, at: version, from: server)
         var rest = limit
@@ -127,18 +170,18 @@ struct QueryCommand: AsyncParsableCommand {
         repeat {
             let (body, page) = try await read(
                 text, at: version, rest: rest, cursor: cursor, from: server)
-            if output.isDocument {
-                try output.emitDocument(body, isFirst: cursor == nil)
-            } else {
-                page.emitTable(aligned: output.isAligned)
-            }
+            try take(body, page)
             rest = rest.map { $0 - page.rows.count }
             cursor = page.nextCursor
             if let names = page.missingColumns {
                 missing = missing?.filter(Set(names).contains) ?? names
             }
         } while cursor != nil && rest ?? 1 > 0
-        guard let missing, !missing.isEmpty else { return }
+        return missing ?? []
+    }
+
+    private func warn(ofMissing missing: [Bytes], at server: NodeClient) {
+        guard !missing.isEmpty else { return }
         let names = missing.map { "\"\(TextTable.printable($0))\"" }.joined(separator: " or ")
         report(
             Diagnosis(
@@ -167,7 +210,7 @@ struct QueryCommand: AsyncParsableCommand {
         let body = try await server.call(
             "POST", server.target("query"),
             headers: [ClientHeader("content-type", "application/json")], body: request,
-            json: output.isJSON
+            json: output.isJSON && !follow
         ).body
         guard let page = RowsAnswer(body) else {
             throw CommandFailure(

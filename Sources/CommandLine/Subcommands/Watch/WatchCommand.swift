@@ -95,7 +95,7 @@ struct WatchCommand: AsyncParsableCommand {
             let event = try await feed.next()
             if event.isCommit { rest -= 1 }
             if event.isCommit || progress { try deliver(event.line, after: before) }
-            if exec == nil, isOutputClosed { return }
+            if exec == nil, WatchFeed.isOutputClosed { return }
         }
     }
 
@@ -113,13 +113,6 @@ struct WatchCommand: AsyncParsableCommand {
             throw CommandFailure(
                 Diagnosis(.error, "command_failed", fact, advice: "ulimit -a"), .no)
         }
-    }
-
-    /// Whether the reader of a pipe has ended, as `head` does. A watch of idle keys would otherwise
-    /// not notice it.
-    private var isOutputClosed: Bool {
-        var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
-        return poll(&output, 1, 0) > 0 && Int32(output.revents) & POLLERR != 0
     }
 
     /// - Parameter version: the version from which a new watch would receive this event again.
