@@ -72,7 +72,8 @@ export class TokenSource {
     // undefined; (3) that visitor gets the rights of the server's own file.
     const usesDefault = !isBrowser && Object.keys(credentials).length === 0;
     const file = usesDefault ? permittedVariable("MARTLET_TOKEN_FILE") : tokenFile;
-    need(!/^mlt_[0-9a-f]{16}/.test(file ?? ""), "A secret is given in place of a file. Use token.");
+    need(!/^(mlt_[0-9a-f]{16}|eyJ[\w-]+\.ey[\w-]+\.)/.test(file ?? ""),
+      "A secret is given in place of a file. Use token.");
     this.#token = token;
     this.#file = file;
     this.#header = authorization;
@@ -107,8 +108,12 @@ export class TokenSource {
   /** @param {string} file */
   async #readFile(file) {
     const module = "node:fs";
-    const { readFileSync } = await import(/* webpackIgnore: true */ /* @vite-ignore */ module);
-    const text = readFileSync(file, "latin1");
+    const fs = await import(/* webpackIgnore: true */ /* @vite-ignore */ module);
+    // A file may be missing while it is replaced, and a second reading of a pipe would block.
+    if (this.#header && !fs.statSync(file, { throwIfNoEntry: false })?.isFile()) {
+      return this.#header;
+    }
+    const text = fs.readFileSync(file, "latin1");
     // The shell's `>` empties a file before the new secret is written.
     if (!text && this.#header) return this.#header;
     return (this.#header = toBearer(text, `The file ${file} must contain a secret and nothing ` +

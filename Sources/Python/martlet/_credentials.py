@@ -94,9 +94,11 @@ class Credentials:
         path = os.environ.get("MARTLET_TOKEN_FILE") or None if token_file is None else path
         if path is None:
             return Credentials(None)
-        if re.match("mlt_[0-9a-f]{16}", os.fspath(path)):
+        if re.match(r"mlt_[0-9a-f]{16}|eyJ[\w-]+\.ey[\w-]+\.", os.fspath(path)):
             raise ValueError("A secret is given in place of a file's name. Use token=.")
-        return Credentials(_read(os.fspath(path)), os.path.abspath(path))
+        header = _read(os.fspath(path))
+        # A second reading of a pipe would wait for its writer, without a timeout.
+        return Credentials(header, os.path.abspath(path) if os.path.isfile(path) else None)
 
     @property
     def is_renewable(self) -> bool:

@@ -1,5 +1,6 @@
 // A token from a file, which only Node.js can read.
-import { writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { unlinkSync, writeFileSync } from "node:fs";
 import process from "node:process";
 import { Client, equal, fails } from "./support.js";
 
@@ -13,6 +14,12 @@ export async function readEachSecret({ url, timeout, token, file }) {
   await fails("unauthenticated", () => db.version());
   writeFileSync(file, `${token}\n`);
   await db.version();
+  unlinkSync(file);
+  await db.version();
+  // Reading this pipe would never return.
+  execFileSync("mkfifo", [file]);
+  await db.version();
+  unlinkSync(file);
   writeFileSync(file, "");
   const version = await db.put("a", 1);
   await fails("unauthenticated", () => new Client(url, { timeout, token: "revoked" }).version());
@@ -22,6 +29,7 @@ export async function readEachSecret({ url, timeout, token, file }) {
     }
   }
   await fails("TypeError", () => new Client(url, { tokenFile: token }));
+  await fails("TypeError", () => new Client(url, { tokenFile: "eyJhbGc.eyJzdWI.c2ln" }));
   writeFileSync(file, token);
   delete process.env.MARTLET_TOKEN_FILE;
   return (await new Client(url, { timeout, tokenFile: file }).get("a")).version === version;
