@@ -34,9 +34,12 @@ from ._errors import (
     TransactionAborted,
     TypeMismatch,
     Unavailable,
+    UniqueViolation,
     UntrustedCertificate,
     WatchClosed,
 )
+from ._follow import AsyncFollowedQuery, FollowedQuery, QueryResult
+from ._indexes import Index
 from ._lock import AsyncLock, Lock
 from ._open import AsyncOpenTransaction, LockMode, OpenTransaction
 from ._operations import (
@@ -57,6 +60,7 @@ from ._operations import (
     Touch,
     TxnResult,
 )
+from ._queries import RowPage
 from ._reads import AsyncRows, Rows
 from ._transaction import AsyncTransaction, Transaction
 from ._values import KEEP, Entry, Page
@@ -68,6 +72,7 @@ __all__ = [
     "KEEP",
     "AccessDenied",
     "AsyncClient",
+    "AsyncFollowedQuery",
     "AsyncLock",
     "AsyncOpenTransaction",
     "AsyncRows",
@@ -84,9 +89,11 @@ __all__ = [
     "DeleteRange",
     "DiskFull",
     "Entry",
+    "FollowedQuery",
     "Get",
     "HistoryLost",
     "Increment",
+    "Index",
     "Insert",
     "Inserted",
     "InvalidRequest",
@@ -109,8 +116,10 @@ __all__ = [
     "PatchFailed",
     "Patched",
     "PreconditionFailed",
+    "QueryResult",
     "QuotaExceeded",
     "Put",
+    "RowPage",
     "Rows",
     "Scan",
     "ServerError",
@@ -123,6 +132,7 @@ __all__ = [
     "TxnResult",
     "TypeMismatch",
     "Unavailable",
+    "UniqueViolation",
     "UntrustedCertificate",
     "Watch",
     "WatchClosed",

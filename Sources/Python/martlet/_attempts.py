@@ -24,6 +24,7 @@ from ._errors import (
     OutcomeUnknown,
     SnapshotExpired,
     Unavailable,
+    UniqueViolation,
     cause_of,
 )
 from ._open import Steps
@@ -197,7 +198,8 @@ class Attempts:
             try:
                 await locks.commit(encoded, self._reads.timeout)
             except MartletError as error:
-                if isinstance(error, OutcomeUnknown) or error.problem.get("conflicts"):
+                is_final = isinstance(error, (OutcomeUnknown, UniqueViolation))
+                if is_final or error.problem.get("conflicts"):
                     raise
                 # Nothing was written, and the attempt may be valid without its locks.
                 _log.info("A transaction commits without its locks: %s", cause_of(error))

@@ -14,6 +14,7 @@ from ._commands import Commands
 from ._credentials import Credentials, TokenFunction, warning_of_missing_secret
 from ._event_loop import EventLoop
 from ._facade import adapted, awaited, blocking, unchanged
+from ._follow import AsyncFollowedQuery, FollowedQuery
 from ._lock import AsyncLock, Lock
 from ._open import AsyncOpenTransaction, OpenTransaction, Steps
 from ._reads import Rows
@@ -151,6 +152,8 @@ class Client(BaseClient):
     page = blocking(Commands.page)
     count = blocking(Commands.count)
     query = adapted(Commands.query, Rows)
+    query_page = blocking(Commands.query_page)
+    follow = adapted(Commands.follow, FollowedQuery)
     watch = adapted(Commands.watch, lambda follower: Watch(run(follower)))
     put = blocking(Commands.put)
     insert = blocking(Commands.insert)
@@ -162,6 +165,9 @@ class Client(BaseClient):
     touch = blocking(Commands.touch)
     txn = blocking(Commands.txn)
     repeat = blocking(Commands.repeat)
+    create_index = blocking(Commands.create_index)
+    indexes = blocking(Commands.indexes)
+    remove_index = blocking(Commands.remove_index)
 
     def __enter__(self) -> Client:
         return self
@@ -232,6 +238,8 @@ class AsyncClient(BaseClient):
     page = awaited(Commands.page)
     count = awaited(Commands.count)
     query = unchanged(Commands.query)
+    query_page = awaited(Commands.query_page)
+    follow = adapted(Commands.follow, AsyncFollowedQuery)
     watch = adapted(Commands.watch, _async_watch)
     put = awaited(Commands.put)
     insert = awaited(Commands.insert)
@@ -243,6 +251,9 @@ class AsyncClient(BaseClient):
     touch = awaited(Commands.touch)
     txn = awaited(Commands.txn)
     repeat = awaited(Commands.repeat)
+    create_index = awaited(Commands.create_index)
+    indexes = awaited(Commands.indexes)
+    remove_index = awaited(Commands.remove_index)
 
     async def __aenter__(self) -> AsyncClient:
         return self

@@ -5,10 +5,12 @@ from __future__ import annotations
 import dataclasses
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final, Literal, TypeVar
 
 from ._attempts import Attempts
 from ._errors import OutcomeUnknown, PreconditionFailed, TooLarge
+from ._follow import Runs
+from ._indexes import Indexes
 from ._operations import (
     Compare,
     DeleteRange,
@@ -22,7 +24,8 @@ from ._operations import (
     Touch,
     TxnResult,
 )
-from ._reads import Reads, flags
+from ._queries import Condition, Query, query_fields
+from ._reads import checked_limit, flags
 from ._request import IdempotencyKey, Request
 from ._transaction import Attempt
 from ._transport import encode_body, write_request
@@ -55,7 +58,7 @@ _T = TypeVar("_T")
 
 
 @dataclasses.dataclass(frozen=True)
-class Commands(Reads):
+class Commands(Indexes):
     #: The client to which the watches belong.
     client: object
 
@@ -89,6 +92,32 @@ class Commands(Reads):
             return Follower(self, query, 0, self.client, initial=keys)
         since = await self.version() if since is None else to_integer(since, "since")
         return Follower(self, query, since, self.client)
+
+    def follow(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        columns: Mapping[str, str] | None = None,
+        select: Sequence[str] | None = None,
+        where: Sequence[Condition] = (),
+        where_any: Sequence[Condition] | None = None,
+        group_by: Sequence[str] = (),
+        aggregates: Sequence[str] = (),
+        order_by: Sequence[str] = (),
+        limit: int | None = None,
+        invalid: Literal["error", "null"] = "error",
+        dates: bool = False,
+        index: str | None = None,
+    ) -> Runs:
+        """Yields all rows of a `query`, and again whenever they differ. It may skip states."""
+        if checked_limit(limit) == 0:
+            raise ValueError("limit must be 1 or more. Use None for all rows.")
+        keys, columns = KeyRange.of(prefix, start, end), columns or {}
+        clauses = query_fields(columns, select, where, where_any, group_by, aggregates, order_by)
+        query = Query.of(keys, clauses, invalid, dates, index)
+        return Runs(self, keys, query, limit, self.client)
 
     async def put(
         self,

@@ -125,6 +125,22 @@ class TypeMismatch(MartletError):
     key: bytes | None = None
 
 
+class UniqueViolation(MartletError):
+    """Another row has the same values in a unique index.
+
+    This is no `Conflict`, because a repetition does not help.
+    """
+
+    @property
+    def index(self) -> str:
+        return str(self.problem.get("index", ""))
+
+    @property
+    def key(self) -> bytes:
+        """The key of the refused row. The row that has the values is never named."""
+        return decode(self.problem, "key")
+
+
 class LockTimeout(MartletError):
     """Another client has held the lock for the whole waiting time."""
 
@@ -143,6 +159,7 @@ _BY_CODE: dict[str, type[MartletError]] = {
     "patch_failed": PatchFailed,
     "quota_exceeded": QuotaExceeded,
     "type_mismatch": TypeMismatch,
+    "unique_violation": UniqueViolation,
     "txn_conflict": Conflict,
     "txn_aborted": Conflict,
     "txn_deadlock": Deadlock,

@@ -35,6 +35,8 @@ _RECORDED_CODES: Final = frozenset(
         "not_json",
         "patch_failed",
         "patch_too_large",
+        "unique_violation",
+        "type_mismatch",
     )
 )
 #: The refusals that follow from the bytes of a request alone, so that every attempt gets them.

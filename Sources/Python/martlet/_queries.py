@@ -9,16 +9,65 @@ import base64
 import json
 import re
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import date, datetime
 from decimal import Decimal
 from typing import TypeVar
 
-from ._values import Json
+from ._values import Json, KeyRange, to_flag
 
 #: A column, a comparison, and any constant: `("likes", "gt", 5)` or `("city", "is_null")`.
 Condition = Sequence[object]
 
 _T = TypeVar("_T")
+
+
+@dataclass(frozen=True)
+class Query:
+    """What all pages and all runs of a query share."""
+
+    fields: Json
+    #: The parsers of the columns that become dates and times.
+    readers: dict[str, Callable[[str], date]]
+
+    @staticmethod
+    def of(keys: KeyRange, clauses: Json, invalid: str, dates: bool, index: str | None) -> Query:
+        """`clauses` is the result of `query_fields`."""
+        # Earlier releases refuse the field `index`, even as null.
+        chosen = {} if index is None else {"index": index}
+        readers = _date_readers(clauses) if to_flag(dates, "dates") else {}
+        return Query({**keys.fields, **clauses, "invalid": invalid, **chosen}, readers)
+
+    @property
+    def is_grouped(self) -> bool:
+        return "group_by" in self.fields or "aggregates" in self.fields
+
+    @property
+    def is_sorted(self) -> bool:
+        return "order_by" in self.fields
+
+
+@dataclass(frozen=True)
+class RowPage:
+    """A part of the result of a query. All its pages show one version."""
+
+    rows: list[Json]
+    #: Continues the query, also in another process. It is None on the last page.
+    cursor: str | None
+    version: int
+    #: The index that the nodes have used, or None for a scan.
+    index: str | None
+    #: The number of stored rows that they have read for this page.
+    scanned: int
+
+
+def column_fields(columns: Mapping[str, str]) -> list[Json]:
+    if not isinstance(columns, Mapping):
+        raise TypeError('columns must be a dict such as {"likes": "int64"}.')
+    return [
+        {"name": name, "type": kind, "path": name if "." in name else None}
+        for name, kind in columns.items()
+    ]
 
 
 def query_fields(
@@ -30,41 +79,35 @@ def query_fields(
     aggregates: Sequence[str],
     order_by: Sequence[str],
 ) -> Json:
-    if not isinstance(columns, Mapping):
-        raise TypeError('columns must be a dict such as {"likes": "int64"}.')
     lists: Json = {
-        "columns": [
-            {"name": name, "type": kind, "path": name if "." in name else None}
-            for name, kind in columns.items()
-        ],
-        "where": [_condition(each) for each in _listed(where, "where")],
-        "group_by": _listed(group_by, "group_by"),
-        "aggregates": [_aggregate(each) for each in _listed(aggregates, "aggregates")],
-        "order_by": [_order(each, columns) for each in _listed(order_by, "order_by")],
+        "columns": column_fields(columns),
+        "where": [_condition(each) for each in listed(where, "where")],
+        "group_by": listed(group_by, "group_by"),
+        "aggregates": [_aggregate(each) for each in listed(aggregates, "aggregates")],
+        "order_by": [_order(each, columns) for each in listed(order_by, "order_by")],
     }
     fields = {name: items for name, items in lists.items() if items}
     if select is not None:
-        fields["select"] = _listed(select, "select")
+        fields["select"] = listed(select, "select")
     # The node refuses an empty list, which must not select all rows.
     if where_any is not None:
-        fields["where_any"] = [_condition(each) for each in _listed(where_any, "where_any")]
+        fields["where_any"] = [_condition(each) for each in listed(where_any, "where_any")]
     return fields
 
 
-def date_readers(
-    columns: Mapping[str, str], aggregates: Sequence[str]
-) -> dict[str, Callable[[str], date]]:
+def _date_readers(clauses: Json) -> dict[str, Callable[[str], date]]:
     """Returns the parser of each date and time that a row of this query may have."""
     parsers: dict[str, Callable[[str], date]] = {
         "date": date.fromisoformat,
         "timestamp": _read_time,
         "timestamp_ntz": _read_time,
     }
-    readers = {name: parsers[kind] for name, kind in columns.items() if kind in parsers}
+    columns = clauses.get("columns", ())
+    readers = {each["name"]: parsers[each["type"]] for each in columns if each["type"] in parsers}
     return readers | {
-        f"{op}_{column}": readers[column]
-        for op, _, column in (text.partition(".") for text in aggregates)
-        if op in ("min", "max") and column in readers
+        f"{each['op']}_{each['column']}": readers[each["column"]]
+        for each in clauses.get("aggregates", ())
+        if each["op"] in ("min", "max") and each["column"] in readers
     }
 
 
@@ -74,7 +117,7 @@ def _read_time(text: str) -> datetime:
     return datetime.fromisoformat(padded.replace("Z", "+00:00"))
 
 
-def _listed(items: Sequence[_T], name: str) -> list[_T]:
+def listed(items: Sequence[_T], name: str) -> list[_T]:
     if isinstance(items, str):
         raise TypeError(f"{name} must be a list, even with one element.")
     return list(items)

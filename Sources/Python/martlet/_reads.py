@@ -9,7 +9,7 @@ from typing import Final, Literal, TypeVar
 
 from ._errors import KeyNotFound
 from ._operations import Get
-from ._queries import Condition, date_readers, query_fields
+from ._queries import Condition, Query, RowPage, query_fields
 from ._request import Request, target_of
 from ._runtime import Items, Runtime
 from ._transport import Transport, encode_body
@@ -28,6 +28,8 @@ from ._values import (
 
 #: The entries that a scan, a query or `get_many` requests at a time.
 PAGE_ENTRIES: Final = 1000
+#: The rows of `query_page` without a limit: as many as `page` returns.
+PAGE_ROWS_DEFAULT: Final = 100
 
 _T = TypeVar("_T")
 
@@ -106,6 +108,7 @@ class Reads:
         limit: int | None = None,
         invalid: Literal["error", "null"] = "error",
         dates: bool = False,
+        index: str | None = None,
         at: int | None = None,
     ) -> AsyncRows:
         """Yields the JSON objects of a range as rows, which the nodes filter, group and sort.
@@ -113,27 +116,65 @@ class Reads:
         `columns` maps members or paths to types. A condition is a tuple such as
         `("likes", "gt", 5)`, an aggregate a text such as `"sum.likes"`, and an order one such as
         `"likes.desc"`. The fractions in a row are `Decimal`. With `dates`, its dates and times are
-        `date` and `datetime` instead of text.
+        `date` and `datetime` instead of text. `index` names the index to use, or `"none"` a scan.
         """
-        body = {
-            **KeyRange.of(prefix, start, end).fields,
-            **query_fields(columns or {}, select, where, where_any, group_by, aggregates, order_by),
-            "invalid": invalid,
-            "at": None if at is None else str(to_integer(at, "at")),
-        }
-        is_whole = bool(order_by or group_by or aggregates)
-        readers = date_readers(columns or {}, aggregates) if to_flag(dates, "dates") else {}
+        keys, columns = KeyRange.of(prefix, start, end), columns or {}
+        clauses = query_fields(columns, select, where, where_any, group_by, aggregates, order_by)
+        query = Query.of(keys, clauses, invalid, dates, index)
+        return self.rows(query, checked_limit(limit), at)
 
-        async def fetch(size: int, cursor: str | None) -> Json:
-            encoded = encode_body(body | {"limit": limit if is_whole else size, "cursor": cursor})
-            page = await self.send(Request("POST", "/v1/query", encoded, is_exact=True))
-            for name, read in readers.items():
-                for row in page["rows"]:
-                    if isinstance(row.get(name), str):
-                        row[name] = read(row[name])
-            return page
+    async def query_page(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        columns: Mapping[str, str] | None = None,
+        select: Sequence[str] | None = None,
+        where: Sequence[Condition] = (),
+        where_any: Sequence[Condition] | None = None,
+        group_by: Sequence[str] = (),
+        aggregates: Sequence[str] = (),
+        order_by: Sequence[str] = (),
+        limit: int | None = None,
+        invalid: Literal["error", "null"] = "error",
+        dates: bool = False,
+        index: str | None = None,
+        at: int | None = None,
+        cursor: str | None = None,
+    ) -> RowPage:
+        """Returns one page of a `query`, also of a sorted one: by default 100 rows, or all groups.
 
-        return AsyncRows(fetch, checked_limit(limit))
+        The same call with its cursor continues at the same version. Groups have only one page.
+        """
+        keys, columns = KeyRange.of(prefix, start, end), columns or {}
+        clauses = query_fields(columns, select, where, where_any, group_by, aggregates, order_by)
+        query = Query.of(keys, clauses, invalid, dates, index)
+        more: Json = {**_at_field(at), "limit": checked_limit(limit), "cursor": cursor or None}
+        if not query.is_grouped:
+            more |= {"limit": PAGE_ROWS_DEFAULT} if limit is None else {}
+            more |= {"paged": True} if query.is_sorted else {}
+        page = await self._read_rows(query, more)
+        cursor, version = page.get("next_cursor"), int(page["version"])
+        return RowPage(page["rows"], cursor, version, page.get("index"), page["scanned"])
+
+    def rows(self, query: Query, limit: int | None, at: int | None) -> AsyncRows:
+        moment, is_whole = _at_field(at), query.is_sorted or query.is_grouped
+
+        def fetch(size: int, cursor: str | None) -> Awaitable[Json]:
+            position = {"limit": limit if is_whole else size, "cursor": cursor}
+            return self._read_rows(query, moment | position)
+
+        return AsyncRows(fetch, limit)
+
+    async def _read_rows(self, query: Query, more: Json) -> Json:
+        body = encode_body(query.fields | more)
+        page = await self.send(Request("POST", "/v1/query", body, is_exact=True))
+        for name, read in query.readers.items():
+            for row in page["rows"]:
+                if isinstance(row.get(name), str):
+                    row[name] = read(row[name])
+        return page
 
     async def page(
         self,
@@ -228,9 +269,12 @@ class AsyncRows(_Pages[Json]):
         self._has_scanned = False
         #: The used columns that none of the values read so far has. They are probably misspelt.
         self.missing_columns: list[str] = []
+        #: The version of the rows, or 0 before the first page.
+        self.version = 0
 
     async def _fetch_rows(self, size: int, cursor: str | None) -> tuple[list[Json], str | None]:
         page = await self._fetch_page(size, cursor)
+        self.version = int(page["version"])
         if page.get("scanned"):
             names = page.get("missing_columns", [])
             earlier = self.missing_columns if self._has_scanned else names
@@ -251,6 +295,11 @@ class Rows(Items[Json]):
         """The used columns that none of the values read so far has. They are probably misspelt."""
         return self._rows.missing_columns
 
+    @property
+    def version(self) -> int:
+        """The version of the rows, or 0 before the first page."""
+        return self._rows.version
+
 
 def keys_of(keys: Iterable[Data]) -> list[bytes]:
     if isinstance(keys, (str, bytes, bytearray, memoryview)):
@@ -270,6 +319,10 @@ def flags(**values: bool) -> Json:
 
 def _listing(keys: KeyRange, reverse: bool, keys_only: bool, at: int | None) -> Json:
     return {**keys.fields, **flags(reverse=reverse, keys_only=keys_only), **_at(at)}
+
+
+def _at_field(version: int | None) -> Json:
+    return {name: str(number) for name, number in _at(version).items()}
 
 
 def _at(version: int | None) -> Json:

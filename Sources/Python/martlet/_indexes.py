@@ -1,0 +1,121 @@
+"""Declared indexes. Both changes do no harm twice, so they are repeated like reads."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from urllib.parse import quote
+
+from ._errors import InvalidRequest, UniqueViolation
+from ._queries import column_fields, listed
+from ._reads import Reads
+from ._request import Request
+from ._transport import encode_body, pauses
+from ._values import Data, Json, decode, encode, show, to_flag
+
+
+@dataclass(frozen=True)
+class Index:
+    name: str
+    prefix: bytes
+    #: The members or paths in their order, with their types.
+    columns: dict[str, str]
+    descending: list[str]
+    unique: bool
+    #: `building`, `ready`, `violated` or `removing`.
+    state: str
+    #: The progress from 0 to 1, while it is building.
+    built_ratio: float | None
+    #: The keys of some rows that violate it.
+    violations: list[bytes]
+
+
+class Indexes(Reads):
+    async def create_index(
+        self,
+        name: str,
+        prefix: Data,
+        *,
+        columns: Mapping[str, str],
+        descending: Sequence[str] = (),
+        unique: bool = False,
+        wait: bool = True,
+    ) -> Index:
+        """Declares an index on the JSON values of a prefix, unless the same one exists.
+
+        With `wait` it returns when the index is ready, and raises `UniqueViolation` if stored rows
+        violate it. After any failure the index may exist, and the call may be repeated.
+        """
+        path, should_wait = _path(name), to_flag(wait, "wait")
+        fields, downwards = column_fields(columns), listed(descending, "descending")
+        if not columns.keys() >= set(downwards):
+            raise ValueError("descending must name columns of the index.")
+        body = {
+            **encode("prefix", prefix),
+            "columns": [each | {"descending": each["name"] in downwards} for each in fields],
+            "unique": to_flag(unique, "unique"),
+        }
+        document = await self.send(Request("PUT", path, encode_body(body)))
+        if not should_wait:
+            return _index_of(document)
+        document = await self._poll(path, document, "building")
+        index = _index_of(document)
+        if index.state == "removing":
+            message = f"Another client has removed the index {name}. Create it again."
+            raise InvalidRequest(message, {"code": "index_not_found"})
+        if index.state == "violated":
+            keys = ", ".join(show(key) for key in index.violations)
+            raise UniqueViolation(
+                f"Stored rows violate the index {name}, such as {keys}. Correct them and create it "
+                "again, or remove it.",
+                {"code": "unique_violation", "index": name, **document["violations"][0]},
+            )
+        return index
+
+    async def indexes(self) -> list[Index]:
+        """Returns all indexes of the cluster, in the order of their names."""
+        response = await self.send(Request.get("/v1/indexes"))
+        return [_index_of(each) for each in response["indexes"]]
+
+    async def remove_index(self, name: str, *, wait: bool = True) -> bool:
+        """Removes an index, and returns whether it was found. Its rows stay.
+
+        With `wait` it returns when the name is free again.
+        """
+        path, should_wait, document = _path(name), to_flag(wait, "wait"), None
+        try:
+            document = await self.send(Request("DELETE", path))
+            if should_wait:
+                await self._poll(path, document, "removing")
+        except InvalidRequest as error:
+            if error.code != "index_not_found":
+                raise
+        return document is not None
+
+    async def _poll(self, path: str, document: Json, state: str) -> Json:
+        waits = pauses()
+        while document["state"] == state:
+            await self.runtime.sleep(next(waits))
+            document = await self.send(Request.get(path))
+        return document
+
+
+def _path(name: str) -> str:
+    # The node checks the name. These ones would lead a proxy to another route.
+    if name in ("", ".", "..") or "/" in name:
+        raise ValueError("The name of an index is one word, such as by-email.")
+    return f"/v1/indexes/{quote(name)}"
+
+
+def _index_of(document: Json) -> Index:
+    columns = {each.get("path", each["name"]): each for each in document["columns"]}
+    return Index(
+        document["name"],
+        decode(document, "prefix"),
+        {name: each["type"] for name, each in columns.items()},
+        [name for name, each in columns.items() if each.get("descending")],
+        document["unique"],
+        document["state"],
+        document.get("built_ratio"),
+        [decode(each, "key") for each in document.get("violations", ())],
+    )
