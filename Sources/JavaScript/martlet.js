@@ -2,13 +2,15 @@
 //
 // Applications import only this module. It has no dependencies and needs no build, so a node serves
 // it as /ui/martlet.js, with its parts in the folder beside it.
-import { checkNames, kindOf, need, toVersion } from "./martlet/arguments.js";
+import {
+  CALL_NAMES, WRITE_NAMES, checkNames, divide, kindOf, need, toVersion,
+} from "./martlet/arguments.js";
 import { TokenSource } from "./martlet/credentials.js";
 import { MartletError, nodeProcess } from "./martlet/errors.js";
+import { follow } from "./martlet/follow.js";
+import { IndexChange } from "./martlet/indexes.js";
 import { Lock } from "./martlet/locks.js";
-import {
-  OPERATIONS, PATCH_NAMES, comparisonFields, operationFields, toFields,
-} from "./martlet/operations.js";
+import { PATCH_NAMES, operationFields, sendTxn, toFields } from "./martlet/operations.js";
 import { QUERY_NAMES } from "./martlet/queries.js";
 import { Reads } from "./martlet/reads.js";
 import { Attempts } from "./martlet/transactions.js";
@@ -16,7 +18,7 @@ import { Transport, toBase, toBody, toTimeout } from "./martlet/transport.js";
 import { KeyRange, isData, toBinary, toBytes, toKeys } from "./martlet/values.js";
 import { Follower } from "./martlet/watches.js";
 
-export { MartletError } from "./martlet/errors.js";
+export { MartletError, UniqueViolation } from "./martlet/errors.js";
 export { Decimal } from "./martlet/json.js";
 export { Entry } from "./martlet/values.js";
 export { Change } from "./martlet/watches.js";
@@ -30,6 +32,8 @@ export { Change } from "./martlet/watches.js";
 /** @typedef {import("./martlet/arguments.js").Version} Version */
 /** @typedef {import("./martlet/arguments.js").WriteOptions} WriteOptions */
 /** @typedef {import("./martlet/credentials.js").Credentials} Credentials */
+/** @typedef {import("./martlet/indexes.js").Index} Index */
+/** @typedef {import("./martlet/indexes.js").WaitOptions} WaitOptions */
 /** @typedef {import("./martlet/json.js").Numbers} Numbers */
 /** @typedef {import("./martlet/locks.js").HeldLock} HeldLock */
 /** @typedef {import("./martlet/locks.js").LockOptions} LockOptions */
@@ -39,8 +43,11 @@ export { Change } from "./martlet/watches.js";
 /** @typedef {import("./martlet/operations.js").PatchStep} PatchStep */
 /** @typedef {import("./martlet/operations.js").Patched} Patched */
 /** @typedef {import("./martlet/operations.js").ScanOptions} ScanOptions */
+/** @typedef {import("./martlet/operations.js").Txn} Txn */
+/** @typedef {import("./martlet/operations.js").TxnResult} TxnResult */
 /** @typedef {import("./martlet/queries.js").Condition} Condition */
 /** @typedef {import("./martlet/queries.js").QueryOptions} QueryOptions */
+/** @typedef {import("./martlet/queries.js").RowPage} RowPage */
 /** @typedef {import("./martlet/queries.js").Rows} Rows */
 /** @typedef {import("./martlet/reads.js").Page} Page */
 /** @typedef {import("./martlet/reads.js").PageOptions} PageOptions */
@@ -49,26 +56,6 @@ export { Change } from "./martlet/watches.js";
 /** @typedef {import("./martlet/watches.js").Commit} Commit */
 /** @typedef {import("./martlet/watches.js").Watch} Watch */
 /** @typedef {import("./martlet/watches.js").WatchOptions} WatchOptions */
-
-const CALL_NAMES = "signal timeout";
-const WRITE_NAMES = `idempotencyKey ${CALL_NAMES}`;
-
-/**
- * Returns the options of a write's operation, and those of its request.
- * @param {Fields} options @param {string} names @returns {[Fields, WriteOptions]}
- */
-function divide(options, names) {
-  checkNames(options, `${names} ${WRITE_NAMES}`);
-  const { idempotencyKey, signal, timeout, ...own } = options;
-  return [own, { idempotencyKey, signal, timeout }];
-}
-
-/**
- * @typedef {{compare?: readonly Comparison[], then?: readonly Operation[],
- *   otherwise?: readonly Operation[]}} Txn
- * @typedef {{succeeded: boolean, results: any[], version: string, failedCompare?: number}}
- *   TxnResult
- */
 
 /** A client of one cluster. It continues at another address when a node fails. */
 export class Client {
@@ -148,6 +135,49 @@ export class Client {
   }
 
   /**
+   * Returns one page of a query: by default 100 rows, or all groups. Its cursor continues.
+   * @param {Keys} keys @param {QueryOptions & ReadOptions & {cursor?: string | null}} options
+   */
+  async queryPage(keys, options) {
+    return this.#reads(options, `${QUERY_NAMES} cursor at`).queryPage(KeyRange.of(keys), options);
+  }
+
+  /**
+   * Yields all rows of a query, and again whenever they differ, until the signal aborts.
+   * @param {Keys} keys @param {QueryOptions & CallOptions} options
+   */
+  follow(keys, options) {
+    checkNames(options, `${QUERY_NAMES} ${CALL_NAMES}`);
+    need(options.limit !== 0, "limit must be 1 or more. Leave it out to get all rows.");
+    return follow(this.#transport, keys, { ...options });
+  }
+
+  /**
+   * Declares an index unless the same one exists, and by default waits until it is ready.
+   * @param {string} name @param {Key} prefix
+   * @param {import("./martlet/indexes.js").Definition & WaitOptions} options
+   */
+  async createIndex(name, prefix, options) {
+    checkNames(options, `columns descending unique wait ${CALL_NAMES}`);
+    return new IndexChange(this.#transport, name, options).create(prefix, options);
+  }
+
+  /** @param {CallOptions} options @returns {Promise<Index[]>} All indexes of the cluster. */
+  async indexes(options = {}) {
+    checkNames(options, CALL_NAMES);
+    return (await this.request("GET", "/v1/indexes", options)).indexes;
+  }
+
+  /**
+   * Removes an index, and returns whether it was found. By default it waits until it is gone.
+   * @param {string} name @param {WaitOptions} options
+   */
+  async removeIndex(name, options = {}) {
+    checkNames(options, `wait ${CALL_NAMES}`);
+    return new IndexChange(this.#transport, name, options).remove();
+  }
+
+  /**
    * Writes a value, and returns its version. It expires after `ttl` seconds, or never.
    * @param {Key} key @param {Value} value
    * @param {{ttl?: number, ifVersion?: Version, ifAbsent?: boolean} & WriteOptions} options
@@ -202,7 +232,8 @@ export class Client {
     const [{ ttl }, rest] = divide(options, "ttl");
     need(ttl !== undefined, "Give ttl in seconds, or null to remove the expiry.");
     const expiry = ttl === null ? { persist: true } : { ttl };
-    return this.#txn({ then: [{ op: "touch", key, ...expiry }] }, rest, (txn) => txn.results[0]);
+    return sendTxn(this.#transport, { then: [{ op: "touch", key, ...expiry }] }, rest,
+      (txn) => txn.results[0]);
   }
 
   /**
@@ -213,7 +244,7 @@ export class Client {
    */
   async insert(prefix, value, options = {}) {
     const [own, rest] = divide(options, "ttl");
-    return this.#txn({ then: [{ op: "insert", prefix, value, ...own }] }, rest,
+    return sendTxn(this.#transport, { then: [{ op: "insert", prefix, value, ...own }] }, rest,
       ({ results: [key], version }) => ({ key, version }));
   }
 
@@ -244,7 +275,7 @@ export class Client {
    */
   async increment(key, delta = /** @type {T} */ (1), options = {}) {
     const [own, rest] = divide(options, "ttl");
-    return this.#txn({ then: [{ op: "increment", key, delta, ...own }] }, rest,
+    return sendTxn(this.#transport, { then: [{ op: "increment", key, delta, ...own }] }, rest,
       ({ results }) => results[0]);
   }
 
@@ -256,7 +287,7 @@ export class Client {
     checkNames(txn, "compare then otherwise");
     checkNames(options, WRITE_NAMES);
     need(Object.values(txn).every(Array.isArray), "compare, then and otherwise must be arrays.");
-    return this.#txn(txn, options, (result) => result);
+    return sendTxn(this.#transport, txn, options, (result) => result);
   }
 
   /**
@@ -345,36 +376,13 @@ export class Client {
     const [{ ifVersion, ...own }, rest] = divide(options, `${PATCH_NAMES} ifVersion`);
     const compare = "ifVersion" in options
       ? [{ key: patch.key, version: toVersion(ifVersion, "ifVersion") }] : [];
-    return this.#txn({ compare, then: [{ ...patch, ...own }] }, rest, (outcome, received) => {
+    const txn = { compare, then: [{ ...patch, ...own }] };
+    return sendTxn(this.#transport, txn, rest, (outcome, received) => {
       const { succeeded, version, results: [entry] } = outcome;
       const hint = received[0]?.hint;
       if (succeeded) return { version, entry, ...(hint && { hint }) };
       const detail = `The key does not have the version ${ifVersion}. Read it again.`;
       throw new MartletError({ code: "precondition_failed", status: 412, detail });
     });
-  }
-
-  /**
-   * @template T @param {Txn} txn @param {WriteOptions} options
-   * @param {(result: TxnResult, received: Fields[]) => T} convert @returns {Promise<T>}
-   */
-  #txn({ compare = [], then = [], otherwise = [] }, options, convert) {
-    const body = toBody({
-      compare: compare.map(comparisonFields),
-      then: then.map(operationFields),
-      otherwise: otherwise.map(operationFields),
-    });
-    const branches = [then, otherwise].map((list) => list.map(({ op }) => OPERATIONS[op]));
-    /** @param {Fields} response */
-    const finish = ({ succeeded, results, version, failed_compare: failedCompare }) => convert({
-      succeeded,
-      version,
-      failedCompare,
-      results: branches[succeeded ? 0 : 1]
-        .map(({ result }, index) => result?.(results[index], this.#transport.numbers)),
-    }, results);
-    const call = { method: "POST", path: "/v1/txn", body, finish };
-    const isRead = branches.flat().every((operation) => operation.isRead);
-    return isRead ? this.#transport.send(call, options) : this.#transport.write(call, options);
   }
 }

@@ -5,6 +5,7 @@ import { parseAddress } from "./address.js";
 import { hideResult } from "./dialog.js";
 import { html, patch, redraw, svg } from "./dom.js";
 import { clock } from "./format.js";
+import { Indexes } from "./indexes.js";
 import { Keys } from "./keys/keys.js";
 import { INTERVAL_MS, Monitor } from "./monitor.js";
 import { Overview } from "./overview.js";
@@ -25,6 +26,7 @@ import { Transactions } from "./transactions.js";
 const VIEWS = [
   { name: "", title: "Overview", open: () => new Overview() },
   { name: "keys", title: "Keys", open: (place) => new Keys(place) },
+  { name: "indexes", title: "Indexes", open: () => new Indexes() },
   { name: "regions", title: "Regions", open: () => new Regions() },
   { name: "requests", title: "Requests", open: () => new Requests() },
   { name: "transactions", title: "Transactions", open: () => new Transactions() },

@@ -12,7 +12,7 @@
 
 /** The routes that inspect the cluster. They are left out, or the page would chart itself. */
 const INSPECTION = new RegExp("^/v1/(status|stores|regions|moves|load|sizes|token|limits|" +
-  "settings|locks|debug|peers|events|requests|slow-requests|quotas)");
+  "settings|locks|debug|peers|events|requests|slow-requests|quotas|indexes)");
 /** The duration of these requests is no latency. */
 const LASTING = /^\/v1\/(watch|changes|backup|restore)/;
 /** A missing key, a conflict and a failed condition are results that clients expect. */

@@ -43,6 +43,9 @@ static const unsigned char heat_js[] = {
 static const unsigned char index_html[] = {
 #embed "../../Page/index.html"
 };
+static const unsigned char indexes_js[] = {
+#embed "../../Page/indexes.js"
+};
 static const unsigned char json_js[] = {
 #embed "../../Page/keys/json.js"
 };
@@ -72,6 +75,12 @@ static const unsigned char martlet_credentials_js[] = {
 };
 static const unsigned char martlet_errors_js[] = {
 #embed "../../JavaScript/martlet/errors.js"
+};
+static const unsigned char martlet_follow_js[] = {
+#embed "../../JavaScript/martlet/follow.js"
+};
+static const unsigned char martlet_indexes_js[] = {
+#embed "../../JavaScript/martlet/indexes.js"
 };
 static const unsigned char martlet_json_js[] = {
 #embed "../../JavaScript/martlet/json.js"
@@ -169,6 +178,7 @@ static const struct cpage_file files[] = {
     {"format.js", format_js, sizeof format_js},
     {"heat.js", heat_js, sizeof heat_js},
     {"index.html", index_html, sizeof index_html},
+    {"indexes.js", indexes_js, sizeof indexes_js},
     {"keys/json.js", json_js, sizeof json_js},
     {"keys/key.js", key_js, sizeof key_js},
     {"keys/keys.js", keys_js, sizeof keys_js},
@@ -179,6 +189,8 @@ static const struct cpage_file files[] = {
     {"martlet/connections.js", martlet_connections_js, sizeof martlet_connections_js},
     {"martlet/credentials.js", martlet_credentials_js, sizeof martlet_credentials_js},
     {"martlet/errors.js", martlet_errors_js, sizeof martlet_errors_js},
+    {"martlet/follow.js", martlet_follow_js, sizeof martlet_follow_js},
+    {"martlet/indexes.js", martlet_indexes_js, sizeof martlet_indexes_js},
     {"martlet/json.js", martlet_json_js, sizeof martlet_json_js},
     {"martlet/locks.js", martlet_locks_js, sizeof martlet_locks_js},
     {"martlet/operations.js", martlet_operations_js, sizeof martlet_operations_js},

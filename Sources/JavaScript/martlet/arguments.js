@@ -37,6 +37,19 @@ export function checkNames(options, known) {
   }
 }
 
+export const CALL_NAMES = "signal timeout";
+export const WRITE_NAMES = `idempotencyKey ${CALL_NAMES}`;
+
+/**
+ * Returns the options of a write's operation, and those of its request.
+ * @param {Fields} options @param {string} names @returns {[Fields, WriteOptions]}
+ */
+export function divide(options, names) {
+  checkNames(options, `${names} ${WRITE_NAMES}`);
+  const { idempotencyKey, signal, timeout, ...own } = options;
+  return [own, { idempotencyKey, signal, timeout }];
+}
+
 /** @param {unknown} version @param {string} name */
 export function toVersion(version, name) {
   need(["string", "bigint"].includes(typeof version) && /^\d+$/.test(String(version)),

@@ -1,5 +1,5 @@
 // One request to one node: how it is sent, how long it may be silent, and what its response means.
-import { MartletError, noResponse } from "./errors.js";
+import { MartletError, UniqueViolation, noResponse } from "./errors.js";
 import { setAlarm } from "./waiting.js";
 
 /** @typedef {import("./transport.js").Call} Call */
@@ -80,7 +80,8 @@ function interpret({ ok, status, url, headers }, body, { method, as }, parse) {
     if (ok) return content;
     // A proxy may send JSON with a code too, but not with all fields of a problem.
     if (content.code && content.retry && content.detail) {
-      return new MartletError({ ...content, status });
+      const Kind = content.code === "unique_violation" ? UniqueViolation : MartletError;
+      return new Kind({ ...content, status });
     }
   } catch (error) {
     cause = error;

@@ -6,6 +6,7 @@
 const RECORDED_CODES = [
   "txn_conflict", "txn_aborted", "txn_deadlock", "txn_ended", "txn_expired", "precondition_failed",
   "key_not_found", "not_a_number", "number_overflow", "not_json", "patch_failed", "patch_too_large",
+  "unique_violation", "type_mismatch",
 ];
 /** The refusals that follow from the bytes of a request alone, so that every attempt gets them. */
 const MALFORMED_CODES = [
@@ -45,6 +46,18 @@ export class MartletError extends Error {
     this.status = problem.status ?? 0;
     /** The whole problem, with fields such as `key` and `step`. */
     this.problem = problem;
+  }
+}
+
+/** Another row has the same values in a unique index. A repetition does not help. */
+export class UniqueViolation extends MartletError {
+  /** @param {Fields} problem */
+  constructor(problem) {
+    super(problem);
+    /** @type {string} */
+    this.index = problem.index;
+    /** @type {string | undefined} The key of the refused row, if that is text. */
+    this.key = problem.key;
   }
 }
 

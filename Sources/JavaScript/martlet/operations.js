@@ -1,6 +1,7 @@
 // The comparisons and operations of a transaction in one request, and their results.
 import { checkNames, kindOf, need, toVersion } from "./arguments.js";
 import { parserOf, writeJSON } from "./json.js";
+import { toBody } from "./transport.js";
 import { Entry, KeyRange, isData, toBase64, toBinary } from "./values.js";
 
 /** @typedef {import("./arguments.js").Fields} Fields */
@@ -123,4 +124,37 @@ export function comparisonFields(comparison) {
   const { value, ...rest } = comparison;
   need(typeof rest.path === "string", 'path must be a JSON Pointer, such as "/left".');
   return { ...toFields(rest), value: writeJSON(value) };
+}
+
+/**
+ * @typedef {{compare?: readonly Comparison[], then?: readonly Operation[],
+ *   otherwise?: readonly Operation[]}} Txn
+ * @typedef {{succeeded: boolean, results: any[], version: string, failedCompare?: number}}
+ *   TxnResult
+ */
+
+/**
+ * Sends a transaction of one request.
+ * @template T @param {import("./transport.js").Transport} transport @param {Txn} txn
+ * @param {import("./arguments.js").WriteOptions} options
+ * @param {(result: TxnResult, received: Fields[]) => T} convert @returns {Promise<T>}
+ */
+export function sendTxn(transport, { compare = [], then = [], otherwise = [] }, options, convert) {
+  const body = toBody({
+    compare: compare.map(comparisonFields),
+    then: then.map(operationFields),
+    otherwise: otherwise.map(operationFields),
+  });
+  const branches = [then, otherwise].map((list) => list.map(({ op }) => OPERATIONS[op]));
+  /** @param {Fields} response */
+  const finish = ({ succeeded, results, version, failed_compare: failedCompare }) => convert({
+    succeeded,
+    version,
+    failedCompare,
+    results: branches[succeeded ? 0 : 1]
+      .map(({ result }, index) => result?.(results[index], transport.numbers)),
+  }, results);
+  const call = { method: "POST", path: "/v1/txn", body, finish };
+  const isRead = branches.flat().every((operation) => operation.isRead);
+  return isRead ? transport.send(call, options) : transport.write(call, options);
 }

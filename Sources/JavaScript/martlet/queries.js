@@ -22,14 +22,24 @@ import { Decimal } from "./json.js";
  * @property {number} [limit]
  * @property {boolean} [dates] Whether the rows have a `Date` for each `timestamp` and `date`.
  * @property {"error" | "null"} [invalid] The effect of a value of another type.
+ * @property {string} [index] The index to use, or "none" for a scan. By default the nodes choose.
  */
 /**
  * @typedef {AsyncGenerator<Fields, void> & {missingColumns: string[]}} Rows `missingColumns` names
  *   the used columns that none of the values read so far has. They are probably misspelt.
  */
+/**
+ * A part of the result of a query. All its pages show one version.
+ * @typedef {object} RowPage
+ * @property {Fields[]} rows
+ * @property {string | undefined} cursor Continues the query. The last page has none.
+ * @property {string} version
+ * @property {string | undefined} index The index that the nodes have used.
+ * @property {number} scanned The number of stored rows that they have read for this page.
+ */
 
 export const QUERY_NAMES =
-  "columns select where whereAny groupBy aggregates orderBy limit invalid dates";
+  "columns select where whereAny groupBy aggregates orderBy limit invalid dates index";
 
 /** @param {any} constant @param {string | undefined} type */
 function constantText(constant, type) {
@@ -55,18 +65,24 @@ function conditionFields(condition, columns) {
   return { column, op, value: constantText(constant, columns[column]) };
 }
 
+/** @param {Record<string, string>} columns */
+export function columnFields(columns) {
+  need(kindOf(columns) === "Object", 'columns must be an object such as {likes: "int64"}.');
+  return Object.entries(columns)
+    .map(([name, type]) => ({ name, type, path: name.includes(".") ? name : undefined }));
+}
+
 /** @param {QueryOptions & Fields} query */
 export function queryFields(query) {
   for (const name of ["where", "whereAny", "aggregates", "orderBy"]) {
     need(Array.isArray(query[name] ?? []), `${name} must be an array.`);
   }
   const { columns = {}, select, where, whereAny, groupBy, aggregates, orderBy, invalid } = query;
-  need(kindOf(columns) === "Object", 'columns must be an object such as {likes: "int64"}.');
   return {
     select,
     invalid,
-    columns: Object.entries(columns)
-      .map(([name, type]) => ({ name, type, path: name.includes(".") ? name : undefined })),
+    index: query.index,
+    columns: columnFields(columns),
     where: where?.map((each) => conditionFields(each, columns)),
     where_any: whereAny?.map((each) => conditionFields(each, columns)),
     group_by: groupBy,

@@ -163,6 +163,30 @@ export class Reads {
   }
 
   /**
+   * @param {KeyRange} range @param {QueryOptions & {cursor?: string | null}} query
+   * @returns {Promise<import("./queries.js").RowPage>}
+   */
+  async queryPage(range, query) {
+    const isGrouped = query.groupBy?.length || query.aggregates?.length;
+    const { rows, next_cursor: cursor, version, index, scanned } = await this.#send("/v1/query", {},
+      {
+        ...range.fields, ...queryFields(query), at: this.#at, cursor: query.cursor || undefined,
+        limit: query.limit ?? (isGrouped ? undefined : PAGE_ENTRIES_DEFAULT),
+        paged: query.orderBy?.length && !isGrouped ? true : undefined,
+      });
+    return { rows: rows.map(dateReader(query)), cursor, version, index, scanned };
+  }
+
+  /** @param {KeyRange} range @param {QueryOptions} query */
+  async wholeResult(range, query) {
+    let version = "";
+    const pages = this.#rows(range, query, (page) => (version = page.version));
+    const rows = [];
+    for await (const row of pages) rows.push(row);
+    return { version, rows };
+  }
+
+  /**
    * @param {KeyRange} range @param {QueryOptions} query @param {(page: any) => void} notePage
    * @returns {AsyncGenerator<Fields, void>}
    */

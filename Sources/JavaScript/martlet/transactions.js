@@ -278,6 +278,7 @@ export class Attempts {
         const { code } = problem;
         const mayCommit = code === "txn_ended" && problem.retry !== "new_transaction";
         if (code === "outcome_unknown" || mayCommit || problem.conflicts?.length) throw error;
+        if (code === "unique_violation") throw error;
         // Nothing was written, and the attempt may be valid without its locks.
         if (code === "txn_expired") this.#expiries += 1;
         this.#id = id;

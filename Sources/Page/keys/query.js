@@ -11,7 +11,7 @@ import { bracketOf, isDocument, membersOf } from "./json.js";
  */
 
 export const ROWS_PER_PAGE = 100;
-/** A sorted query has no cursor, so it fetches this many rows at once. */
+/** Without an index each sorted page reads all rows, so a table fetches this many rows at once. */
 const SORTED_ROWS_MAX = 1000;
 const COLUMNS_MAX = 50;
 /** A lenient query does not report a number with too many places, so its types leave room. */
@@ -170,7 +170,8 @@ export class Query {
     const aggregates = [{ op: "count", column: undefined }, ...this.aggregates].map((each) => {
       let name = each.column === undefined ? each.op : `${each.op}_${each.column}`;
       while (heads.has(name)) name += "_";
-      heads.set(name, each.op === "count" ? "int64" : types.get(each.column ?? "") ?? "");
+      const fixed = { count: "int64", avg: "float64" }[each.op];
+      heads.set(name, fixed ?? types.get(each.column ?? "") ?? "");
       return { ...each, name };
     });
     return { body: { ...common, group_by: groups.length ? groups : undefined, aggregates }, heads };

@@ -14,7 +14,7 @@ import { Query, ROWS_PER_PAGE, curlCommand, isSortable, kindOf } from "./query.j
 /** @typedef {import("../bytes.js").Bytes} Bytes */
 /**
  * @typedef {{heads: Map<string, string>, rows: string[], scanned: number, next?: string,
- *   time: number}} Result
+ *   index?: string, time: number}} Result
  */
 
 const SAMPLE_VALUES = 100;
@@ -23,7 +23,8 @@ const QUERIES_MAX = 20;
 const CELL_CHARACTERS_MAX = 200;
 const NUMERIC = /^(int64|decimal|float64)/;
 const TYPES = [
-  "text", "int64", "decimal(38,2)", "float64", "bool", "date", "timestamp", "timestamp_ntz", "json",
+  "text", "text_lower", "int64", "decimal(38,2)", "float64", "bool", "date", "timestamp",
+  "timestamp_ntz", "json",
 ];
 /** @type {Record<string, string>} */
 const COMPARISONS = {
@@ -31,7 +32,7 @@ const COMPARISONS = {
   is_null: "is NULL", not_null: "is not NULL",
 };
 /** @type {Record<string, string>} */
-const AGGREGATES = { sum: "sum", min: "minimum", max: "maximum", count: "count" };
+const AGGREGATES = { sum: "sum", avg: "average", min: "minimum", max: "maximum", count: "count" };
 
 /** @param {string} name @param {string[][]} options Values with their texts. */
 function select(name, options) {
@@ -121,6 +122,8 @@ export class Table {
   /** @param {() => boolean} isCurrent False once a later load has begun. */
   async #run(isCurrent) {
     let [cursor, scanned] = [this.#cursors[this.#cursors.length - 1], 0];
+    /** @type {string | undefined} */
+    let index;
     for (let count = 1; isCurrent(); count++) {
       const { body, heads } = this.#query.request(cursor);
       this.#command = curlCommand(new URL("../v1/query", location.href), body, hasToken());
@@ -136,10 +139,11 @@ export class Table {
         continue;
       }
       const page = JSON.parse(text);
-      [cursor, scanned] = [page.next_cursor, scanned + page.scanned];
+      [cursor, scanned, index] = [page.next_cursor, scanned + page.scanned, page.index ?? index];
       if (!page.rows.length && cursor && count < QUERIES_MAX) continue;
       const rows = partsOf(membersOf(text).get("rows") ?? "");
-      if (isCurrent()) this.#result = { heads, rows, scanned, next: cursor, time: Date.now() };
+      const result = { heads, rows, scanned, index, next: cursor, time: Date.now() };
+      if (isCurrent()) this.#result = result;
       return;
     }
   }
@@ -322,7 +326,8 @@ export class Table {
     const page = cursors.length + 1;
     const hasNext = Boolean(result && (result.next || result.rows.length > page * ROWS_PER_PAGE));
     const summary = result && `${counted(result.rows.length, "row")}; ` +
-      `${counted(result.scanned, "key")} read at ${clock(result.time)}`;
+      `${counted(result.scanned, "key")} read ` +
+      `${result.index ? `with the index ${result.index}` : "by a scan"} at ${clock(result.time)}`;
     return html("div", { class: "pager" }, html("span", { class: "count" }, summary),
       (hasNext || page > 1) && [
         button("Previous", () => this.#turn(cursors.slice(0, -1)), { disabled: page === 1 }),

@@ -92,10 +92,12 @@ REFUSALS = [
     Case("quota", "increment", [[refusal(507, "quota_exceeded")], ["answer"]], "quota_exceeded"),
 ]
 
-#: These refusals end the uncertainty of a write. The cluster has recorded the first two as its
+#: These refusals end the uncertainty of a write. The cluster has recorded the first four as its
 #: outcome. The others follow from its bytes alone, so every attempt was refused.
 FINAL: dict[str, Reply] = {
     "not_a_number": refusal(409, "not_a_number"),
+    "unique_violation": refusal(409, "unique_violation", index="email", key="n"),
+    "type_mismatch": refusal(422, "type_mismatch", index="email", key="n"),
     "patch_too_large": refusal(413, "patch_too_large"),
     "invalid_argument": MALFORMED,
     "request_too_large": refusal(413, "request_too_large", limit=1000, actual=1001),

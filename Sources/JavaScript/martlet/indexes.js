@@ -1,0 +1,82 @@
+// Declared indexes. Both changes do no harm twice, so they are repeated like reads.
+import { need } from "./arguments.js";
+import { MartletError, UniqueViolation } from "./errors.js";
+import { columnFields } from "./queries.js";
+import { toBody } from "./transport.js";
+import { toBase64, toBinary } from "./values.js";
+import { pauseOf, sleep } from "./waiting.js";
+
+/**
+ * @typedef {{columns: Record<string, string>, descending?: readonly string[], unique?: boolean}}
+ *   Definition
+ * @typedef {import("./arguments.js").CallOptions & {wait?: boolean}} WaitOptions
+ * @typedef {{name: string, prefix?: string, prefix_base64?: string, unique: boolean,
+ *   columns: {name: string, type: string, path?: string, descending?: boolean}[],
+ *   state: "building" | "ready" | "violated" | "removing", built_ratio?: number,
+ *   violations?: {key?: string, key_base64?: string}[]}} Index As the node describes it.
+ */
+
+export class IndexChange {
+  #send;
+  #options;
+
+  /**
+   * @param {import("./transport.js").Transport} transport @param {string} name
+   * @param {WaitOptions} options
+   */
+  constructor(transport, name, options) {
+    // The node checks the name. These ones would lead to another route.
+    need(typeof name === "string" && !/^\.{0,2}$|\//.test(name),
+      "The name of an index is one word, such as by-email.");
+    const path = `/v1/indexes/${encodeURIComponent(name)}`;
+    /** @type {(method: string, body?: string) => Promise<Index>} */
+    const send = (method, body) => transport.send({ method, path, body }, options);
+    this.#send = send;
+    this.#options = options;
+  }
+
+  /** @param {import("./arguments.js").Key} prefix @param {Definition} definition */
+  async create(prefix, { columns, descending = [], unique }) {
+    const fields = columnFields(columns);
+    need(Array.isArray(descending) && descending.every((name) => Object.hasOwn(columns, name)),
+      "descending must be an array that names columns of the index.");
+    const declared = await this.#send("PUT", toBody({
+      prefix_base64: toBase64(toBinary(prefix, "prefix")),
+      columns: fields.map((each) => ({ ...each, descending: descending.includes(each.name) })),
+      unique,
+    }));
+    if (this.#options.wait === false) return declared;
+    const index = await this.#poll(declared, "building");
+    const { name, state, violations } = index;
+    if (state === "removing") {
+      const detail = `Another client has removed the index ${name}. Create it again.`;
+      throw new MartletError({ code: "index_not_found", status: 404, detail });
+    }
+    if (state !== "violated") return index;
+    const detail = `Stored rows violate the index ${name}, and indexes() lists some of them. ` +
+      "Correct them and create it again, or remove it.";
+    throw new UniqueViolation(
+      { code: "unique_violation", status: 409, detail, index: name, ...violations?.[0] });
+  }
+
+  async remove() {
+    let index;
+    try {
+      index = await this.#send("DELETE");
+      if (this.#options.wait !== false) await this.#poll(index, "removing");
+    } catch (error) {
+      if (!(error instanceof MartletError && error.code === "index_not_found")) throw error;
+    }
+    return index !== undefined;
+  }
+
+  /** @param {Index} first @param {string} state */
+  async #poll(first, state) {
+    let index = first;
+    for (let round = 0; index.state === state; round++) {
+      await sleep(pauseOf(round), this.#options.signal);
+      index = await this.#send("GET");
+    }
+    return index;
+  }
+}

@@ -1,0 +1,63 @@
+// The declared indexes, with the progress of their builds and the rows that violate them.
+import { addressOf } from "./address.js";
+import { messageOf, request } from "./api.js";
+import { field, shown } from "./bytes.js";
+import { html } from "./dom.js";
+import { bar, card, empty, note, notice, state, table } from "./parts.js";
+
+/** @typedef {import("./martlet.js").Index} Index */
+
+/** @param {string} prefix */
+function link(prefix, key = "") {
+  const href = addressOf({ space: "kv", prefix, key });
+  return html("a", { href }, html("code", {}, shown(key || prefix) || "all keys"));
+}
+
+/** @param {Index} index */
+function stateOf({ state: name, built_ratio: ratio = 0 }) {
+  if (name === "building") return bar(ratio, `Building, ${Math.floor(100 * ratio)} %`);
+  if (name === "ready") return state("good", "Ready");
+  return name === "violated" ? state("bad", "Violated") : state("neutral", "Removing");
+}
+
+/** @param {Index} index */
+function cellsOf(index) {
+  const columns = index.columns.map(({ name, path = name, type, descending }) =>
+    `${path}:${type}${descending ? " desc" : ""}`);
+  return [
+    html("code", {}, index.name), link(field(index, "prefix")),
+    html("code", {}, columns.join(", ")), index.unique ? "yes" : "no", stateOf(index),
+  ];
+}
+
+/** @param {Index} index */
+function violationsOf(index) {
+  const links = index.violations?.map((row) =>
+    [" ", link(field(index, "prefix"), field(row, "key"))]);
+  return links && notice("bad", `Stored rows violate ${index.name}. `,
+    "Correct these, and create the index again:", links.flat());
+}
+
+export class Indexes {
+  /** @type {Index[] | undefined} */
+  #list;
+  #failure = "";
+
+  async load() {
+    try {
+      [this.#list, this.#failure] = [(await request("GET", "v1/indexes")).indexes, ""];
+    } catch (error) {
+      this.#failure = messageOf(error);
+    }
+  }
+
+  draw() {
+    const [list, failure] = [this.#list, this.#failure];
+    return [card("indexes", "Indexes", null,
+      html("div", { class: "notices" }, failure && notice("bad", failure), list?.map(violationsOf)),
+      list?.length ? table(["Name", "Prefix", "Columns", "Unique", "State"], list.map(cellsOf))
+        : !failure && empty(list ? "No prefix has an index." : "Loading…"),
+      note("Declare one with ", html("code", {}, "martlet index create"),
+        ". A query can use it if its columns have the same types."))];
+  }
+}
