@@ -5,7 +5,8 @@
 
 extension Metric {
     package static let all: [Metric] =
-        process + http + access + costs + quotas + operations + open + watches + raft + placement
+        process + http + access + costs + quotas + indexes + operations + open + watches + raft
+        + placement
         + peers
         + storage
         + engine + eventsAndTraces + threads

@@ -164,6 +164,7 @@ struct NodeParts {
                 incarnation: generator.next(), former: identity.former),
             created: identity.created, zone: settings.labels["zone"] ?? "",
             levelMin: {
+                if directory.identity.features.contains(.indexes) { return .release7 }
                 if directory.identity.features.contains(.outcomes) { return .release6 }
                 if directory.allowsPlacement || cluster.state != nil { return .release3 }
                 return directory.allowsRegions ? .release2 : .release1
@@ -206,6 +207,7 @@ struct NodeParts {
             startedAt: Clocks.now(), hasFailpoints: settings.servesFailpoints)
         info.cluster = "\(directory.identity.cluster)"
         info.sampler = settings.collector.map { TraceSampler(partsPerMillion: $0.partsPerMillion) }
+        info.hadIndexFormat = directory.identity.features.contains(.indexes)
         info.encryptionKeyID = directory.masterKeyID
         return info
     }

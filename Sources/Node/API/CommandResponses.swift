@@ -71,6 +71,8 @@ private func respond(
         return linesResponse(outcomes[0], item, answer, requestID: requestID)
     case .versioned(let answer):
         return respond(with: answer, to: request, outcomes, requestID: requestID)
+    case .indexes(let change):
+        return Response(to: change, outcomes[0], pretty: answer.isPretty, requestID: requestID)
     case .batch(let items):
         return batchResponse(outcomes, items, answer, stamp, requestID: requestID)
     }

@@ -3,6 +3,7 @@ package import Base
 package import Commands
 package import Failpoints
 internal import Raw
+package import Replication
 package import Telemetry
 package import Transactions
 
@@ -58,6 +59,7 @@ package struct AnswerFormat: Hashable, Sendable {
         case batch([RawItem])
         /// A response of the versioned space.
         case versioned(VersionedAnswer)
+        indirect case indexes(IndexChange)
     }
 
     package var lane: Lane

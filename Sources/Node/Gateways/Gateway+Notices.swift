@@ -1,5 +1,6 @@
 /// Passes what other units of the node tell a gateway to the part that it concerns.
 internal import Base
+internal import Coordination
 internal import DequeModule
 internal import Messages
 internal import TokenRules
@@ -20,6 +21,8 @@ extension Gateway {
         case .writesStopped(let areStopped): health.note(.writesStopped(areStopped))
         case .time(let told): follow(told, at: now)
         case .asyncOutcomes: routing.allowsAsyncOutcomes = true
+        case .indexFormat: backups.listsIndexes = true
+        case .indexes(let table): stepIndexes(.changed(table), at: now, into: &effects)
         case .overdueLock(let lock, let primary):
             resolve(lock, primary: primary, at: now, into: &effects)
         case .overdueIntent(let intent): resolve(intent, at: now, into: &effects)

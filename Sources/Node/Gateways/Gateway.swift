@@ -16,6 +16,7 @@
 ///     Streams/        responses that are sent in parts, and the scans that feed them
 ///     Watches/        watches, and the rounds that read their changes
 ///     Backups/        backups and restores
+///     Indexes/        the stages of unfinished indexes
 ///     Service/        health, status, and the requests that the host answers
 ///
 /// It leaves out bytes on the wire (`HTTP`), what the routes and answers look like (`API`), and
@@ -69,6 +70,7 @@ package struct Gateway {
     /// For each list of locks, the number of coordinators that it waits for.
     var unnamedHolders: [CommandExchange.Handle: Int] = [:]
     var backups = HostedBackups()
+    var indexes = IndexRun()
     var oracleCalls: OracleCalls
 
     var streams = ResponseStreams()
@@ -113,6 +115,7 @@ package struct Gateway {
         feedOutbox = FeedOutbox(limits: feedLimits, core: address.core, cores: cores)
         health.note(.tokensConfirmed(tokens == nil))
         ledger.sampler = info.sampler
+        backups.listsIndexes = info.hadIndexFormat
     }
 
     /// Every step ends by sending its runs. Only the requests of `Units.serve` collect for longer:
@@ -203,6 +206,9 @@ package struct Gateway {
             stepDeletion(handle, .deadlineReached, at: now, into: &effects)
         }
         continueDueOpen(at: now, into: &effects)
+        if indexes.nextDeadline <= now.instant {
+            stepIndexes(.deadlineReached, at: now, into: &effects)
+        }
         for handle in commits.takeDue(at: now.instant) {
             stepCommit(handle, .deadlineReached, at: now, into: &effects)
         }

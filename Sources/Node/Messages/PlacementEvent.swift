@@ -35,6 +35,7 @@ package enum PlacementEvent: Sendable {
     case undrained
     /// A `raiseFormat` has ended.
     case formatRaised(isDone: Bool)
+    case indexFormatRaised(isDone: Bool)
     /// A distance to another store has changed clearly.
     indirect case distances(StoreDistances)
 }
@@ -64,6 +65,8 @@ package enum PlacementEffect: Sendable {
     /// Give the directory the format for `asyncOutcomes`, refuse earlier programs from then on, and
     /// report `formatRaised`.
     case raiseFormat
+    /// The same for indexes, with `indexFormatRaised`.
+    case raiseIndexFormat
     case answer(number: UInt64, AdminAnswer)
     /// A line for the operator's log.
     case note(PlacementNote)

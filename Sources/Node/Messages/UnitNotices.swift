@@ -29,6 +29,10 @@ package enum GatewayNotice: Sendable {
     case time(ToldTime)
     /// The cluster has reached `OutcomeFormat.raised`.
     case asyncOutcomes
+    /// The store has the data format for indexes, so the cluster may have some.
+    case indexFormat
+    /// From the leader of region 1 on the same core; an empty table when its leadership ends.
+    indirect case indexes(IndexTable)
     /// From a leader of the same core: the lock has outlived its time to live.
     indirect case overdueLock(LockID, primary: LockID)
     /// The same for the intent of a range delete that spans regions.

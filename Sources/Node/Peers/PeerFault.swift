@@ -31,6 +31,8 @@ package enum PeerFault: Error, Hashable, Sendable {
     case lacksPlacement(StoreID)
     /// The cluster uses `async_outcomes`, which that program does not support.
     case lacksOutcomes(StoreID)
+    /// The cluster has had an index, which that program would not maintain.
+    case lacksIndexes(StoreID)
     /// The clock rates differ by more than a leader's lease allows: the two durations passed at the
     /// same time.
     case clocks(own: Duration, theirs: Duration)
@@ -50,7 +52,7 @@ package enum PeerFault: Error, Hashable, Sendable {
         case .wrongStore: "wrong_store"
         case .itself: "itself"
         case .duplicate, .copied: "store_conflict"
-        case .version, .outdated, .lacksPlacement, .lacksOutcomes: "peer_version"
+        case .version, .outdated, .lacksPlacement, .lacksOutcomes, .lacksIndexes: "peer_version"
         case .clocks: "clocks_differ"
         case .unauthenticated: "unauthenticated"
         case .malformed: "malformed"
@@ -64,7 +66,7 @@ package enum PeerFault: Error, Hashable, Sendable {
         case .leftBehind(let store, _, _), .removed(let store), .damaged(let store, _),
             .otherHistory(let store, _), .itself(let store), .duplicate(let store),
             .copied(let store), .outdated(let store), .lacksPlacement(let store),
-            .lacksOutcomes(let store):
+            .lacksOutcomes(let store), .lacksIndexes(let store):
             store
         case .wrongCluster, .wrongStore, .version, .clocks, .unauthenticated, .malformed, .silent:
             nil
@@ -122,6 +124,9 @@ package enum PeerFault: Error, Hashable, Sendable {
         case .lacksOutcomes(let store):
             "Store \(store) runs a version without async_outcomes, which this cluster uses. "
                 + "Restart that node with the version of the other nodes."
+        case .lacksIndexes(let store):
+            "Store \(store) runs a version without indexes, which this cluster has used. Restart "
+                + "that node with the version of the other nodes."
         case .clocks(let own, let theirs):
             "The clock rates differ too much: \(own) passed here while \(theirs) passed there."
         case .unauthenticated(let reason): "This peer is not trusted: \(reason)."

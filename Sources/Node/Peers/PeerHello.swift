@@ -42,6 +42,8 @@ package struct PeerHello: Hashable, Sendable {
     package var isOnProbation = false
     /// The stores for which the probation waits.
     package var awaited: [StoreID] = []
+    /// Whether the sender has the data format for indexes, which the receiver then needs too.
+    package var hasIndexes = false
 
     package init(
         cluster: String, store: StoreID, addressee: StoreID, incarnation: UInt64,
@@ -72,6 +74,7 @@ package struct PeerHello: Hashable, Sendable {
         lineage.append(11, to: &bytes)
         bytes.appendField(12, bool: isOnProbation)
         for store in awaited { bytes.appendField(13, varint: UInt64(store.number)) }
+        bytes.appendField(14, bool: hasIndexes)
         bytes.appendField(50, bytes: Bytes(secret.utf8))
         return bytes
     }
@@ -105,6 +108,7 @@ package struct PeerHello: Hashable, Sendable {
             case 11: try lineage.read(start: reader.message(field))
             case 12: isOnProbation = try reader.bool(field)
             case 13: awaited.append(try reader.store(field))
+            case 14: hasIndexes = try reader.bool(field)
             case 50: secret = try reader.text(field)
             default: try reader.skip(field)
             }

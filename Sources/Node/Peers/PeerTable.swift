@@ -97,6 +97,7 @@ package struct PeerTable: Sendable {
 
     package func faultOfLevel(in hello: PeerHello) -> PeerFault? {
         guard hello.level < levelMin else { return nil }
+        if levelMin >= .release7 { return .lacksIndexes(hello.store) }
         if levelMin >= .release6 { return .lacksOutcomes(hello.store) }
         return levelMin >= .release3 ? .lacksPlacement(hello.store) : .outdated(hello.store)
     }
@@ -107,7 +108,8 @@ package struct PeerTable: Sendable {
         switch fault {
         case .clocks, .otherHistory: heldBack[store] = (fault, now + Limits.peerDifferenceHold)
         case .wrongCluster, .leftBehind, .removed, .damaged, .wrongStore, .itself, .duplicate,
-            .copied, .version, .outdated, .lacksPlacement, .lacksOutcomes, .unauthenticated,
+            .copied, .version, .outdated, .lacksPlacement, .lacksOutcomes, .lacksIndexes,
+            .unauthenticated,
             .malformed, .silent:
             break
         }

@@ -19,4 +19,5 @@ package enum Command: Hashable, Sendable {
     /// A step of a restore. Only gateways create it.
     indirect case restore(RestoreStep)
     indirect case open(OpenStep)
+    indirect case index(IndexStep)
 }

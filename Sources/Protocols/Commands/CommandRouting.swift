@@ -11,7 +11,7 @@ extension Command {
         case .raw(let command): command.range
         case .rangeDeletion(let step): step.keys
         case .restore(let step): step.firstKey(in: .raw)
-        case .transaction, .commitStep, .feed, .open: nil
+        case .transaction, .commitStep, .feed, .open, .index: nil
         }
     }
 
@@ -25,6 +25,7 @@ extension Command {
         if case .feed(let step) = self { return step.extent }
         if case .open(let step) = self { return step.extent }
         if case .restore(let step) = self { return step.firstKey(in: .versioned) }
+        if case .index(let step) = self { return step.firstKey }
         return nil
     }
 

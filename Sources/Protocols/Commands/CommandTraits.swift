@@ -15,6 +15,7 @@ extension Command {
         case feed = 40
         case restore = 60
         case open = 61
+        case index = 70
     }
 
     package var kind: Kind {
@@ -26,6 +27,7 @@ extension Command {
         case .rangeDeletion: .rangeDeletion
         case .restore: .restore
         case .open: .open
+        case .index: .index
         }
     }
 
@@ -41,6 +43,7 @@ extension Command {
         case .feed(let step): step.isForArchive ? .release6 : .release3
         case .restore: .release3
         case .open(let step): step.level
+        case .index: .release7
         }
     }
 
@@ -51,7 +54,7 @@ extension Command {
         case .commitStep: true
         case .feed: false
         case .rangeDeletion(let step): step.action != .readMarks
-        case .restore, .open: true
+        case .restore, .open, .index: true
         }
     }
 
@@ -66,7 +69,7 @@ extension Command {
         case .raw(let command): command.needsCurrentValue
         case .transaction, .commitStep: true
         case .rangeDeletion, .feed, .open: false
-        case .restore: false
+        case .restore, .index: false
         }
     }
 
@@ -78,6 +81,7 @@ extension Command {
         case .commitStep, .feed, .open: false
         case .rangeDeletion: true
         case .restore: false
+        case .index(let step): step.freesSpace
         }
     }
 

@@ -198,7 +198,7 @@ extension Command {
         case .commitStep(.prewrite(var part)):
             part.work.hold = hold
             return .commitStep(.prewrite(part))
-        case .raw, .commitStep, .feed, .rangeDeletion, .restore, .open: return self
+        case .raw, .commitStep, .feed, .rangeDeletion, .restore, .index, .open: return self
         }
     }
 }

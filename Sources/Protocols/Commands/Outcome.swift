@@ -14,6 +14,7 @@ package enum Outcome: Hashable, Sendable {
     indirect case rangeDeletion(DeletionOutcome)
     indirect case restore(RestoreOutcome)
     indirect case open(OpenReport)
+    indirect case index(IndexOutcome)
     indirect case refused(Refusal)
     /// A value has expired by the clock but not by the record (`ReadTime`). Only the shard receives
     /// this outcome: it writes the record and reads again.
@@ -29,6 +30,7 @@ extension Outcome {
         case .raw(let outcome): outcome.level
         case .transaction, .ruled, .expiryUnrecorded, .commitStep, .rangeDeletion: .release2
         case .feed, .restore: .release3
+        case .index: .release7
         case .open: .release4
         case .refused(let refusal): refusal.level
         }
@@ -41,7 +43,7 @@ extension Outcome {
         if self.level <= level { return self }
         switch self {
         case .refused, .raw(.notIncremented): return .refused(.noLeader)
-        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open,
+        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open,
             .expiryUnrecorded,
             .ruled:
             return .refused(.outcomeUnknown("the answer needs a later version of Martlet"))
@@ -76,7 +78,7 @@ extension Outcome {
         case .commitStep(let outcome): outcome.byteCount
         case .feed(let outcome): outcome.byteCount
         case .open(let report): report.outcomes.reduce(0) { $0 + $1.byteCount }
-        case .rangeDeletion, .restore, .refused, .expiryUnrecorded, .ruled: 0
+        case .rangeDeletion, .restore, .index, .refused, .expiryUnrecorded, .ruled: 0
         }
     }
 
@@ -105,7 +107,7 @@ extension Outcome {
         switch self {
         case .raw(let outcome): outcome.mayHaveWritten
         // Only the gateway knows whether a transaction was a read.
-        case .transaction, .commitStep, .rangeDeletion, .restore, .open: true
+        case .transaction, .commitStep, .rangeDeletion, .restore, .index, .open: true
         case .feed, .refused, .expiryUnrecorded, .ruled: false
         }
     }

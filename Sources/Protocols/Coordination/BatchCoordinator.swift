@@ -119,7 +119,7 @@ package struct BatchCoordinator: Sendable {
             case .refused(.notUnderstood), .refused(.keyLocked), .refused(.overloaded(.lockWaits)):
                 break
             case .raw, .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion,
-                .restore, .open,
+                .restore, .index, .open,
                 .refused:
                 if refused.contains(key) { return nil }
             }

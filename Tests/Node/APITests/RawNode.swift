@@ -129,7 +129,7 @@ struct RawNode {
             }
         case .transaction(let transaction): return try carryOut(transaction)
         case .open: return .open(OpenReport(.expired))
-        case .commitStep, .feed, .rangeDeletion, .restore:
+        case .commitStep, .feed, .rangeDeletion, .restore, .index:
             fatalError("only gateways create steps")
         }
     }

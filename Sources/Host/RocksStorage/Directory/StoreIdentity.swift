@@ -32,12 +32,14 @@ package struct StoreIdentity: Hashable, Sendable {
         case encrypted
         /// A conversion has begun, so only some files are encrypted.
         case encrypting, decrypting
+        case indexes
 
         /// The earliest format that can state it. A new feature has `extensibleFormat`.
         var format: UInt64 {
             switch self {
             case .tokens: servicesFormat
             case .outcomes, .encrypted, .encrypting, .decrypting: featuresFormat
+            case .indexes: extensibleFormat
             }
         }
     }

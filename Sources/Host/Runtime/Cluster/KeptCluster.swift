@@ -29,6 +29,8 @@ final class KeptCluster: Sendable {
     /// nil until the store knows that its cluster is active.
     var state: ClusterState? { newest.withLock { $0 } }
 
+    var hasIndexFormat: Bool { directory.identity.features.contains(.indexes) }
+
     /// Does not block.
     func keep(_ state: ClusterState) {
         newest.withLock { $0 = state }
@@ -46,17 +48,20 @@ final class KeptCluster: Sendable {
         }
     }
 
-    /// Gives the directory the format for `asyncOutcomes`. Does not block.
-    func raiseFormat(then report: @escaping @Sendable (_ isDone: Bool) -> Void) {
+    /// Gives the directory the format for a feature. Does not block.
+    func raiseFormat(
+        for feature: StoreIdentity.Feature,
+        then report: @escaping @Sendable (_ isDone: Bool) -> Void
+    ) {
         writer.async { [self] in
             do throws(StorageError) {
-                try directory.allow(.outcomes)
+                try directory.allow(feature)
                 report(true)
             } catch {
                 defer { report(false) }
                 guard !hasFormatFailed.exchange(true, ordering: .relaxed) else { return }
                 logger.error(
-                    "the data format cannot be raised for async_outcomes; the node keeps trying",
+                    "the data format cannot be raised for \(feature); the node keeps trying",
                     metadata: [
                         "event": "cluster_unwritten", "error": "\(error)",
                         "try": "df -h; dmesg | tail   # is the disk full or failing?",

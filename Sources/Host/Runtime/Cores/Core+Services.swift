@@ -7,6 +7,7 @@ internal import NIOPosix
 internal import Node
 internal import Placement
 internal import Replication
+internal import RocksStorage
 internal import Storage
 internal import Synchronization
 
@@ -85,9 +86,10 @@ extension Core.Services {
             peers.addresses.cluster.keep(state)
             peers.later { $0.follow(state, after: before) }
         case .raiseFormat:
-            peers.addresses.cluster.raiseFormat { [peers] isDone in
+            peers.addresses.cluster.raiseFormat(for: .outcomes) { [peers] isDone in
                 peers.later { $0.formatWasRaised(isDone) }
             }
+        case .raiseIndexFormat: peers.later { $0.raiseIndexFormat() }
         case .suspendExpiry: clock.suspend()
         case .surveySizes(let ranges): stores.quotas.survey(ranges)
         case .reclaim(let ranges): stores.quotas.reclaim(ranges)

@@ -72,6 +72,7 @@ extension Logger {
         case .settings: ("settings_changed", "the settings were changed")
         case .token: ("token_changed", "a token was \(change)")
         case .quota: ("quota_changed", "a quota was \(change)")
+        case .index: ("index_changed", "an index was \(change)")
         case .stores: ("store_admitted", "a new store was admitted")
         case .request: ("request_cancelled", "a request was cancelled")
         case .log: ("log_changed", "the settings of the log were changed")

@@ -4,6 +4,7 @@
 /// Stores that share a region stay connected, because a broken connection is what wakes a sleeping
 /// region. Other connections close when they have been unused for a minute. No unit is told of a
 /// loss then, because nothing is in flight.
+internal import API
 internal import Base
 internal import HTTP
 internal import Logging
@@ -13,6 +14,7 @@ internal import Peers
 internal import Placement
 internal import Raft
 internal import Replication
+internal import RocksStorage
 internal import Storage
 
 extension PeerHub {
@@ -58,6 +60,33 @@ extension PeerHub {
     func formatWasRaised(_ isDone: Bool) {
         refuseEarlierPrograms()
         switchboard.post(0, [.shard(.placement(.formatRaised(isDone: isDone)))])
+    }
+
+    func raiseIndexFormat(then finish: (@Sendable (PeerHub, _ isDone: Bool) -> Void)? = nil) {
+        addresses.cluster.raiseFormat(for: .indexes) { [self] isDone in
+            later { hub in
+                hub.refuseEarlierPrograms()
+                hub.switchboard.post(0, [.shard(.placement(.indexFormatRaised(isDone: isDone)))])
+                finish?(hub, isDone)
+            }
+        }
+    }
+
+    /// Lets an accepted stream deliver its records, once the directory may hold what they contain.
+    func send(
+        _ welcome: PeerWelcome, after hello: PeerHello, on name: PeerTable.StreamID,
+        at place: StreamPlace
+    ) {
+        guard hello.hasIndexes, !addresses.cluster.hasIndexFormat else {
+            return with(place) { $0.port.welcome(place.exchange, hello, with: welcome) }
+        }
+        raiseIndexFormat { hub, isDone in
+            guard hub.inbound[name] != nil else { return }
+            guard !isDone else { return hub.send(welcome, after: hello, on: name, at: place) }
+            let problem = Problem(.notReady, "It cannot raise its data format. See its log.")
+            hub.with(place) { $0.front.refuse(place.exchange, problem) }
+            hub.end(place)
+        }
     }
 
     private func refuseEarlierPrograms() {

@@ -163,8 +163,7 @@ extension PeerHub {
             var welcome = PeerWelcome(
                 incarnation: settings.identity.incarnation, wall: Clocks.wall(), level: .current)
             (welcome.zone, welcome.chunkWindow) = (settings.zone, stream.chunkWindow)
-            let exchange = stream.place.exchange
-            with(stream.place) { [welcome] in $0.port.welcome(exchange, hello, with: welcome) }
+            send(welcome, after: hello, on: name, at: stream.place)
             if hello.lane == .urgent {
                 logger.info(
                     "another store has connected",

@@ -350,6 +350,7 @@ final class PeerHub: @unchecked Sendable {
         hello.secret = peerSecret ?? ""
         (hello.lineage, hello.isOnProbation) = (table.lineages.own, isOnProbation)
         hello.awaited = probation?.awaited ?? []
+        hello.hasIndexes = addresses.cluster.hasIndexFormat
         if lane == .snapshot { hello.snapshotBytes = senders[store]?.byteCount ?? 0 }
         return hello
     }

@@ -91,8 +91,10 @@ extension CommandRequest {
                 for place in call.lockingReads.sorted() {
                     if let key = call.work.then[place].key { visit(.key(.both, .versioned, key)) }
                 }
+            // The role of its route decides.
+            case .index(.table): break
             // No request is parsed into these.
-            case .commitStep, .feed, .rangeDeletion, .restore, .open: visit(.role(.admin))
+            case .commitStep, .feed, .rangeDeletion, .restore, .index, .open: visit(.role(.admin))
             }
         }
     }

@@ -1,6 +1,7 @@
 /// Which requests of operators become events, what they concern, and which need no majority.
 internal import Placement
 internal import Replication
+internal import Transactions
 
 extension Route {
     /// Whether the history records a successful request with its caller.
@@ -19,14 +20,18 @@ extension Route {
 
     /// Whether the role `backup` is enough too, because a backup contains the response.
     package func isSavedByBackups(_ method: Method) -> Bool {
-        method.isSafe && (self == .settings || self == .quotas)
+        method.isSafe && (self == .settings || self == .quotas || self == .indexes)
     }
 }
 
 extension Operation {
-    /// The token, quota, store, region or request that the operation changes. It is never a key.
+    /// The token, quota, index, store, region or request that it changes. This is never a key.
     package var subject: String? {
         if case .tokens(.change(let change), _) = self { return change.name }
+        if case .commands(let request) = self, case .indexes(let change) = request.answer.lane {
+            if case .declare(let definition) = change { return definition.name }
+            if case .remove(let name) = change { return name }
+        }
         guard case .stores(let command, _) = self, command.changes else { return nil }
         return switch command {
         case .join(let address, _, _): address

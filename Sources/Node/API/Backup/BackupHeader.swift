@@ -37,6 +37,8 @@ package struct BackupHeader: Hashable, Sendable {
     package var settings = ClusterSettings()
     /// nil unless they were asked for.
     package var tokens: [SavedToken]?
+    /// Those that overlap the range. A node only writes them, and `martlet restore` reads them.
+    var indexes: [IndexDefinition] = []
 
     package init() {}
 
@@ -68,6 +70,12 @@ package struct BackupHeader: Hashable, Sendable {
         json.beginObject()
         if let seconds = settings.historySeconds { json.member("history_seconds", seconds) }
         json.endObject()
+        if !indexes.isEmpty {
+            json.name("indexes")
+            json.beginArray()
+            for index in indexes { json.write(index) }
+            json.endArray()
+        }
         if let tokens {
             json.name("tokens")
             json.beginArray()

@@ -20,17 +20,22 @@ package struct BackupRun: Sendable {
     package let isResumed: Bool
     /// Whether the first read has found the version in the cluster's history.
     private var hasVersion = false
+    private var needsIndexes: Bool
     /// The place behind the last page that was read.
     private var read: BackupCursor
     private var isReading = false
     private var writer: BackupWriter
 
-    package init(_ request: BackupRequest, cluster: String) throws(Problem) {
+    /// - Parameter listsIndexes: whether the cluster may have indexes.
+    package init(_ request: BackupRequest, cluster: String, listsIndexes: Bool = false)
+        throws(Problem)
+    {
         var header = request.header
         header.cluster = cluster
         try header.tokens?.checkSize()
         (at, after) = (request.at, request.after)
         isResumed = request.cursor != nil
+        needsIndexes = listsIndexes && request.cursor == nil && header.spaces.contains(.versioned)
         read = request.cursor ?? BackupCursor(header)
         writer = request.cursor.map(BackupWriter.init(after:)) ?? BackupWriter(header)
         guard let cursor = request.cursor else { return }
@@ -62,6 +67,7 @@ package struct BackupRun: Sendable {
             let asOf = named.map { Transaction.AsOf.version($0) } ?? .latest
             return .transaction(Transaction(then: [.configure(ClusterSettings())], asOf: asOf))
         }
+        if needsIndexes { return .index(.table(.list)) }
         let range = KeyRange(start: read.position, end: read.header.range.end)
         let scan = RawScan(range: range, limit: Limits.entriesPerBackupPage)
         guard space == .versioned else { return .raw(.scan(scan)) }
@@ -79,12 +85,16 @@ package struct BackupRun: Sendable {
             case .settings(let report)?: try begin(at: found.version, with: report)
             default: throw .unexpectedOutcome
             }
+        case .index(.table(_, let all)):
+            read.header.indexes = all.filter { $0.stage != .removing }.map(\.definition)
+                .filter { [range = read.header.range] in $0.keys.overlaps(range) }
+            (writer, needsIndexes) = (BackupWriter(read.header), false)
         case .refused(.versionExpired(let oldest)):
             let advice = "A restore also ends it. Begin a new backup, without at and cursor."
             throw .historyDeleted(before: oldest, advice)
         case .refused(.versionUnknown): throw Self.notIssued(isResumed ? .cursor : .at)
         // A backup asks for no replica, so the usual advice to choose another does not apply.
-        case .refused(.replicaTooStale): throw Problem(Refusal.noLeader)
+        case .refused(.replicaTooStale), .refused(.outcomeUnknown): throw Problem(Refusal.noLeader)
         case .refused(let refusal): throw Problem(refusal)
         default: throw .unexpectedOutcome
         }

@@ -3,6 +3,7 @@ package import Base
 internal import JSONBytes
 internal import JSONPatches
 internal import Placement
+internal import QueryEngine
 internal import QuerySyntax
 internal import Replication
 internal import Transactions
@@ -111,5 +112,13 @@ extension Limits {
         "size_ranges": rangesPerSizeSurvey,
         "quotas": quotasMax,
         "quota_prefix_bytes": quotaPrefixBytes,
+        "indexes": indexesPerCluster,
+        "indexes_per_key": indexesPerKey,
+        "index_columns": columnsPerIndex,
+        "index_prefix_bytes": indexPrefixBytes,
+        "index_definition_bytes": indexDefinitionBytes,
+        "index_cell_bytes": indexCellBytes,
+        "index_list_elements": indexedElements,
+        "index_entry_bytes": indexEntryBytesPerPart,
     ]
 }

@@ -21,6 +21,7 @@ func valueResponse(
         }
     case .refused(let refusal): return Response(Problem(refusal), requestID: requestID)
     case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore,
+        .index,
         .open:
         return .unexpected(requestID)
     }
@@ -184,7 +185,8 @@ private struct BatchWriter {
                     + "send this read in another request.",
                 limit: Limits.batchAnswerBytes, actual: json.bytes.count + outcome.byteCount)
             fail(problem, to: &json)
-        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open, .refused,
+        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open,
+            .refused,
             .expiryUnrecorded,
             .ruled:
             json.member("ok", true)
@@ -215,6 +217,7 @@ extension Outcome {
                 self
             }
         case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore,
+            .index,
             .open,
             .refused:
             self
@@ -238,7 +241,7 @@ private func problem(
         }
     case .expiryUnrecorded: .valueMissing
     case .refused(let refusal): Problem(refusal)
-    case .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore, .open: nil
+    case .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore, .index, .open: nil
     }
 }
 
@@ -257,6 +260,7 @@ private func estimatedBytes(_ outcome: Outcome) -> Int {
             128
         }
     case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore,
+        .index,
         .open,
         .refused:
         128

@@ -66,6 +66,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case sizes
     case requests, request, slowRequests
     case quotas, quota
+    case indexes, index
     case failpoints
     case failpoint
     /// The page with all its files.
@@ -201,6 +202,11 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .quotas: Row("/v1/quotas", .service, .role(.operator), get: .pretty)
         case .quota:
             Row("/v1/quotas/{name}", .service, .role(.admin), put: .pretty, delete: .pretty)
+        case .indexes: Row("/v1/indexes", .service, .role(.operator), get: .pretty)
+        case .index:
+            Row(
+                "/v1/indexes/{name}", .service, .role(.operator), toChange: .role(.admin),
+                get: .pretty, put: .pretty, delete: .pretty)
         case .events:
             Row(
                 "/v1/events", .service, .role(.operator),

@@ -141,6 +141,7 @@ package struct Router: Sendable {
         case .stores, .store, .drain, .region, .transferLeader, .split, .merge, .move, .moves,
             .sizes, .quotas, .quota:
             return try stores(route, request, fields, tail)
+        case .indexes, .index: return try Self.indexes(route, request, fields, tail)
         case .regions: return try Self.regions(fields)
         case .load: return try Self.load(fields)
         case .requests, .request, .slowRequests: return try Self.requests(route, tail, fields)

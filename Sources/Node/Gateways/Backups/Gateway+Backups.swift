@@ -51,7 +51,8 @@ extension Gateway {
                 let live = access.copy?.table.tokens.filter { !$0.hasExpired(at: now.wall) } ?? []
                 request.header.tokens = live.sorted { $0.name < $1.name }.map(SavedToken.init)
             }
-            let run = try BackupRun(request, cluster: info.cluster)
+            let run = try BackupRun(
+                request, cluster: info.cluster, listsIndexes: backups.listsIndexes)
             var preview = run
             if let first = preview.nextRead(),
                 let problem = CommandRequest(ofJob: first).misreadVersion(at: now.wall)

@@ -224,6 +224,8 @@ package struct RestoreRun: Sendable {
             case .restore(.table(let restores)): try follow(restores.first)
             case .restore(.rejected(let rejection, let other)): try follow(rejection, other)
             case .restore(.done(let result)): follow(result, of: command)
+            case .index(.table(.restoreConflict, let indexes)):
+                throw indexes.first.map(Problem.restoreMeets) ?? .unexpectedOutcome
             case .transaction where phase == .configuring: endFile()
             case .transaction(let done):
                 guard case .undone(let result)? = done.results.first else {

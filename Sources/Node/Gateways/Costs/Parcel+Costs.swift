@@ -62,7 +62,7 @@ extension Command {
         case .commitStep(.prewrite): "prewrite"
         case .commitStep: asksForTimestamp ? "timestamp" : "finish"
         case .open: "transaction"
-        case .raw, .transaction, .feed, .rangeDeletion, .restore: isWrite ? "write" : "read"
+        case .raw, .transaction, .feed, .rangeDeletion, .restore, .index: isWrite ? "write" : "read"
         }
     }
 

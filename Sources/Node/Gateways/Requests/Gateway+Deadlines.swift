@@ -18,7 +18,8 @@ extension Gateway {
 
     private var workDeadline: Instant? {
         if requests.isEmpty, streams.isEmpty, !isWatching {
-            return isCoordinating || spare.deadline < .distantFuture ? coordinatorsDeadline : nil
+            let hasTimer = min(spare.deadline, indexes.nextDeadline) < .distantFuture
+            return isCoordinating || hasTimer ? coordinatorsDeadline : nil
         }
         let waiting = min(turn.nextDeadline, streams.nextDeadline)
         let watching = min(watches.nextDeadline, min(feed.nextDeadline, feedOutbox.nextDeadline))
@@ -53,7 +54,8 @@ extension Gateway {
     var coordinatorsDeadline: Instant {
         let owners = min(min(commits.nextDeadline, deletions.nextDeadline), open.nextDeadline)
         let timestamps = min(oracleCalls.deadline, spare.deadline)
-        return min(min(owners, timestamps), min(deliveries.nextDeadline, lockWaits.deadline))
+        let waits = min(min(deliveries.nextDeadline, lockWaits.deadline), indexes.nextDeadline)
+        return min(min(owners, timestamps), waits)
     }
 
     /// Expires overdue requests. Their shard replies at once with the outcomes that it knows.

@@ -160,6 +160,8 @@ extension Gateway {
             receiveKeys(outcome, count: asked.count, for: handle, at: now, into: &effects)
         case (.spare, .commitStep(let step)):
             _ = spare.receive(.answered(step, outcome), at: now.instant)
+        case (.indexes(let job), let command):
+            stepIndexes(.answered(.init(job: job, command), outcome), at: now, into: &effects)
         case (.leaders(let number), _):
             finishOracleCalls(number, with: outcome, at: now, into: &effects)
         default: invariant(false, "a step is of the same kind as its owner")

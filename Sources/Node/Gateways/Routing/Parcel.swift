@@ -33,6 +33,8 @@ package struct Parcel: Sendable {
         case leases
         /// A list of locks that asks for the clients of their holders.
         case holders(CommandExchange.Handle)
+        /// A job of the `IndexRun`.
+        case indexes(UInt64)
     }
 
     package enum Patience: Hashable, Sendable {
@@ -284,7 +286,7 @@ package struct Parcel: Sendable {
 extension Command {
     var isRepeatableStep: Bool {
         switch self {
-        case .feed: true
+        case .feed, .index: true
         case .commitStep(let step): step.isRepeatable
         // The coordinator of a delete must learn that a prepare or a commit may have happened.
         case .rangeDeletion(let step): !step.action.isPrepare && step.action != .commit

@@ -15,6 +15,8 @@ package struct NodeInfo: Sendable {
     package var memoryBoundBytes: UInt64?
     /// The id of the master key; nil if the store is not encrypted.
     package var encryptionKeyID: UInt64?
+    /// Whether the store had the data format for indexes at its start.
+    package var hadIndexFormat = false
     package var startedAt: Now
     /// Whether `/v1/debug/failpoints` is served.
     package var hasFailpoints: Bool

@@ -17,6 +17,7 @@ enum PeerCommandRecord {
             case .feed(let step): FeedStepRecord.append(step, 40, to: &bytes)
             case .rangeDeletion(let step): DeletionStepRecord.append(step, 19, to: &bytes)
             case .restore(let step): RestoreStepRecord.append(step, 60, to: &bytes)
+            case .index(let step): IndexStepRecord.append(step, 70, to: &bytes)
             case .open(let step): OpenStepRecord.append(step, 61, to: &bytes)
             }
         }
@@ -103,6 +104,7 @@ enum PeerCommandRecord {
         var step: CommitStep?
         var feed: FeedStep?
         var deletion: DeletionStep?
+        var indexStep: IndexStep?
         var restore: RestoreStep?
         var open: OpenStep?
         var delta: Int64 = 0
@@ -135,6 +137,7 @@ enum PeerCommandRecord {
             case 19: fields.deletion = try DeletionStepRecord.read(reader.message(field))
             case 40: fields.feed = try FeedStepRecord.read(reader.message(field))
             case 61: fields.open = try OpenStepRecord.read(reader.message(field))
+            case 70: fields.indexStep = try IndexStepRecord.read(reader.message(field))
             case 60: fields.restore = try RestoreStepRecord.read(reader.message(field))
             default: try reader.skip(field)
             }
@@ -201,6 +204,7 @@ enum PeerCommandRecord {
             }
             return .rangeDeletion(step)
         case .open: return .open(try RestoreStepRecord.required(fields.open, at: offset))
+        case .index: return .index(try RestoreStepRecord.required(fields.indexStep, at: offset))
         case .restore: return .restore(try RestoreStepRecord.required(fields.restore, at: offset))
         case nil: throw DecodeError(expected: "a command of a known kind", offset: offset)
         }

@@ -67,6 +67,7 @@ package struct PeerEnvelope: Sendable {
         case .raft(let message): message.level
         case .placement(.exceeded), .placement(.formatRaised), .placement(.ask(_, .quotas)):
             .release6
+        case .placement(.raiseIndexFormat), .placement(.indexFormatRaised): .release7
         case .mark: .release4
         case .placement, .access, .proof: .release3
         case .survey(let message): message.level

@@ -15,6 +15,7 @@ enum PeerOutcomeRecord {
         case feed = 40
         case restore = 60
         case open = 61
+        case index = 70
     }
 
     static func append(_ outcome: Outcome, _ number: UInt32, to bytes: inout Bytes) {
@@ -37,6 +38,9 @@ enum PeerOutcomeRecord {
             case .open(let report):
                 bytes.appendField(1, varint: Kind.open.rawValue)
                 OpenStepRecord.append(report, 61, to: &bytes)
+            case .index(let outcome):
+                bytes.appendField(1, varint: Kind.index.rawValue)
+                IndexStepRecord.append(outcome, 70, to: &bytes)
             case .restore(let outcome):
                 bytes.appendField(1, varint: Kind.restore.rawValue)
                 RestoreOutcomeRecord.append(outcome, 60, to: &bytes)
@@ -187,6 +191,7 @@ enum PeerOutcomeRecord {
         var step = StepOutcome.undecided
         var feed = FeedOutcome.page(ChangePage())
         var deletion: DeletionOutcome?
+        var indexStep: IndexOutcome?
         var restore: RestoreOutcome?
         var open: OpenReport?
         var lock: LockID?
@@ -231,6 +236,7 @@ enum PeerOutcomeRecord {
             case 24: fields.deletion = try DeletionOutcomeRecord.read(reader.message(field))
             case 61 where !isInReport:
                 fields.open = try OpenStepRecord.report(reader.message(field))
+            case 70: fields.indexStep = try IndexStepRecord.outcome(reader.message(field))
             case 60: fields.restore = try RestoreOutcomeRecord.read(reader.message(field))
             case 62: fields.resource = Refusal.Resource(rawValue: try reader.text(field))
             case 63: fields.isDismissed = try reader.bool(field)
@@ -282,6 +288,7 @@ enum PeerOutcomeRecord {
             }
             return .rangeDeletion(outcome)
         case .open: return .open(try RestoreStepRecord.required(fields.open, at: offset))
+        case .index: return .index(try RestoreStepRecord.required(fields.indexStep, at: offset))
         case .restore: return .restore(try RestoreStepRecord.required(fields.restore, at: offset))
         case nil: throw DecodeError(expected: "an outcome of a known kind", offset: offset)
         }

@@ -99,6 +99,7 @@ package struct ShardCounters: Sendable {
             return
         }
         if case .restore = command { return }
+        if case .index = command { return }
         // A range delete counts once in each region, and a repeated read counts when it is served.
         if case .rangeDeletion(let step) = command, step.action != .apply { return }
         if outcome.isClosed { return }
@@ -155,7 +156,7 @@ extension Command {
             }
         case .rangeDeletion: .deleteRange
         case .transaction(let transaction): transaction.operation
-        case .commitStep, .feed, .restore, .open: .transaction
+        case .commitStep, .feed, .restore, .index, .open: .transaction
         }
     }
 }
@@ -199,7 +200,7 @@ extension Outcome {
             case .conditionFailed, .notSwapped, .notIncremented: .mismatch
             }
         case .transaction(let outcome): outcome.result
-        case .ruled, .commitStep, .feed, .rangeDeletion, .restore, .open:
+        case .ruled, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
             .ok
         case .expiryUnrecorded: .missing
         case .refused: .refused

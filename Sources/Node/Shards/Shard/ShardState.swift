@@ -46,6 +46,7 @@ struct ShardState {
 
     var disk: DiskGuard?
     var exceeded: ExceededQuotas?
+    var catalog = IndexCatalog()
     /// How long the syncs of the store's log take.
     var syncPace = SyncPace()
     var finishPace = FinishPace()

@@ -15,6 +15,9 @@ package enum PlacementMessage: Hashable, Sendable {
     case allocate(RegionAllocation)
     /// Confirms `OutcomeFormat.raising`. It needs `ProgramLevel.release6`.
     case formatRaised
+    /// Precedes the first index, and is repeated until the store confirms it. Both need
+    /// `ProgramLevel.release7`.
+    case raiseIndexFormat, indexFormatRaised
 
     // From the leader of region 1.
     case reply(ReportReply)

@@ -23,6 +23,8 @@ extension PlacementMessage {
             case .notLeader(let leader): bytes.appendMessage(9) { $0.appendField(1, store: leader) }
             case .allocate(let request): request.append(12, to: &bytes)
             case .formatRaised: bytes.appendField(13, bool: true)
+            case .raiseIndexFormat: bytes.appendField(14, bool: true)
+            case .indexFormatRaised: bytes.appendField(15, bool: true)
             case .merge(let message): message.append(90, to: &bytes)
             case .exceeded(let notice): notice.append(120, to: &bytes)
             case .lookUp(let key): bytes.appendField(10, optionalBytes: key.bytes)
@@ -56,6 +58,8 @@ extension PlacementMessage {
             case 11: message = try Self.readLocated(reader.message(field))
             case 12: message = .allocate(try RegionAllocation(reading: reader.message(field)))
             case 13: if try reader.bool(field) { message = .formatRaised }
+            case 14: if try reader.bool(field) { message = .raiseIndexFormat }
+            case 15: if try reader.bool(field) { message = .indexFormatRaised }
             case 90: message = .merge(try MergeMessage(reading: reader.message(field)))
             case 120: message = .exceeded(try QuotaNotice(reading: reader.message(field)))
             default: try reader.skip(field)

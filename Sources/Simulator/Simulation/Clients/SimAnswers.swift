@@ -189,7 +189,7 @@ struct SimResponseReader {
                 return .incremented(number)
             case .get: break
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open: break
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open: break
         }
         throw UnreadableResponse(reason: "members are missing")
     }

@@ -161,7 +161,7 @@ struct SimClients {
                 (.raw(.scan), _), (.raw(.count), _),
                 (.raw(.deleteRange), _), (.raw(.touch), _), (.raw(.increment), _),
                 (.transaction, _), (.commitStep, _),
-                (.feed, _), (.rangeDeletion, _), (.restore, _), (.open, _):
+                (.feed, _), (.rangeDeletion, _), (.restore, _), (.index, _), (.open, _):
                 break
             }
         }

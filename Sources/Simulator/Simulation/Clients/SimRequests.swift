@@ -55,7 +55,7 @@ struct RequestWriter {
             case .increment:
                 return post("/v1/raw/increment") { object(command, in: &$0, named: false) }
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open:
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
             invariant(false, "the bank writes its own requests")
             return Request(method: .get, target: [])
         }
@@ -153,7 +153,7 @@ struct RequestWriter {
             case .scan, .count:
                 invariant(false, "the workload puts none of these into a batch")
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open:
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
             invariant(false, "the workload puts none of these into a batch")
         }
     }

@@ -233,7 +233,7 @@ extension Command {
             case .get, .compareAndSwap, .scan, .count, .deleteRange, .touch, .increment:
                 false
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open:
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
             false
         }
     }

@@ -19,7 +19,7 @@ enum HostTask: Sendable {
     /// The table reaches its file.
     case saveTokens(TokenTable)
     case measure
-    case raiseFormat
+    case raiseFormat, raiseIndexFormat
     case readPart(RegionDescriptor)
 }
 
@@ -52,6 +52,7 @@ extension World {
             }
             schedule(.keep(state), on: node, after: drawHostDelay())
         case .raiseFormat: schedule(.raiseFormat, on: node, after: drawHostDelay())
+        case .raiseIndexFormat: schedule(.raiseIndexFormat, on: node, after: drawHostDelay())
         case .suspendExpiry: if rules.suspendsExpiry { node.timeOfExpiry = nil }
         case .surveySizes(let ranges): surveySizes(ranges, from: node)
         // The engine in memory keeps no garbage.
@@ -78,6 +79,8 @@ extension World {
             if state.revision >= node.disk.cluster?.revision ?? 0 { node.disk.cluster = state }
         case .saveTokens(let table): save(table, on: node)
         case .raiseFormat: raiseFormat(of: node)
+        case .raiseIndexFormat:
+            arrives(node.place(0), .shard(.placement(.indexFormatRaised(isDone: true))))
         case .measure: measure(node)
         case .readPart(let region): readPart(of: region, on: node)
         }

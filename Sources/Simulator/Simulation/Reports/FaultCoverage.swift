@@ -105,7 +105,7 @@ extension Command {
             case .touch: .touch
             case .increment: .increment
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open: .increment
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open: .increment
         }
     }
 }

@@ -275,6 +275,8 @@ struct TraceHash {
         case .writesStopped(let areStopped): mix(29, areStopped ? 5 : 4)
         case .time: mix(29, 4)
         case .asyncOutcomes: mix(162)
+        case .indexFormat: mix(191)
+        case .indexes: mix(192)
         case .overdueLock(let id, _): mix(61, id.start.rawValue)
         case .overdueIntent(let intent): mix(65, intent.id.number)
         case .oracle(let call): mix(71, call.grant?.first.rawValue ?? 0)
@@ -324,6 +326,7 @@ struct TraceHash {
         case .feed: mix(140)
         case .open: mix(172)
         case .restore: mix(160)
+        case .index: mix(190)
         case .ruled: mix(53)
         case .commitStep: mix(62)
         }

@@ -201,6 +201,8 @@ extension GatewayNotice {
         case .writesStopped(let areStopped): "writes stopped: \(areStopped)"
         case .time: "time of the cluster"
         case .asyncOutcomes: "async outcomes"
+        case .indexFormat: "the format for indexes"
+        case .indexes: "the table of indexes"
         case .overdueLock(let id, _): "overdue lock \(id.start.rawValue)/\(id.part)"
         case .overdueIntent(let intent): "overdue intent \(intent.keys.shown)"
         case .oracle(let call): call.shown
@@ -313,6 +315,7 @@ extension Command {
         case .rangeDeletion(let step): return "\(step.action) the delete of \(step.keys.shown)"
         case .open(let step): return "\(step)"
         case .restore: return "a step of a restore"
+        case .index: return "a step of an index"
         case .transaction(let transaction):
             return "transaction of \(transaction.then.count) operations"
         }
@@ -348,6 +351,8 @@ extension Outcome {
         case .rangeDeletion(let outcome): "\(outcome)"
         case .open(let report): "\(report.status)"
         case .restore(let outcome): "\(outcome)"
+        case .index(.table(let verdict, _)): "\(verdict)"
+        case .index: "a report of an index"
         case .ruled: "ruled"
         case .commitStep(.prepared): "prepared"
         case .commitStep(.recorded): "already recorded"

@@ -155,7 +155,7 @@ final class DistantRegions {
             var batch = WriteBatch()
             return .raw(RawRules.decide(write, current: nil, at: host.now.wall, into: &batch))
         case .rangeDeletion(let step): return try execute(step)
-        case .restore, .open: return .refused(.noLeader)
+        case .restore, .index, .open: return .refused(.noLeader)
         case .transaction(let transaction):
             return .transaction(outcome(of: transaction, at: version))
         case .commitStep(.prewrite(let prewrite)):

@@ -57,7 +57,7 @@ package struct Admission: Sendable {
         case .raw(.deleteRange(let range, _)): return close(range, for: write)
         case .raw: return enter(write, key: command, on: &work)
         case .restore(.load(let range, _, _)): return close(range, for: write)
-        case .restore:
+        case .restore, .index:
             let slot = work.latches.slot(of: RestoreTable.key)
             return take(LatchHold(slot: slot, .update), for: write, on: &work)
         case .rangeDeletion(let step):
@@ -303,7 +303,7 @@ package struct Admission: Sendable {
         case .commitStep(let step):
             if let id = step.lock { work.admitAgain(locks.remove(id, claimant: write)) }
         case .transaction: keyLocks.leave(write, on: &work)
-        case .raw, .feed, .open: break
+        case .raw, .feed, .open, .index: break
         }
     }
 

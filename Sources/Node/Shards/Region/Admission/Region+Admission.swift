@@ -3,6 +3,7 @@ internal import Base
 internal import Commands
 internal import Messages
 internal import Raw
+internal import Replication
 internal import Transactions
 
 extension Region {
@@ -46,9 +47,9 @@ extension Region {
         // These steps store nothing, and one large entry must not stop the time of all regions.
         switch command {
         case .commitStep(.timestamp), .commitStep(.commitTimestamp), .commitStep(.grant),
-            .commitStep(.heartbeat), .open:
+            .commitStep(.heartbeat), .open, .index(.table(.list)), .index(.table(.show)):
             return nil
-        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore:
+        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index:
             return .overloaded(resource: .unsyncedWrites)
         }
     }
@@ -99,7 +100,7 @@ extension Region {
         case .transaction, .commitStep:
             guard !admission.keyLocks.isEmpty || command.hold != nil else { return nil }
             return turnAtKeyLocks(write, command, at: now, on: &shard)
-        case .raw, .feed, .restore: return nil
+        case .raw, .feed, .restore, .index: return nil
         }
     }
 
@@ -124,6 +125,8 @@ extension Region {
                 decideTransaction(write, at: now, on: &shard)
             case .rangeDeletion(let step): decide(step, write, at: now, on: &shard)
             case .restore(let step): decide(step, write, at: now, on: &shard)
+            case .index(.table(let change)): decide(change, write, at: now, on: &shard)
+            case .index(.sections): abandon(write, .noLeader, at: now, on: &shard)
             }
         }
     }

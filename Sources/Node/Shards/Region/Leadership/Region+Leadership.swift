@@ -58,6 +58,7 @@ extension Region {
             new.handover = try inheritLocks(at: now, on: shard)
             replaceLeadership(by: new)
             time.beginLeading(after: record)
+            if group == .first { shard.loadIndexes() }
         } catch {
             shard.effects.append(.damaged(error))
         }
@@ -131,6 +132,7 @@ extension Region {
             succession.inherit(from: ended, frozenIn: frozenIn)
         }
         refuse(waiters, .noLeader, at: now, on: &shard)
+        if group == .first { shard.forgetIndexes() }
         admission.setLocks([], at: now.instant, on: &shard.work)
         if admission.hasIntent { admission.setIntent(nil, on: &shard.work) }
     }

@@ -34,7 +34,7 @@ struct MergeDrain: Sendable {
         case .raw, .transaction: .refused(.rangeChanging)
         case .commitStep(.prewrite(let part)) where !locks.contains(part.id):
             part.canWait || part.revisedAt != nil ? .refused(.rangeChanging) : .commitStep(.blocked)
-        case .commitStep, .rangeDeletion, .restore, .feed, .open: nil
+        case .commitStep, .rangeDeletion, .restore, .index, .feed, .open: nil
         }
     }
 }

@@ -144,7 +144,8 @@ extension Region {
                         noteApplied(step, task, at: now, on: &shard)
                     }
                 case .rangeDeletion: deletionStepApplied(at: now, on: &shard)
-                case .raw, .transaction, .feed, .restore, .open: break
+                case .index(.table): if hasLeadership { shard.loadIndexes() }
+                case .raw, .transaction, .feed, .restore, .index, .open: break
                 }
             }
             // Entries are applied in log order, so the version only rises.

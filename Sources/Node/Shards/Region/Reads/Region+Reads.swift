@@ -182,7 +182,8 @@ extension Region {
     ) -> Outcome? {
         switch command {
         case .raw(.scan(let scan)) where scan.limit > settings.entriesScannedInline: return nil
-        case .raw(.count), .raw(.deleteRange), .commitStep, .feed, .restore, .open: return nil
+        case .raw(.count), .raw(.deleteRange), .commitStep, .feed, .restore, .index, .open:
+            return nil
         case .transaction(let transaction) where !transaction.isPointRead: return nil
         case .raw(.get), .raw(.scan), .raw(.put), .raw(.delete), .raw(.compareAndSwap),
             .raw(.touch), .raw(.increment), .transaction, .rangeDeletion:
@@ -350,7 +351,7 @@ extension Command {
             }
         case .transaction(let transaction):
             if let key = transaction.pointRead { return .newest(key) }
-        case .commitStep, .feed, .restore, .open: break
+        case .commitStep, .feed, .restore, .index, .open: break
         case .rangeDeletion: return .marks
         }
         invariant(false, "\(self) is a write")

@@ -213,6 +213,12 @@ extension Region {
         guard change.action != .list else {
             return answerUnchanged(write, .restore(.table(table.restores)), at: now, on: &shard)
         }
+        if change.action == .begin || change.action == .resume,
+            let index = shard.catalog.table.obstacle(to: change.restore)
+        {
+            let outcome = Outcome.index(.table(.restoreConflict, [index]))
+            return answerUnchanged(write, outcome, at: now, on: &shard)
+        }
         let found = table.restore(for: change)
         // An earlier program would serve the closed keys.
         if change.action == .begin, found == nil, let raft = replica?.raft,

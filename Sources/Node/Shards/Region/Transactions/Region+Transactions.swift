@@ -53,7 +53,7 @@ extension Region {
                 wall ?? (transaction.isExpiry ? time.ofCommit(at: now) : decisionTime(at: now))
             shard.work.writes[write]?.attempt.noteDecision(by: wall)
             evaluate(transaction, write, by: wall, at: now, on: &shard)
-        case .raw, .rangeDeletion, .restore, .feed, .open:
+        case .raw, .rangeDeletion, .restore, .index, .feed, .open:
             invariant(false, "only a versioned write has a timestamp")
         }
     }

@@ -67,6 +67,7 @@ extension Shard {
     func measureCluster(into scrape: inout Scrape) {
         guard let copies = placement.seat?.copies else { return }
         measureQuotas(into: &scrape)
+        state.catalog.measure(into: &scrape)
         let gauges = isPlaced ? placement.seat?.director.gauges : nil
         gauges?.measure(into: &scrape)
         let planned = gauges.map { ($0.toleratedFailures, $0.regionsLackingReplicas) }

@@ -48,6 +48,7 @@ extension Shard {
             placement.seat?.copies = copies
             if isPlaced { stepDirector(.surveyed(copies), at: now) }
         case .formatRaised(let isDone): placement.followed.ofStore = isDone ? .raised : .absent
+        case .indexFormatRaised(let isDone): state.noteIndexFormat(isRaised: isDone)
         case .distances(let distances):
             if distances.zones != state.store.demands.distances.zones {
                 placement.seat?.conditions = nil
@@ -78,6 +79,8 @@ extension Shard {
             for (group, membership) in memberships.sorted(by: { $0.key < $1.key }) {
                 removeReplica(of: group, ifProvenBy: membership, at: now)
             }
+        case .raiseIndexFormat: if state.raiseIndexFormat() { send(.indexFormatRaised, to: sender) }
+        case .indexFormatRaised: state.catalog.prepared.insert(sender)
         case .exceeded(let notice): adopt(notice)
         case .state(let new): if placement.contact.adopt(new) { keep(new, at: now) }
         case .notLeader(let leader):

@@ -117,7 +117,7 @@ struct EffectOrder {
             deletion = Deletion(start: whole.start, end: whole.end, isRange: true)
         case .raw(.get), .raw(.put), .raw(.delete), .raw(.compareAndSwap), .raw(.scan),
             .raw(.count), .raw(.touch), .raw(.increment),
-            .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open:
+            .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
             guard let key = call.command.writtenKey else { return Self.unknown }
             deletion = Deletion(start: RawSpace.key(key), isRange: false)
         }

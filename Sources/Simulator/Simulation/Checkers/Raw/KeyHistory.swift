@@ -161,7 +161,7 @@ struct KeyHistories {
             case .count, .deleteRange: break
             }
         // The bank checks the versioned space.
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open: break
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open: break
         }
     }
 
@@ -345,7 +345,7 @@ extension Command {
             case .get, .delete, .scan, .count, .deleteRange, .touch, .increment:
                 return nil
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open:
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
             return nil
         }
     }
@@ -367,7 +367,7 @@ extension Call {
             (.raw(.scan), _), (.raw(.count), _),
             (.raw(.deleteRange), _), (.raw(.touch), _), (.raw(.increment), _), (.transaction, _),
             (.commitStep, _),
-            (.feed, _), (.rangeDeletion, _), (.restore, _), (.open, _):
+            (.feed, _), (.rangeDeletion, _), (.restore, _), (.index, _), (.open, _):
             []
         }
     }

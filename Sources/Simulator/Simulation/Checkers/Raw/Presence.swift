@@ -126,7 +126,7 @@ extension Command {
             case .compareAndSwap(let swap): swap.replacement == .delete ? .removes : .stores
             case .touch, .get, .scan, .count: .mayEither
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open: .mayEither
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open: .mayEither
         }
     }
 }

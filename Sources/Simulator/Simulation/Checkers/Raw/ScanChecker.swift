@@ -72,7 +72,7 @@ struct CountChecker {
                 case .get, .put, .delete, .compareAndSwap, .scan, .touch, .increment:
                     return nil
                 }
-            case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open:
+            case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
                 return nil
             }
             guard let end = call.endedAt, let count = call.answer?.count else { return nil }

@@ -1,0 +1,146 @@
+/// The responses and problems of `/v1/indexes`.
+internal import Base
+internal import Commands
+internal import JSONBytes
+internal import QueryEngine
+package import Replication
+internal import Transactions
+
+extension Response {
+    init(to change: IndexChange, _ outcome: Outcome, pretty: Bool, requestID: Bytes) {
+        guard case .index(.table(let verdict, let indexes)) = outcome else {
+            let problem = outcome.refusal.map { Problem($0, of: change) } ?? .unexpectedOutcome
+            self.init(problem, requestID: requestID)
+            return
+        }
+        if let problem = verdict.problem(with: indexes.first) {
+            self.init(problem, requestID: requestID)
+            return
+        }
+        let status = verdict == .created ? 201 : 200
+        self = .json(status: status, pretty: pretty, requestID: requestID) { json in
+            if change != .list, let index = indexes.first { return json.write(index) }
+            json.beginObject()
+            json.name("indexes")
+            json.beginArray()
+            for index in indexes { json.write(index) }
+            json.endArray()
+            json.endObject()
+        }
+    }
+}
+
+extension JSONWriter {
+    fileprivate mutating func write(_ index: DeclaredIndex) {
+        beginObject()
+        writeMembers(of: index.definition)
+        member("state", index.stage.state)
+        switch index.stage {
+        case .building, .enforcing, .checking:
+            let percent = index.builtPercent
+            name("built_ratio")
+            Bytes("\(percent / 100).\(percent / 10 % 10)\(percent % 10)".utf8)
+                .withUnsafeBytes { embed($0) }
+        case .violated:
+            name("violations")
+            beginArray()
+            for key in index.violations {
+                beginObject()
+                twin("key", "key_base64", key.bytes)
+                endObject()
+            }
+            endArray()
+        case .ready, .removing, .removed: break
+        }
+        endObject()
+    }
+
+    mutating func write(_ definition: IndexDefinition) {
+        beginObject()
+        writeMembers(of: definition)
+        endObject()
+    }
+
+    private mutating func writeMembers(of definition: IndexDefinition) {
+        member("name", definition.name)
+        twin("prefix", "prefix_base64", definition.prefix.bytes)
+        name("columns")
+        beginArray()
+        for column in definition.columns.declared {
+            beginObject()
+            member("name", column.name)
+            member("type", column.type)
+            if let path = column.path { member("path", path) }
+            if column.isDescending { member("descending", true) }
+            endObject()
+        }
+        endArray()
+        member("unique", definition.isUnique)
+    }
+}
+
+extension IndexVerdict {
+    fileprivate func problem(with known: DeclaredIndex?) -> Problem? {
+        switch self {
+        case .done, .created: nil
+        case .absent:
+            Problem(.indexNotFound, "There is no index of this name. GET /v1/indexes lists them.")
+        case .exists where known?.stage == .removing:
+            Problem(
+                .indexExists,
+                "An index of this name is still being removed. Nothing was done. Wait until it is "
+                    + "gone from GET /v1/indexes, or choose another name.")
+        case .exists:
+            Problem(
+                .indexExists,
+                "An index of this name has another definition. Nothing was done. Declare the new "
+                    + "one under another name, and then remove the old one.")
+        case .tooMany:
+            Problem(
+                .invalidArgument,
+                "A cluster has at most \(Limits.indexesPerCluster) indexes. Nothing was done. "
+                    + "Remove another one, and wait until it is gone.",
+                limit: Limits.indexesPerCluster)
+        case .tooManyForKey:
+            Problem(
+                .invalidArgument,
+                "A key is in at most \(Limits.indexesPerKey) indexes, and some keys of this prefix "
+                    + "have reached that. Nothing was done. Remove one of their indexes, and wait "
+                    + "until it is gone.", limit: Limits.indexesPerKey)
+        case .restoreConflict:
+            Problem(
+                .restoreConflict,
+                "An unfinished restore has keys of this prefix (GET /v1/restores). Nothing was "
+                    + "done. Declare the unique index when that restore has ended.")
+        }
+    }
+}
+
+extension Problem {
+    /// Reads of the table travel as writes, but their outcome is never in doubt.
+    init(_ refusal: Refusal, of change: IndexChange) {
+        switch refusal {
+        case .outcomeUnknown where change.onlyReads: self.init(Refusal.noLeader)
+        case .outcomeUnknown(let reason):
+            self.init(
+                .outcomeUnknown,
+                "The change may or may not have happened: \(reason). Repeat the request.")
+            mayRepeat = true
+        default: self.init(refusal)
+        }
+    }
+
+    package static func restoreMeets(_ index: DeclaredIndex) -> Problem {
+        let advice =
+            index.stage == .removing
+            ? "Wait until its removal has ended (martlet index list)."
+            : "Remove it first (martlet index remove \(index.name)). martlet restore declares the "
+                + "indexes of the backup afterwards."
+        var problem = Problem(
+            .restoreConflict,
+            "The unique index \(index.name) has keys of this restore, which may pass through "
+                + "duplicates. Nothing was done. \(advice)")
+        problem.index = index.name
+        return problem
+    }
+}

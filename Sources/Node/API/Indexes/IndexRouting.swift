@@ -1,0 +1,75 @@
+/// `/v1/indexes`: each request is one command for the table of region 1.
+internal import Base
+internal import Commands
+internal import JSONBytes
+internal import QueryEngine
+internal import QuerySyntax
+internal import Replication
+internal import Transactions
+
+extension Router {
+    static func indexes(
+        _ route: Route, _ request: Request, _ fields: Fields, _ tail: ArraySlice<UInt8>
+    ) throws(Problem) -> Operation {
+        let change: IndexChange =
+            switch request.method {
+            case _ where route == .indexes: .list
+            case .put: .declare(try bounded(definition(of: tokenName(tail), in: request)))
+            case .delete: .remove(try tokenName(tail))
+            default: .show(try tokenName(tail))
+            }
+        var answer = AnswerFormat(.indexes(change))
+        answer.isPretty = try fields.isPretty()
+        return .commands(CommandRequest(commands: [.index(.table(change))], answer: answer))
+    }
+
+    private static func bounded(_ definition: IndexDefinition) throws(Problem) -> IndexDefinition {
+        var json = JSONWriter()
+        json.write(definition)
+        guard json.bytes.count > Limits.indexDefinitionBytes else { return definition }
+        throw Problem(
+            .invalidArgument,
+            "The definition has \(json.bytes.count) bytes as JSON, and may have "
+                + "\(Limits.indexDefinitionBytes). Shorten its prefix, names or paths.",
+            limit: Limits.indexDefinitionBytes, actual: json.bytes.count)
+    }
+
+    private static func definition(
+        of name: String, in request: Request
+    ) throws(Problem) -> IndexDefinition {
+        guard name != "none" else {
+            throw .mistake(
+                .invalidArgument, at: "name",
+                "In a query, index=none asks for a scan. Choose another name.")
+        }
+        let allowed = FieldNames(.prefix, .prefixBase64, .columns, .unique)
+        return try readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
+            guard let prefix = try fields.bytes(.prefix), prefix.count <= Limits.indexPrefixBytes
+            else {
+                throw fields.mistake(
+                    .invalidArgument, fields.given(.prefix),
+                    "Required, with at most \(Limits.indexPrefixBytes) bytes, as in \"users/\". "
+                        + "\"\" stands for all keys.")
+            }
+            let columns = try fields.indexColumns(of: body)
+            let isUnique = try fields.flag(.unique) == true
+            do throws(QueryMistake) {
+                return try IndexDefinition(
+                    name: name, prefix: Key(prefix), columns: columns, isUnique: isUnique)
+            } catch {
+                throw fields.problem(error)
+            }
+        }
+    }
+}
+
+extension Fields {
+    fileprivate func indexColumns(of body: JSONValue) throws(Problem) -> [IndexColumn] {
+        try objects(.columns, of: body, FieldNames(.name, .type, .path, .descending)) {
+            (each) throws(Problem) in
+            IndexColumn(
+                name: try each.required(.name), type: try each.word(.type),
+                path: try each.bytes(.path), isDescending: try each.flag(.descending) == true)
+        }
+    }
+}

@@ -1,0 +1,65 @@
+/// The steps that declare, build and remove indexes. `IndexRun` describes their order.
+///
+/// Every step can be repeated. One with keys goes to the region of its first key, which does its
+/// own part and returns the rest.
+package import Base
+package import Replication
+package import Transactions
+
+package enum IndexStep: Hashable, Sendable {
+    /// Reads or changes the `IndexTable` of region 1.
+    case table(IndexChange)
+    case sections(SectionOrder)
+
+    /// The key by which the step finds its region.
+    var firstKey: KeyRange? {
+        switch self {
+        case .table: nil
+        case .sections(let order): KeyRange(only: order.keys.start)
+        }
+    }
+
+    /// A full disk refuses only a new index, because a removal needs the other steps.
+    var freesSpace: Bool { if case .table(.declare) = self { false } else { true } }
+}
+
+package enum IndexOutcome: Hashable, Sendable {
+    case table(IndexVerdict, [DeclaredIndex])
+    case sections(SectionReport)
+}
+
+/// Tells a region which sections it should have.
+package struct SectionOrder: Hashable, Sendable {
+    package struct Wanted: Hashable, Sendable {
+        package var definition: IndexDefinition
+        package var stage: IndexStage
+
+        package init(_ definition: IndexDefinition, _ stage: IndexStage) {
+            (self.definition, self.stage) = (definition, stage)
+        }
+    }
+
+    package var keys: KeyRange
+    package var revision: Timestamp
+    /// All indexes of the cluster, because a region has one revision for all of its keys.
+    package var indexes: [Wanted]
+
+    package init(keys: KeyRange, revision: Timestamp, indexes: [Wanted]) {
+        (self.keys, self.revision, self.indexes) = (keys, revision, indexes)
+    }
+}
+
+/// The applied state of a region's sections.
+package struct SectionReport: Hashable, Sendable {
+    /// The keys of the order behind the end of the region.
+    package var rest: KeyRange?
+    /// If it is above that of the order, the order has changed nothing.
+    package var revision: Timestamp
+    /// The ids of the indexes that the region still builds or removes, with the built thousandths.
+    package var unfinished: [Timestamp: UInt64]
+
+    package init(rest: KeyRange? = nil, revision: Timestamp, unfinished: [Timestamp: UInt64] = [:])
+    {
+        (self.rest, self.revision, self.unfinished) = (rest, revision, unfinished)
+    }
+}
