@@ -325,7 +325,7 @@ package struct StoreChanges: Sendable {
     private mutating func yielded(_ result: GroupChangeResult, at now: Instant) -> [Effect] {
         switch result {
         case .underWay, .overloaded, .timedOut, .impossible: yield?.again = now + Self.yieldsAgain
-        case .done, .notLeader, .unknown: yield = nil
+        case .done, .notLeader, .unknown, .preparing: yield = nil
         }
         return yield == nil ? [.yielded] : []
     }

@@ -46,6 +46,8 @@ package enum GroupChangeResult: Hashable, Sendable {
     case timedOut
     /// This replica lost its leadership meanwhile.
     case unknown
+    /// The region builds its indexes for a split, and will then split by itself.
+    case preparing
 }
 
 extension GroupChangeResult {

@@ -171,7 +171,7 @@ struct RawNode {
         case .answerTooLarge: return .refused(.answerTooLarge)
         case .versionExpired(let oldest):
             return .refused(.versionExpired(oldest: oldest.rawValue))
-        case .notCached, .unwanted, .garbage, .expiries, .stepped, .locks:
+        case .notCached, .unwanted, .garbage, .expiries, .section, .stepped, .locks:
             return .refused(.deadlineExceeded)
         }
     }

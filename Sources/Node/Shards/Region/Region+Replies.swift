@@ -71,7 +71,10 @@ extension Region {
         if let refused {
             return reply(request.number, refused, to: request.requester, cost: cost, on: &shard)
         }
-        guard request.requester != shard.address else { return expired(outcome, on: &shard) }
+        guard request.requester != shard.address else {
+            if request.number != requestOfSplit { expired(outcome, on: &shard) }
+            return
+        }
         let outcomes = request.commands.map { command -> Outcome in
             guard case .done(let outcome) = command else {
                 invariant(false, "a request is answered when each command has its outcome")

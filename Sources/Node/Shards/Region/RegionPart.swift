@@ -32,11 +32,13 @@ extension Region {
         if leads { visit(ExpiryRounds.self) }
         if leads { visit(VersionReads.self) }
         if leads { visit(Cleanup.self) }
+        if leads { visit(SectionBuilder.self) }
         visit(Admission.self)
         visit(KeyLocks.self)
         if leads { visit(HandoverState.self) }
         if leads { visit(RangeIntent.self) }
         if leads { visit(SplitRequest.self) }
+        if leads { visit(SplitPreparation.self) }
     }
 }
 

@@ -10,6 +10,7 @@ package struct CoreWork: Sendable {
     var latches = Latches()
     var groups = WriteGroups()
     var pauses = GroupPauses()
+    var buildTurns = BuildTurns()
     /// Taken in a loop at the end of each step: ten thousand waiters of one key must not become ten
     /// thousand nested calls.
     package var runnable: Deque<Runnable> = []
@@ -46,6 +47,8 @@ package enum Runnable: Sendable {
     case group(WriteGroups.Handle, region: Int)
     /// The request needs the record of the group's time.
     case recordTime(PendingRequest.Handle)
+    /// The region may read for one of its sections.
+    case build(region: Int)
     /// A message of this shard to itself.
     case message(ShardMessage)
 }

@@ -14,7 +14,7 @@ extension Shard {
         // The leader starts searches for old and expired versions by itself; no client waits.
         let clientReads = state.reads.handles.count { handle in
             switch state.reads[handle] {
-            case .collect?, .expire?, .locks?: false
+            case .collect?, .expire?, .locks?, .build?: false
             default: true
             }
         }

@@ -262,6 +262,11 @@ package struct Shard {
             withRegion(state.region(of: request), at: now) {
                 $0.recordTime(for: request, at: $1, on: &$2)
             }
+        case .build(let slot):
+            guard table.regions[slot].leadership?.builder.phase == .awaitingTurn else {
+                return state.work.passBuildTurn()
+            }
+            withRegion(slot, at: now) { $0.beginSectionStep(at: $1, on: &$2) }
         case .message(let message): receive(message.content, at: now)
         }
     }

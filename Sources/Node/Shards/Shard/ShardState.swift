@@ -139,7 +139,7 @@ struct ShardState {
         switch reads[PendingRead.Handle(number: token)] {
         case .answer(let place, _): region(of: place.request)
         case .decide(let write), .countRange(let write): region(of: write)
-        case .collect(let slot), .expire(let slot), .locks(let slot): slot
+        case .collect(let slot), .expire(let slot), .locks(let slot), .build(let slot): slot
         case nil: RegionTable.firstSlot
         }
     }

@@ -28,6 +28,8 @@ package enum EngineRead: Hashable, Sendable {
     indirect case garbage(Timestamp, from: GarbageSearch.Cursor, GarbageSearch.Scope)
     /// At most `limit` versioned values that expire between the two times.
     indirect case expiries(from: WallTime, through: WallTime, limit: Int)
+    /// The next step of building or sweeping.
+    indirect case section(IndexSection)
     indirect case changes(ChangeRead)
     /// The stored locks with anchors in this range.
     case locks(KeyRange)
@@ -106,6 +108,9 @@ package enum EngineRead: Hashable, Sendable {
             let search = GarbageSearch(
                 safePoint: safePoint, scope: scope, records: time.group.records)
             return .ruled(.garbage(try search.run(from: start, over: engine.view(), isWanted)))
+        case .section(let section):
+            let step = try section.step(over: engine.view(), limits: limits, isWanted: isWanted)
+            return .ruled(.section(step))
         case .expiries(let start, let end, let limit):
             let found = try ExpiryIndex.due(
                 from: start, through: end, limit: limit,
@@ -134,6 +139,7 @@ package enum EngineRead: Hashable, Sendable {
         case .countForDelete(let range):
             return try EngineRead.countForDelete(range, of: view, by: expiry, tier: tier, isWanted)
         case .marks, .newest, .atVersion, .decide, .commitStep, .garbage, .expiries, .locks,
+            .section,
             .changes, .compare, .onReplica:
             invariant(false, "reads of versions have no use for a rule of the raw space")
             return nil

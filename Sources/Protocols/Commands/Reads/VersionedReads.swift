@@ -75,7 +75,8 @@ extension EngineRead {
             return .refused(.versionExpired(oldest: oldest.rawValue))
         case .failed(let failure):
             return .transaction(TransactionDecision(failure: failure).outcome(at: version))
-        case .garbage, .expiries, .conflicting, .recorded, .stepped, .locks: return .ruled(ruling)
+        case .garbage, .expiries, .section, .conflicting, .recorded, .stepped, .locks:
+            return .ruled(ruling)
         }
     }
 

@@ -1,5 +1,5 @@
 /// Everything that a frozen region passes on: its keys with their versions, outcomes and verdicts,
-/// and its own records apart from the indexes.
+/// and its own records, but no entries of any index.
 internal import Base
 package import Raft
 package import Replication
@@ -25,9 +25,10 @@ package struct MergePart: Hashable, Sendable {
         else { return nil }
         let records = [
             TimeRecord.key(of: group), group.records.safePoint, DeletionRecord.key(of: group),
-            RestoreRecord.key(of: group), LockHandover.key(of: group),
+            RestoreRecord.key(of: group), LockHandover.key(of: group), group.records.sectionsKey,
         ]
         let spans = RegionDescriptor.spansOfKeys(in: region.range)
+            .filter { $0.range.start.bytes.first != IndexSection.space }
         var content = WriteBatch()
         for range in records.map({ KeyRange(only: $0) }) + spans.map(\.range) {
             let outcome = try view.scan(.raw, range, reverse: false, tier: .disk) { key, value in

@@ -12,6 +12,7 @@
 ///     border marks               those of the two outer borders
 ///     restores                   the unreadable versions of all, and the last attempt that opened
 ///     expiry index               a backlog, from which its leader builds the index anew
+///     declared indexes           one empty section for each, and the highest revision
 ///     change index               a mark above all commits, below which watches scan
 internal import Base
 package import Raft
@@ -122,6 +123,10 @@ package struct MergeSeed: Hashable, Sendable {
         }
         batch.put(.raw, group.records.safePoint, SafePoint.encode(safePoint))
         ExpiryIndex.addBacklog(region.versionedRange, of: group.records, to: &batch)
+        var sources: [IndexSections] = []
+        for found in records(\.records.sectionsKey) { sources.append(try IndexSections(found)) }
+        let sections = IndexSections(merging: sources, keys: region.versionedRange)
+        if sections != IndexSections() { sections.store(in: group.records, into: &batch) }
         guard rules.marksChangeIndex else { return }
         let newest = parts.map(\.newestVersion).reduce(safePoint, max)
         ChangeIndex.addMark(newest, of: group.records, to: &batch)

@@ -86,12 +86,25 @@ package struct RecoverySteps {
             try writeSystem(into: &batch)
         } else if let source = region.source {
             if source.isFrozen { try unpack(source, for: region.descriptor) }
+            try abandonSections(of: source, in: region.descriptor, into: &batch)
             guard source.route.region != group else { return }
             try InheritedRecords(of: region.descriptor, from: source)
                 .write(from: data.view(), into: &batch)
         } else {
             batch.put(.raw, group.records.safePoint, SafePoint.encode(Timestamp(plan.present)))
         }
+    }
+
+    /// The new leader removes the entries, and region 1 has all indexes built again.
+    private func abandonSections(
+        of source: RegionDescriptor, in region: RegionDescriptor, into batch: inout WriteBatch
+    ) throws(StorageError) {
+        let sections = try IndexSections.stored(of: source.route.region.records, in: data.view())
+        guard sections != IndexSections() else { return }
+        let rest = sections.abandoned(in: region.versionedRange)
+        rest.store(in: region.route.region.records, into: &batch)
+        // Another voter may have this copy from a seed, which has no entries.
+        if source.isFrozen { try erase(rest.all.map { KeySpan(.raw, $0.stored) }) }
     }
 
     /// Writes the keys of a copy that this store has in a seed (`Survivor.copiesInSeeds`).
@@ -133,6 +146,8 @@ package struct RecoverySteps {
         batch.put(.raw, VersionPauses.key, VersionPauses(before: plan.present).encoded)
         batch.put(.raw, SafePoint.key, SafePoint.encode(Timestamp(plan.present)))
         batch.delete(.raw, DeletionRecord.key(of: .first))
+        batch.delete(.raw, RegionRecords.first.sectionsKey)
+        try IndexTable.rebuild(in: data.view(), at: plan.present, into: &batch)
     }
 
     private func erase(_ spans: [KeySpan]) throws(StorageError) {

@@ -30,8 +30,9 @@ package struct QuorumRecovery: Sendable {
     package let missing: [KeyRange]
     /// The new registry; nil if the cluster has one region.
     private let registry: RegionRegistry?
-    /// The writes of `endHistory`.
+    /// The writes of `endHistory`, in region 1 and in the others.
     private var history = WriteBatch()
+    private var sections: [GroupID: WriteBatch] = [:]
 
     /// The new term.
     package var term: Term { hardState.term + 1 }
@@ -75,6 +76,8 @@ package struct QuorumRecovery: Sendable {
     /// Raises the safe point of region 1 to the present, and its timestamps above that. The other
     /// regions follow it. History that this prevents: (1) a client has seen version 90, (2) the
     /// recovery loses that write, (3) the client resumes its watch from 90, and keeps the value.
+    ///
+    /// It also has all indexes built again.
     package mutating func endHistory(
         of recovered: RecoveredReplica, in data: any KeyValueEngine, at now: WallTime
     ) throws(StorageError) {
@@ -83,6 +86,7 @@ package struct QuorumRecovery: Sendable {
             of: [
                 KeySpan(.raw, only: TimeRecord.key), KeySpan(.raw, only: SafePoint.key),
                 KeySpan(.raw, VersionedSpace.range(keys, under: PartLock.prefix)),
+                KeySpan(.raw, only: IndexTable.key),
             ], in: data)
         var time = try TimeRecord(view.get(.raw, TimeRecord.key, tier: .disk)) ?? TimeRecord()
         time.bound = WallTime(milliseconds: max(time.start, now).milliseconds + 1)
@@ -95,6 +99,9 @@ package struct QuorumRecovery: Sendable {
         history.put(.raw, TimeRecord.key, time.encoded)
         history.put(.raw, VersionPauses.key, VersionPauses(before: time.bound).encoded)
         history.put(.raw, SafePoint.key, SafePoint.encode(max(wanted, stored)))
+        try IndexTable.rebuild(in: view, at: time.bound, into: &history)
+        sections = try Self.abandonSections(of: [recovered] + others, in: data)
+        if let own = sections.removeValue(forKey: group) { history.append(own) }
     }
 
     /// The last range is that of region 1, which has no end.
@@ -110,31 +117,34 @@ package struct QuorumRecovery: Sendable {
         stores.put(.meta, StoreTable.key, table.encoded)
         if let registry { stores.put(.raw, RegionRegistry.key, registry.encoded) }
         stores.append(history)
-        let command = CommandRecord.encode(stores)
-        let entries = [
-            Entry(term: term, .membership(loss.after)),
-            Entry(term: term, .command(byteCount: command.count)),
-        ]
-        let records = [
-            EntryRecord.encode(entries[0]), EntryRecord.encode(entries[1], command: command),
-        ]
+        var batch = LogBatch()
+        add(stores, to: group, as: loss.replica, after: last, in: term, &batch)
+        for other in others {
+            // A region whose split is only in its parent's log has no log yet.
+            batch.setBase(other.base, of: other.group)
+            add(
+                sections[other.group], to: other.group, as: other.id, after: other.last,
+                in: other.hardState.term + 1, &batch)
+        }
+        return batch
+    }
+
+    /// Adds the new membership to a log, and then the command if there is one.
+    private func add(
+        _ command: WriteBatch?, to group: GroupID, as replica: ReplicaID, after last: LogPosition,
+        in term: Term, _ batch: inout LogBatch
+    ) {
+        var entries = [Entry(term: term, .membership(loss.after))]
+        var records = [EntryRecord.encode(entries[0])]
+        if let command = command.map({ CommandRecord.encode($0) }) {
+            entries.append(Entry(term: term, .command(byteCount: command.count)))
+            records.append(EntryRecord.encode(entries[1], command: command))
+        }
         let first = last.index + 1
         let write = LogWrite(
             token: DurabilityToken(number: 0), hardState: HardState(term: term, vote: nil),
             firstIndex: first, entries: entries)
-        var batch = LogBatch()
-        batch.add(write, of: group, replica: loss.replica) { records[Int($0 - first)] }
-        for other in others {
-            // A region whose split is only in its parent's log has no log yet.
-            batch.setBase(other.base, of: other.group)
-            let entry = Entry(term: other.hardState.term + 1, .membership(loss.after))
-            let write = LogWrite(
-                token: DurabilityToken(number: 0),
-                hardState: HardState(term: entry.term, vote: nil),
-                firstIndex: other.last.index + 1, entries: [entry])
-            batch.add(write, of: other.group, replica: other.id) { _ in EntryRecord.encode(entry) }
-        }
-        return batch
+        batch.add(write, of: group, replica: replica) { records[Int($0 - first)] }
     }
 }
 

@@ -18,6 +18,7 @@
 ///     closed version    a copy of the parent's, if its leader has written one
 ///     expiry index      a backlog, from which its leader builds the index anew
 ///     change index      its items of the parent's newest records, and a mark below them
+///     declared indexes  the sections that begin below the border, and the revision
 ///     key locks         those of its keys, with their queues (`LockHandover`)
 ///     restores          a copy of the parent's `RestoreRecord`, so closed keys stay closed
 ///

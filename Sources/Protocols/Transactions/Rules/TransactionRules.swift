@@ -73,6 +73,8 @@ package enum TransactionRuling: Hashable, Sendable {
     indirect case garbage(GarbageSearch.Finding)
     /// The same for expired values.
     indirect case expiries(ExpiryIndex.Finding)
+    /// The same for the entries of an index.
+    indirect case section(SectionStep)
     /// The stored locks of a region, for its new leader.
     case locks([PartLock])
     /// The decision about a step of two-phase commit.

@@ -112,7 +112,8 @@ package struct Prewrite: Hashable, Sendable {
         case .failed(let failure): part.outcome.failure = failure
         case .rangeTooLarge: part.excess = .range
         case .answerTooLarge: part.excess = .answer
-        case .notCached, .unwanted, .versionExpired, .recorded, .garbage, .expiries, .stepped,
+        case .notCached, .unwanted, .versionExpired, .recorded, .garbage, .expiries, .section,
+            .stepped,
             .locks:
             return ruling
         }

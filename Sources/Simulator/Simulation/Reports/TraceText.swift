@@ -252,6 +252,7 @@ extension EngineRead {
         case .decide: "decide a transaction"
         case .commitStep(let step, _): "decide \(Command.commitStep(step).shown)"
         case .garbage(let safePoint, _, _): "look for versions before \(safePoint.rawValue)"
+        case .section(let section): "work on the index \(section.definition.name)"
         case .expiries(_, let end, _): "look for values that expire until \(end.milliseconds)"
         case .locks: "load the locks"
         case .changes: "read changes"

@@ -27,11 +27,12 @@ package struct Admission: Sendable {
 
     let rules: RegionRules
     var ranges = RangeGate()
-    private var deletions = DeletionQueue()
-    private var gate: TransactionGate
+    private(set) var deletions = DeletionQueue()
+    var gate: TransactionGate
     package private(set) var locks: LockTable
     var keyLocks: KeyLocks
     var commitWaits = CommitWaits()
+    var hasSections = false
     /// No request stops waiting for a lock before this time.
     private var timeoutAt = Instant.distantFuture
 
@@ -136,7 +137,8 @@ package struct Admission: Sendable {
             return wait(write, ticket, for: blocker, at: now, on: &work)
         }
         gate.start(ticket)
-        let hold = gate.latches(of: ticket, isBlind: transaction.isBlind, among: work.latches)
+        let isBlind = transaction.isBlind && (!hasSections || transaction.isSmallWrite)
+        let hold = gate.latches(of: ticket, isBlind: isBlind, among: work.latches)
         return take(hold, for: write, on: &work)
     }
 
@@ -244,7 +246,7 @@ package struct Admission: Sendable {
 
     // MARK: Wait
 
-    private mutating func wait(
+    mutating func wait(
         _ write: WriteTask.Handle, _ ticket: TransactionGate.Ticket,
         for blocker: TransactionGate.Blocker, at now: Instant, on work: inout CoreWork
     ) -> Turn {
@@ -363,37 +365,4 @@ package struct Admission: Sendable {
     }
 
     mutating func takeOverdueLocks(at now: Instant) -> [PartLock] { locks.takeDue(at: now) }
-
-    // MARK: Questions
-
-    var hasIntent: Bool { deletions.hasIntent }
-    var isDeleting: Bool { !deletions.isIdle }
-    /// The writes that wait for a closed range.
-    var queuedCount: Int { ranges.queuedCount }
-
-    /// History that this prevents: (1) a put is admitted and waits for a latch, (2) another store
-    /// leads and locks the key, (3) this replica leads again, and the put ignores the lock.
-    func hasSeenAllLocks(_ pass: Pass) -> Bool { pass.lockGeneration == locks.generation }
-
-    /// Whether a versioned write has passed the gate, or its part has a lock.
-    func hasLetIn(_ task: WriteTask) -> Bool {
-        if case .commitStep(.prewrite(let part)) = task.command, locks.contains(part.id) {
-            return true
-        }
-        return task.pass.lockGeneration != nil
-    }
-
-    /// Whether a write of this versioned key may have a timestamp, and no applied entry yet.
-    func isBeingWritten(_ key: Key, on work: borrowing CoreWork) -> Bool {
-        work.latches.isWritten(work.latches.slot(ofVersioned: key)) || gate.isRunning(on: key)
-            || rules.latestReadsWaitForClaims && locks.hasAsyncClaim(on: key)
-    }
-
-    /// Describes something that is still held; nil if there is nothing.
-    package var heldResource: String? {
-        if !ranges.isIdle { return "a closed range" }
-        if !gate.isEmpty { return "a place in the gate of transactions" }
-        if keyLocks.count > 0 { return "\(keyLocks.count) locks of open transactions" }
-        return locks.isEmpty ? nil : "\(locks.count) locks"
-    }
 }

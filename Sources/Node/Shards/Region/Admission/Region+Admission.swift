@@ -100,6 +100,7 @@ extension Region {
         case .transaction, .commitStep:
             guard !admission.keyLocks.isEmpty || command.hold != nil else { return nil }
             return turnAtKeyLocks(write, command, at: now, on: &shard)
+        case .index(.sections(let order)): return turn(of: order, write, at: now, on: &shard)
         case .raw, .feed, .restore, .index: return nil
         }
     }
@@ -126,7 +127,7 @@ extension Region {
             case .rangeDeletion(let step): decide(step, write, at: now, on: &shard)
             case .restore(let step): decide(step, write, at: now, on: &shard)
             case .index(.table(let change)): decide(change, write, at: now, on: &shard)
-            case .index(.sections): abandon(write, .noLeader, at: now, on: &shard)
+            case .index(.sections(let order)): decide(order, write, at: now, on: &shard)
             }
         }
     }

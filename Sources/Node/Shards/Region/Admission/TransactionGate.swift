@@ -112,6 +112,7 @@ struct TransactionGate: Sendable {
 
     /// False if only a lock could make the entry wait.
     func mayBlock(_ ticket: Ticket) -> Bool { !wide.isEmpty || entries[ticket]?.kind != .narrow }
+    func firstRange(of ticket: Ticket) -> KeyRange? { entries[ticket]?.keys.all.ranges.first }
     func hasClaimed(_ ticket: Ticket) -> Bool { entries[ticket]?.state == .claimed }
 
     /// Whether a running wide transaction may write the key.

@@ -248,4 +248,8 @@ package struct Cleanup: Sendable {
     }
 
     package mutating func fail(at now: Instant) { passes.fail(at: now) }
+
+    /// Begins no step until `resume`. Returns false while one is in progress.
+    package mutating func pause() -> Bool { passes.pause() }
+    package mutating func resume() { passes.resume() }
 }

@@ -27,6 +27,8 @@ package struct GarbagePasses: Sendable {
         case writing(entry: UInt64, CleanupProgress)
         /// A search of an earlier leadership has not returned yet.
         case abandoned
+        /// The `SectionBuilder` has its turn.
+        case paused
     }
 
     /// Whether the log may end with a `CleanupProgress.cleanTerm` of this leader.
@@ -73,7 +75,7 @@ package struct GarbagePasses: Sendable {
     package var isSearchInFlight: Bool {
         switch phase {
         case .searching, .abandoned: true
-        case .idle, .writing: false
+        case .idle, .writing, .paused: false
         }
     }
 
@@ -184,6 +186,14 @@ package struct GarbagePasses: Sendable {
 
     /// Whether a round may begin passes now. An entry in flight would overwrite their start.
     package var isBetweenSteps: Bool { if case .idle = phase { true } else { false } }
+
+    mutating func pause() -> Bool {
+        guard isBetweenSteps else { return false }
+        phase = .paused
+        return true
+    }
+
+    mutating func resume() { if case .paused = phase { phase = .idle } }
 
     /// Begins the passes that are due in a round.
     /// - Parameters:

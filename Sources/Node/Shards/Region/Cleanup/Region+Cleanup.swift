@@ -125,6 +125,7 @@ extension Region {
             let entry = proposals.settledThrough
             leadership?.cleanup.settled(through: entry)
         }
+        pauseCleanupForBuilder(on: &shard)
         guard isServing, leadsVersions() else { return }
         let (keys, last) = (range.keys.versioned, time.last)
         let unlocked = shard.store.unlockedBelow
@@ -147,9 +148,10 @@ extension Region {
         _ result: Result<Outcome, Refusal>, at now: Now, on shard: inout ShardState
     ) {
         succession.searchEnded()
-        // Too many reads wait, the store fails, or the region has changed.
+        // Too many reads wait, the store fails, or the region or its sections have changed.
         guard case .success(.ruled(.garbage(let finding))) = result,
             leadership?.cleanup.isSearching(range.writable.versioned) == true,
+            finding.versionCount == 0 || finding.sections.keys(differingFrom: sections) == nil,
             hasSpace(toDelete: finding.keys, on: &shard)
         else {
             leadership?.cleanup.fail(at: now.instant)

@@ -19,7 +19,7 @@ final class GroupView: EngineView {
                     record.append(contentsOf: value)
                     record.append(contentsOf: order)
                     records[Key(Bytes(key.dropLast(order.count)))] = .found(record)
-                } else if key.first != OutcomeSpace.prefix {
+                } else if key.first != OutcomeSpace.prefix, key.first != IndexSection.space {
                     records[Key(Bytes(key))] =
                         operation.kind == .put ? .found(Bytes(value)) : .missing
                 }

@@ -21,6 +21,12 @@ struct Leadership: Sendable {
     var expiries: ExpiryRounds
     var intent: RangeIntent
     var finishes: WaitingFinishes
+    var builder: SectionBuilder
+    var preparation: SplitPreparation
+    var records: RegionRecords
+    var sections = IndexSections()
+    /// The last entry with the record of the sections.
+    var entryOfSections: UInt64 = 0
     var split: SplitRequest?
     var drain = MergeDrain()
     var handover = HandoverState.absent

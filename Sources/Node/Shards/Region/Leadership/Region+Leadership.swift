@@ -52,11 +52,16 @@ extension Region {
                 cleanup: cleanup,
                 expiries: ExpiryRounds(pause: settings.cleanup.expiryPause), intent: intent,
                 finishes: WaitingFinishes(
-                    patience: min(Limits.finishPatience, settings.lockTimeToLive / 4)))
+                    patience: min(Limits.finishPatience, settings.lockTimeToLive / 4)),
+                builder: SectionBuilder(pause: settings.cleanup.firstPause),
+                preparation: SplitPreparation(pause: settings.cleanup.firstPause),
+                records: group.records)
             if let closing = succession.closing(in: term) { new.closing = closing }
             if isOracle { try new.loadPauses(at: now, on: shard) }
             new.handover = try inheritLocks(at: now, on: shard)
+            let sections = try storedSections(on: shard)
             replaceLeadership(by: new)
+            adopt(sections, at: now.instant)
             time.beginLeading(after: record)
             if group == .first { shard.loadIndexes() }
         } catch {

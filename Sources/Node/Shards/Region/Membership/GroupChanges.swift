@@ -55,6 +55,8 @@ package struct GroupChanges: Sendable {
     /// Whether no operator has requested the change in progress.
     var isAutomatic: Bool { current?.id ?? .automatic == .automatic }
 
+    var isSplitting: Bool { if case .split? = current?.action { true } else { false } }
+
     package var transferTarget: ReplicaID? {
         if case .transfer(let target, _)? = current?.action { target } else { nil }
     }

@@ -70,6 +70,7 @@ extension Region {
     ) {
         guard let (id, isDrained) = changes.finish(result) else { return }
         range.endSplit()
+        leaveGateAfterSplit(at: now, on: &shard)
         endHandover(at: now, on: &shard)
         if isDrained { setDrained(true, at: now, on: &shard) }
         shard.report(id, result)

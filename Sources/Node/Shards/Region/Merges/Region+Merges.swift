@@ -64,7 +64,7 @@ extension Region {
 
     private var lastingObstacle: MergeObstacle? {
         guard canChange, let members = replica?.raft.membership, members.learners.isEmpty,
-            !members.isJoint, members == replica?.appliedMembership
+            !members.isJoint, members == replica?.appliedMembership, preparedBorder == nil
         else { return .changing }
         // Neither the freeze nor the thaw might commit.
         if preference.hasNoRoom || shortageOfOthers != nil { return .diskFull }

@@ -34,6 +34,8 @@ enum PendingRead: Sendable {
     case expire(RegionSlot)
     /// The stored locks, for a new leader.
     case locks(RegionSlot)
+    /// The entries that a section gains or loses in one step.
+    case build(RegionSlot)
 }
 
 extension Region {
@@ -258,7 +260,7 @@ extension Region {
         let payer = shard.noteQueued(pending, as: handle.number, in: group)
         var time = firstTime(at: now)
         switch pending {
-        case .collect, .expire, .locks: break
+        case .collect, .expire, .locks, .build: break
         case .answer(let place, _):
             time = readTime(of: place.request, at: now, on: shard)
             shard.requests[place.request]?.commands[place.index] = .reading(handle)
@@ -292,6 +294,7 @@ extension Region {
         on shard: inout ShardState
     ) {
         switch (pending, result) {
+        case (.build, _): storeSectionStep(result, at: now, on: &shard)
         case (.collect, _): removeVersions(result, at: now, on: &shard)
         case (.locks, _): locksWereRead(result, at: now, on: &shard)
         case (.expire, _): recordExpiries(result, at: now, on: &shard)

@@ -3,7 +3,7 @@
 ///     requestSplit ─▶ id from region 1 ─▶ one log entry ─▶ applied ─▶ the child campaigns
 ///
 /// Writes that were decided earlier precede the entry in the log. `RegionRange` refuses later
-/// writes of the child's keys.
+/// writes of the child's keys. A split that cuts an index takes longer (`Region+PreparedSplit`).
 internal import Base
 internal import Messages
 internal import Raft
@@ -35,6 +35,7 @@ extension Region {
         if key == descriptor.range.start { return shard.report(id, .done) }
         guard leadership?.split == nil else { return shard.report(id, .underWay) }
         if let obstacle = splitObstacle(at: key, on: shard) { return shard.report(id, obstacle) }
+        if prepareSplit(id, at: key, place: place, at: now, on: &shard) { return }
         leadership?.split = SplitRequest(id, border: key, place: place, at: now.instant)
         requestIDWhenDue(at: now, on: &shard)
     }
@@ -57,19 +58,25 @@ extension Region {
     mutating func split(
         _ route: RegionRoute, into child: GroupID, at now: Now, on shard: inout ShardState
     ) {
-        guard route == descriptor.route, let request = leadership?.split.take() else { return }
+        guard route == descriptor.route, let request = leadership?.split else { return }
+        guard request.border != preparedBorder.map(KeySpace.versioned.border(at:)) else {
+            leadership?.split?.child = child
+            return enterGateForSplit(at: now, on: &shard)
+        }
+        leadership?.split = nil
         guard changes.isIdle else { return shard.report(request.id, .underWay) }
         begin(request.id, .split(at: request.border, child: child), at: now, on: &shard)
     }
 
     mutating func refuseSplit(leader: ReplicaID?, on shard: inout ShardState) {
+        shard.report(leadership?.preparation.takeWaiter(), .unknown)
         guard let request = leadership?.split.take() else { return }
         shard.report(request.id, .notLeader(leader?.store))
     }
 
     /// The child would inherit neither the intent of a range delete, nor a part of a lock, nor a
     /// record of restores that is not applied yet.
-    private func holdsBackSplit(at border: Key) -> Bool {
+    func holdsBackSplit(at border: Key) -> Bool {
         admission.isDeleting && rules.splitsWaitForIntent || restores.isChanging
             || admission.locks.hasLock(across: border) && rules.splitsWaitForLocks
     }
@@ -104,8 +111,14 @@ extension Region {
             return finishChange(obstacle, at: now, on: &shard)
         }
         guard !holdsBackSplit(at: key) else { return finishChange(.underWay, at: now, on: &shard) }
-        let isAutomatic = changes.isAutomatic && key != KeySpace.systemBorder
+        let sections = sections
+        let isByHand = sections.border != nil && !sections.isBorderAutomatic
+        let isAutomatic = changes.isAutomatic && !isByHand && key != KeySpace.systemBorder
         let split = RegionSplit(of: descriptor, border: key, child: child, isAutomatic: isAutomatic)
+        // An index may have appeared since the request.
+        guard let halves = sections.divided(after: split.child.versionedRange) else {
+            return finishChange(.underWay, at: now, on: &shard)
+        }
         range.beginSplit(split)
         // The writes that are already decided go first, with the time that the child inherits.
         leadership?.time.recordExpired()
@@ -134,8 +147,15 @@ extension Region {
                 return shard.effects.append(.damaged(error))
             }
         }
+        if sections != IndexSections() {
+            halves.lower.store(in: child.records, into: &command)
+            halves.upper.store(in: group.records, into: &command)
+        }
         stepReplica(.propose(GroupChanges.proposal, command), at: now, on: &shard)
-        if let border, !changes.isIdle { leadership?.intent.markStart(border) }
+        guard !changes.isIdle else { return }
+        if let border { leadership?.intent.markStart(border) }
+        adopt(halves.upper, at: now.instant)
+        shard.report(leadership?.preparation.takeWaiter(), .preparing)
     }
 
     // MARK: Region 1

@@ -20,6 +20,8 @@ package struct SplitRequest: Hashable, Sendable {
     /// When `step` has to be called next.
     package private(set) var deadline: Instant
     private let end: Instant
+    /// The granted id, while a prepared split waits at the gate.
+    var child: GroupID?
 
     package init(_ id: GroupChangeID?, border: Key, place: RegionAllocation.Place?, at now: Instant)
     {
@@ -32,6 +34,7 @@ package struct SplitRequest: Hashable, Sendable {
 
     package mutating func step(isHeldBack: Bool, at now: Instant) -> Step {
         guard now < end else { return .giveUp }
+        let isHeldBack = isHeldBack || child != nil
         deadline = now + (isHeldBack ? Limits.closedRangeRetry : Limits.regionIDRetry)
         return isHeldBack ? .wait : .ask
     }

@@ -34,7 +34,7 @@ extension Region {
         else { return nil }
         let outcome = RecordedOutcome.record(record, storedBy: id)
         return .stepped(
-            FinishRule.decide(id, verdict, outcome: outcome, from: kept, records: group.records))
+            FinishRule.decide(id, verdict, outcome: outcome, from: kept, records: records))
     }
 
     /// The claim keeps other writes away from the keys, so the rule needs no consistent view. Nor
@@ -57,7 +57,7 @@ extension Region {
         }
         var looksLeft = settings.looksInline
         let reader = VersionReader(
-            state, at: .newest, wall: wall, tier: .cached, records: group.records,
+            state, at: .newest, wall: wall, tier: .cached, records: records,
             limits: settings.rules
         ) {
             looksLeft -= 1

@@ -98,15 +98,17 @@ extension Region {
     ) throws(StorageError) -> TransactionRuling {
         // It needs no view, which costs the engine's lock, and its work follows from its size.
         if transaction.isBlind {
+            let tier: ReadTier = admission.hasSections && transaction.isSmallWrite ? .disk : .cached
             return try transaction.decide(
-                with: VersionReader(NothingToRead.view, at: .newest, wall: wall, tier: .cached))
+                with: VersionReader(
+                    NothingToRead.view, at: .newest, wall: wall, tier: tier, records: records))
         }
         var state = view ?? transaction.view(of: shard.engine)
         if view == nil { rules.injectBug(in: &state) }
         let looks = rules.boundsInlineWork ? settings.looksInline : .max
         var looksLeft = looks
         let ruling = try EngineRead.ruling(
-            of: transaction, state, wall: wall, tier: .cached, records: group.records,
+            of: transaction, state, wall: wall, tier: .cached, records: records,
             limits: settings.rules
         ) {
             looksLeft -= 1
@@ -256,7 +258,7 @@ extension Region {
             return abandon(write, refusal, at: now, on: &shard)
         }
         let expiries = decision.writes.expiries(from: version.wall)
-        let (records, entry) = (group.records, proposals.nextEntry)
+        let (records, entry) = (records, proposals.nextEntry)
         leadership?.cleanup.noteWrite(expiries?.upperBound ?? version.wall)
         if let first = expiries?.lowerBound {
             leadership?.expiries.note(first, at: Now(instant: now.instant, wall: version.wall))

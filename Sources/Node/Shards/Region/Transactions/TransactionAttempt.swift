@@ -69,7 +69,8 @@ package struct TransactionAttempt: Sendable {
         case .rangeTooLarge: return .refuse(.rangeTooLarge)
         case .answerTooLarge: return .refuse(.answerTooLarge)
         case .versionExpired(let oldest): return .refuse(.versionExpired(oldest: oldest.rawValue))
-        case .unwanted, .notCached, .garbage, .expiries, .locks: return .refuse(.deadlineExceeded)
+        case .unwanted, .notCached, .garbage, .expiries, .section, .locks:
+            return .refuse(.deadlineExceeded)
         }
     }
 

@@ -70,8 +70,14 @@ extension Region {
     mutating func takeSpace(
         for command: Command, _ byteCount: Int, freesSpace: Bool = false, on shard: inout ShardState
     ) -> Refusal? {
+        takeSpace(byteCount, freesSpace: freesSpace || command.freesSpace, on: &shard)
+    }
+
+    @inline(__always)
+    mutating func takeSpace(
+        _ byteCount: Int, freesSpace: Bool, on shard: inout ShardState
+    ) -> Refusal? {
         guard rules.dropsRefusedWrites else { return nil }
-        let freesSpace = freesSpace || command.freesSpace
         if !freesSpace, replica?.raft.hasFullFollower == true, let shortageOfOthers {
             return .diskFull(shortageOfOthers)
         }

@@ -111,7 +111,7 @@ extension ShardState {
         switch read {
         case .answer(let place, _): place.request
         case .decide(let write), .countRange(let write): work.writes[write]?.place.request
-        case .collect, .expire, .locks: nil
+        case .collect, .expire, .locks, .build: nil
         }
     }
 

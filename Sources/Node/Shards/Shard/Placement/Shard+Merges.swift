@@ -89,7 +89,8 @@ extension Shard {
         guard placement.register.admit(messageFor: id, of: group) == .deliver else { return true }
         let seedRules = MergeRules(settings.placement.mutations)
         do throws(StorageError) {
-            let data = try seed.data(seedRules)
+            var data = try seed.data(seedRules)
+            try rules.injectBug(inSeed: &data, of: group)
             let isReserved = directory.admit(snapshotOf: region) == .reserved
             invariant(isReserved, "no other region claims the keys of region \(group)")
             directory.highestGroup = max(directory.highestGroup, group)

@@ -57,7 +57,8 @@ import Transactions
                 case .latched(let write):
                     guard let command = commands[write] else { continue }
                     turns[write] = admission.resume(write, command, on: &work)
-                case .recordTime, .message, .group: Issue.record("an admission wakes only writes")
+                case .recordTime, .message, .group, .build:
+                    Issue.record("an admission wakes only writes")
                 }
             }
         }

@@ -1,0 +1,44 @@
+/// Takes a change of a region's sections through the `TransactionGate`.
+///
+/// It changes no row, so it ignores the locks of open transactions. Their commits come later, and
+/// are decided with the new sections.
+package import Base
+internal import Commands
+internal import Transactions
+
+extension Admission {
+    /// Begins when these keys have no running write and no lock, and admits none until `leave`.
+    /// - Parameter keys: nil if no write has to wait. They may differ from those of the last call.
+    package mutating func enter(
+        _ write: WriteTask.Handle, closing keys: KeyRange?, at now: Instant, on work: inout CoreWork
+    ) -> Turn {
+        guard let pass = work.writes[write]?.pass, pass.lockGeneration == nil else {
+            return .waits(.turn)
+        }
+        if let ticket = pass.ticket, gate.firstRange(of: ticket) != keys {
+            stepAside(write, on: &work)
+        }
+        if let keys {
+            let set = KeySet(Transaction.Footprint(keys: [], ranges: [keys]))
+            let ticket =
+                work.writes[write]?.pass.ticket
+                ?? gate.enter(write, KeyAccess(exclusive: set), names: [], as: .wide)
+            work.writes[write]?.pass.ticket = ticket
+            if let blocker = gate.blocker(of: ticket, among: locks) {
+                return wait(write, ticket, for: blocker, at: now, on: &work)
+            }
+            gate.start(ticket)
+        }
+        work.writes[write]?.pass.lockGeneration = locks.generation
+        return .begins
+    }
+}
+
+extension Transaction {
+    /// Whether a blind write makes its entries on the event loop, however many they are. Only then
+    /// may it share its latch. History otherwise: (1) a batch puts a large value and then a small
+    /// one under the same key, (2) the first waits for a reader thread, (3) it commits last.
+    var isSmallWrite: Bool {
+        then.count == 1 && valueBytes <= Limits.indexedBytesInline / Limits.indexesPerKey
+    }
+}

@@ -1,0 +1,84 @@
+/// Carries out the steps of the `SectionBuilder`, in turns with the `Cleanup`.
+///
+/// History without these turns: (1) the builder reads an old version, (2) the cleanup deletes it
+/// and its entries, (3) the builder stores these entries, and nothing ever deletes them.
+internal import Base
+internal import Commands
+internal import Messages
+internal import Storage
+internal import Transactions
+
+extension Region {
+    /// Called when a step is due, and before each step of the cleanup.
+    @inline(__always)
+    mutating func pauseCleanupForBuilder(on shard: inout ShardState) {
+        guard case .awaitingCleanup? = leadership?.builder.phase else { return }
+        if rules.builderWaitsForCleanup, leadership?.cleanup.pause() != true { return }
+        leadership?.builder.noteCleanupPaused()
+        shard.work.awaitBuildTurn(for: slot)
+    }
+
+    /// The region has the turn of its core.
+    mutating func beginSectionStep(at now: Now, on shard: inout ShardState) {
+        let sections = sections
+        guard let section = leadership?.builder.begin(among: sections, at: now.instant) else {
+            shard.work.passBuildTurn()
+            return endSectionStep(at: now, on: &shard)
+        }
+        readElsewhere(.section(section), .build(slot), at: now, on: &shard)
+    }
+
+    /// Proposes what a reader thread has found.
+    mutating func storeSectionStep(
+        _ result: Result<Outcome, Refusal>, at now: Now, on shard: inout ShardState
+    ) {
+        shard.work.passBuildTurn()
+        // A later leadership cannot be reading, because this read has had the turn.
+        guard leadership?.builder.phase == .reading else { return }
+        guard case .success(.ruled(.section(var step))) = result, mayDecide,
+            !hasTooMuchUnsynced(on: shard)
+        else { return endSectionStep(hasFailed: true, at: now, on: &shard) }
+        rules.injectBug(in: &step)
+        var next = sections
+        guard next.advance(by: step) else { return endSectionStep(at: now, on: &shard) }
+        guard takeSpace(step.batch.byteCount, freesSpace: step.freesSpace, on: &shard) == nil else {
+            leadership?.builder.noteFullDisk(at: now.instant)
+            return endSectionStep(hasFailed: step.freesSpace, at: now, on: &shard)
+        }
+        let entry = proposals.nextEntry
+        proposals.add { $0.append(step.batch) }
+        guard propose(next, at: now, on: &shard) else {
+            return endSectionStep(hasFailed: true, at: now, on: &shard)
+        }
+        leadership?.builder.noteProposed(in: entry)
+    }
+
+    fileprivate mutating func endSectionStep(
+        hasFailed: Bool = false, at now: Now, on shard: inout ShardState
+    ) {
+        leadership?.builder.end(hasFailed: hasFailed, at: now.instant)
+        leadership?.cleanup.resume()
+        goOnWithCleanup(at: now, on: &shard)
+    }
+}
+
+extension SectionBuilder: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? {
+        region.leadership?.builder.deadline
+    }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        guard region.leadership?.builder.deadline != nil else { return }
+        let sections = region.sections
+        region.leadership?.builder.wake(sections, at: now.instant)
+        region.pauseCleanupForBuilder(on: &shard)
+    }
+
+    static func settle(
+        _ entry: UInt64, isApplied: Bool, in region: inout Region, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard case .writing(entry)? = region.leadership?.builder.phase else { return }
+        region.endSectionStep(hasFailed: !isApplied, at: now, on: &shard)
+    }
+}

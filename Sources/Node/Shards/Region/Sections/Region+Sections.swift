@@ -1,0 +1,113 @@
+/// Keeps the `IndexSections` of a leader, and changes them as an `IndexRun` orders.
+///
+/// A change passes the `TransactionGate` as a wide write of the keys that it concerns, so no write
+/// and no lock spans it. History otherwise: (1) a put is decided without an index, (2) the index
+/// is added, and its builder passes the key, (3) the put is applied, and has no entry.
+internal import Base
+internal import Commands
+internal import Messages
+internal import Replication
+internal import Storage
+internal import Transactions
+
+extension Region {
+    /// The last sections that were proposed. The gate holds back every write for which the applied
+    /// ones differ.
+    var sections: IndexSections {
+        mutating get { leadership?.sections ?? IndexSections() }
+    }
+
+    /// What the rules of writes get. A reader thread finds the sections in the data.
+    // Hot path: every versioned write. It is `mutating` so that the leadership is not copied.
+    @inline(__always)
+    var records: RegionRecords {
+        mutating get {
+            if let records = leadership?.records { return records }
+            return group.records
+        }
+    }
+
+    func storedSections(on shard: borrowing ShardState) throws(StorageError) -> IndexSections {
+        guard !range.keys.versioned.isEmpty else { return IndexSections() }
+        return try IndexSections(shard.readRecord(.raw, group.records.sectionsKey))
+    }
+
+    /// Every change of the leader's sections passes here.
+    mutating func adopt(_ new: IndexSections, at now: Instant) {
+        if new.isSplitPrepared, !sections.isSplitPrepared { leadership?.preparation.hurry(at: now) }
+        let records = group.records.with(new)
+        admission.hasSections = !new.isEmpty
+        leadership?.sections = new
+        leadership?.records = records
+        leadership?.builder.note(new, at: now)
+    }
+
+    /// Proposes the next batch with this record. The log refuses it at once, or else applies it
+    /// unless the leadership ends.
+    @discardableResult
+    mutating func propose(_ new: IndexSections, at now: Now, on shard: inout ShardState) -> Bool {
+        let entry = proposals.nextEntry
+        proposals.put(group.records.sectionsKey, new.encoded)
+        guard proposeNext(at: now, on: &shard) != nil else { return false }
+        adopt(new, at: now.instant)
+        leadership?.entryOfSections = entry
+        return true
+    }
+
+    // MARK: Orders
+
+    /// Takes an order as far through the gate as it can go now.
+    @inline(never)
+    mutating func turn(
+        of order: SectionOrder, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
+    ) -> Admission.Turn {
+        var keys =
+            write == writeOfSplit(on: shard)
+            ? sections.keys(cutOffAt: order.keys.start)
+            : sections(after: order).keys(differingFrom: sections)
+        rules.injectBug(inKeysOfSections: &keys)
+        return admission.enter(write, closing: keys, at: now.instant, on: &shard.work)
+    }
+
+    mutating func decide(
+        _ order: SectionOrder, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
+    ) {
+        let command = Command.index(.sections(order))
+        if let refusal = refusalToDecide(on: shard) ?? range.refusal(ofWrite: command) {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
+        guard write != writeOfSplit(on: shard) else {
+            return decideForSplit(write, at: order.keys.start, at: now, on: &shard)
+        }
+        // The split has closed only the keys of the sections that it has seen.
+        guard !changes.isSplitting else {
+            return abandon(write, .rangeChanging, at: now, on: &shard)
+        }
+        let next = sections(after: order)
+        let rest = range.keys.versioned.end.map { order.keys.intersection(KeyRange(start: $0)) }
+        let report = SectionReport(
+            rest: rest?.isEmpty == false ? rest : nil, revision: next.revision,
+            unfinished: next.unfinished)
+        // The report must not tell of an entry that may still be lost.
+        if next == sections, leadership?.entryOfSections ?? 0 <= proposals.settledThrough {
+            return answerUnchanged(write, .index(.sections(report)), at: now, on: &shard)
+        }
+        // A removal has to begin on a full disk too.
+        if let refusal = takeSpace(next.encoded.count, freesSpace: true, on: &shard) {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
+        joinNext(write, .index(.sections(report)), at: now, on: &shard)
+        propose(next, at: now, on: &shard)
+    }
+
+    /// An old order changes nothing. History otherwise: (1) an order is delayed, (2) its index is
+    /// removed and forgotten, (3) the order arrives, and the region maintains the index for ever.
+    private mutating func sections(after order: SectionOrder) -> IndexSections {
+        var next = sections
+        guard order.revision >= next.revision || !rules.refusesOldRevisions else { return next }
+        let keys = range.writable.versioned
+        next.revision = order.revision
+        next.follow(order.indexes.map { IndexSection($0.definition, keys: keys, stage: $0.stage) })
+        return next
+    }
+}

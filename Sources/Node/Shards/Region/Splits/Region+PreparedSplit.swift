@@ -1,0 +1,129 @@
+/// A split that cuts a section of an index. Both halves can use the index at once.
+///
+///     gate ─▶ record the border ─▶ build the upper halves ─▶ id from region 1 ─▶ gate ─▶ split
+///
+/// The leader passes the gate with an order to itself. History without the second time: (1) a put
+/// above the border is decided with entries for both sections, (2) the split gives the old section
+/// to the child, (3) the parent's log writes into the child's data, and its replicas differ.
+internal import Base
+internal import Commands
+internal import Messages
+internal import Replication
+internal import Storage
+internal import Transactions
+
+extension Region {
+    /// The number of the leader's order to itself. Its expiries have the number of the region.
+    var requestOfSplit: RegionRequest.Number { ~group.number }
+
+    /// The versioned key at which a split is being prepared.
+    var preparedBorder: Key? {
+        leadership?.sections.border ?? leadership?.preparation.unrecorded?.border
+    }
+
+    func writeOfSplit(on shard: borrowing ShardState) -> WriteTask.Handle? {
+        guard let request = shard.names[RequestName(shard.address, requestOfSplit)],
+            case .writing(let write)? = shard.requests[request]?.commands[0]
+        else { return nil }
+        return write
+    }
+
+    /// - Returns: false if the split can begin at once.
+    mutating func prepareSplit(
+        _ id: GroupChangeID?, at stored: Key, place: RegionAllocation.Place?, at now: Now,
+        on shard: inout ShardState
+    ) -> Bool {
+        // The activation of a cluster does not wait for a build. The child continues it.
+        if stored == KeySpace.systemBorder, leadership?.preparation.unrecorded == nil {
+            return false
+        }
+        let (space, key) = KeySpace.position(of: stored)
+        let isAutomatic = id ?? .automatic == .automatic
+        if preparedBorder == nil {
+            guard space == .versioned, sections.keys(cutOffAt: key) != nil else { return false }
+            leadership?.preparation.begin(
+                at: key, isAutomatic: isAutomatic, place: place, at: now.instant)
+        }
+        if space != .versioned || preparedBorder != key {
+            shard.report(id, .underWay)
+        } else if let id, !isAutomatic {
+            shard.report(leadership?.preparation.wait(id, at: now.instant), .preparing)
+        } else {
+            shard.report(id, .preparing)
+        }
+        return true
+    }
+
+    fileprivate mutating func goOnWithPreparation(at now: Now, on shard: inout ShardState) {
+        shard.report(leadership?.preparation.takeWaiter(dueBy: now.instant), .preparing)
+        let isPrepared = sections.isSplitPrepared
+        guard leadership?.preparation.beginAttempt(isPrepared: isPrepared, at: now.instant) == true,
+            let border = preparedBorder.map(KeySpace.versioned.border(at:))
+        else { return }
+        if let write = writeOfSplit(on: shard), let task = shard.work.writes[write] {
+            guard task.state == .waiting, task.deadline <= now.instant else { return }
+            return abandon(write, .deadlineExceeded, at: now, on: &shard)
+        }
+        guard isPrepared else { return enterGateForSplit(at: now, on: &shard) }
+        guard canChange, splitObstacle(at: border, on: shard) == nil else { return }
+        let place = leadership?.preparation.place
+        leadership?.split = SplitRequest(nil, border: border, place: place, at: now.instant)
+        requestIDWhenDue(at: now, on: &shard)
+    }
+
+    mutating func enterGateForSplit(at now: Now, on shard: inout ShardState) {
+        guard let border = preparedBorder, writeOfSplit(on: shard) == nil else { return }
+        let order = SectionOrder(keys: KeyRange(only: border), revision: .zero, indexes: [])
+        let request = RegionRequest(
+            number: requestOfSplit, deadline: now.instant + Limits.splitGateWait,
+            commands: [.index(.sections(order))])
+        begin(writes: request, from: shard.address, at: now, on: &shard)
+    }
+
+    /// The leader's own order has passed the gate.
+    mutating func decideForSplit(
+        _ write: WriteTask.Handle, at border: Key, at now: Now, on shard: inout ShardState
+    ) {
+        if let wanted = leadership?.preparation.unrecorded, wanted.border == border {
+            var next = sections
+            next.prepareSplit(at: border, isAutomatic: wanted.isAutomatic)
+            rules.injectBug(inPrepared: &next)
+            joinNext(write, .ofOwnOrder, at: now, on: &shard)
+            if propose(next, at: now, on: &shard) { leadership?.preparation.noteRecorded() }
+            return
+        }
+        guard sections.border == border, sections.isSplitPrepared, changes.isIdle,
+            let request = leadership?.split, let child = request.child,
+            !holdsBackSplit(at: request.border)
+        else { return answer(write, .ofOwnOrder, at: now, on: &shard) }
+        leadership?.split = nil
+        shard.work.writes[write]?.state = .reading
+        let id = leadership?.preparation.takeWaiter()
+        begin(id, .split(at: request.border, child: child), at: now, on: &shard)
+    }
+
+    /// The entry of a split is applied or refused.
+    mutating func leaveGateAfterSplit(at now: Now, on shard: inout ShardState) {
+        guard let write = writeOfSplit(on: shard), shard.work.writes[write]?.state == .reading
+        else { return }
+        answer(write, .ofOwnOrder, at: now, on: &shard)
+    }
+}
+
+extension Outcome {
+    /// The leader ignores the outcome, and repeats its attempts until the region has split.
+    fileprivate static var ofOwnOrder: Outcome {
+        .index(.sections(SectionReport(revision: .zero)))
+    }
+}
+
+extension SplitPreparation: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? {
+        region.leadership?.preparation.deadline
+    }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        guard let due = region.leadership?.preparation.deadline, due <= now.instant else { return }
+        region.goOnWithPreparation(at: now, on: &shard)
+    }
+}

@@ -1,0 +1,136 @@
+/// How the sections of a region follow the definitions, splits, merges and recoveries.
+///
+/// A region has one section for each index whose prefix it meets. Entries are ordered by their
+/// cells, so a split cannot divide them. It is prepared instead, by a second section from the
+/// border upwards:
+///
+///     before     ├─────────────── serves ───────────────┤
+///     prepared   ├─────────────── serves ───────────────┤
+///                                   ├──── is built ─────┤
+///     split      ├─ serves, swept ──┼───── serves ──────┤
+package import Base
+
+extension IndexSections {
+    // MARK: Definitions
+
+    /// Adds, changes and removes sections, so that the region has exactly these indexes.
+    /// - Parameter wanted: a new section over the region's keys for each index of the cluster.
+    package mutating func follow(_ wanted: [IndexSection]) {
+        let wanted = wanted.filter { $0.stage != .removing && !$0.keys.isEmpty }
+        for place in all.indices where all[place].stage != .removing {
+            let id = all[place].definition.id
+            if let stage = wanted.first(where: { $0.definition.id == id })?.stage {
+                all[place].stage = stage
+            } else {
+                all[place].remove()
+            }
+        }
+        let known = Set(all.map(\.definition.id))
+        let added = wanted.filter { !known.contains($0.definition.id) }
+        all += added + upperHalves(of: added)
+    }
+
+    /// The built thousandths of each index that cannot serve yet, or has entries left to remove.
+    package var unfinished: [Timestamp: UInt64] {
+        // An upper half follows the section that serves.
+        let first = Dictionary(all.map { ($0.definition.id, $0) }) { first, _ in first }
+        return first.filter { !$0.value.isComplete }.mapValues(\.builtPermille)
+    }
+
+    /// A range with all keys whose writes the other sections treat differently; nil if none is.
+    package func keys(differingFrom other: IndexSections) -> KeyRange? {
+        (missing(in: other) + other.missing(in: self)).hull
+    }
+
+    private func missing(in other: IndexSections) -> [IndexSection] {
+        all.filter { own in
+            own.stage != .removing
+                && !other.all.contains {
+                    $0.definition.id == own.definition.id && $0.keys == own.keys
+                        && $0.stage == own.stage
+                }
+        }
+    }
+
+    // MARK: Splits
+
+    /// A range with all keys that a split at this key takes from a section; nil if it cuts none.
+    package func keys(cutOffAt key: Key) -> KeyRange? {
+        all.filter { $0.isCut(at: key) }.hull?.intersection(KeyRange(start: key))
+    }
+
+    package mutating func prepareSplit(at key: Key, isAutomatic: Bool) {
+        invariant(border == nil, "a region prepares one split at a time")
+        (border, isBorderAutomatic) = (key, isAutomatic)
+        all += upperHalves(of: all)
+    }
+
+    private func upperHalves(of sections: [IndexSection]) -> [IndexSection] {
+        guard let border else { return [] }
+        return sections.filter { $0.isCut(at: border) }.map {
+            let keys = KeyRange(start: border, end: $0.keys.end)
+            return IndexSection($0.definition, keys: keys, stage: $0.stage)
+        }
+    }
+
+    /// Whether a split at `border` leaves no index without a built section above it.
+    package var isSplitPrepared: Bool {
+        border != nil && !all.contains { $0.keys.start == border && $0.backlog != nil }
+    }
+
+    /// What the two regions of a split have. Entries stay with the first key of their section.
+    /// - Parameter lower: the versioned keys below the border.
+    /// - Returns: nil if the split needs a preparation, or is not the prepared one.
+    package func divided(after lower: KeyRange) -> (lower: IndexSections, upper: IndexSections)? {
+        // Region 1 may give all its keys away while it prepares a split of them.
+        guard let end = lower.end else { return (self, IndexSections()) }
+        guard border == nil ? keys(cutOffAt: end) == nil : border == end && isSplitPrepared else {
+            return nil
+        }
+        var halves = (lower: IndexSections(), upper: IndexSections())
+        (halves.lower.revision, halves.upper.revision) = (revision, revision)
+        for var section in all {
+            if section.isCut(at: end) { section.shorten(to: end) }
+            if lower.contains(section.keys.start) {
+                halves.lower.all.append(section)
+            } else {
+                halves.upper.all.append(section)
+            }
+        }
+        return halves
+    }
+
+    // MARK: Merges and recoveries
+
+    /// The sections of a merged region, which gets no entries. Each index is built again, at the
+    /// latest stage that a source has reached.
+    package init(merging sources: [IndexSections], keys: KeyRange) {
+        self.init()
+        revision = sources.map(\.revision).reduce(.zero, max)
+        let old = sources.flatMap(\.all)
+        var seen: Set<Timestamp> = []
+        for index in old.map(\.definition) where seen.insert(index.id).inserted {
+            let stages = old.filter { $0.definition.id == index.id }.map(\.stage)
+            guard let stage = stages.max(), stage != .removing else { continue }
+            all.append(IndexSection(index, keys: keys, stage: stage))
+        }
+    }
+
+    /// What a region with these keys keeps after a recovery: entries to remove, and no revision.
+    /// History otherwise: (1) the surviving copy of region 1 lacks a unique index that this region
+    /// enforces, (2) no request can remove it, (3) it refuses writes for ever.
+    package func abandoned(in keys: KeyRange) -> IndexSections {
+        var rest = IndexSections()
+        rest.all = all.filter { keys.contains($0.keys.start) }
+        rest.follow([])
+        return rest
+    }
+}
+
+extension IndexSection {
+    fileprivate func isCut(at key: Key) -> Bool { covers(key) && keys.start < key }
+}
+
+extension [IndexSection] {
+    fileprivate var hull: KeyRange? { reduce(nil) { $1.keys.hull(with: $0) } }
+}
