@@ -42,6 +42,7 @@ struct Run: ParsableCommand {
     @Flag(help: "Take backups, and restore them in a second world.") var backups = false
     @Flag(help: "Clients also read versioned keys on followers.") var replicaReads = false
     @Flag(help: "Clients also patch JSON values, and insert under new keys.") var json = false
+    @Flag(help: "Clients declare indexes, write rows and query them.") var indexes = false
     @Flag(help: "Links have round trips of 2 to 100 ms, and releases may be mixed.")
     var distant = false
     @Option(help: "The most keys that commit in one phase; by default 1 for most seeds.")
@@ -67,8 +68,8 @@ struct Run: ParsableCommand {
         guard stores == nil || nodes == 1 && !steady else {
             throw ValidationError("--stores excludes --nodes and --steady")
         }
-        guard watchers == 0 && open == 0 && !backups || !steady else {
-            throw ValidationError("--steady excludes --watchers, --open and --backups")
+        guard watchers == 0 && open == 0 && !backups && !indexes || !steady else {
+            throw ValidationError("--steady excludes --watchers, --open, --backups and --indexes")
         }
         guard stores != nil || !heat else { throw ValidationError("--heat needs --stores") }
         guard stores != nil || !calm && !merges else {
@@ -95,7 +96,7 @@ struct Run: ParsableCommand {
             backups ? " --backups" : nil, watchers > 0 ? " --watchers \(watchers)" : nil,
             heat ? " --heat" : nil, replicaReads ? " --replica-reads" : nil, json ? " --json" : nil,
             merges ? " --merges" : nil, open > 0 ? " --open \(open)" : nil,
-            distant ? " --distant" : nil,
+            distant ? " --distant" : nil, indexes ? " --indexes" : nil,
             bug.map { " --bug \($0)" },
         ]
         let again: String = given.compactMap { $0 }.joined()
@@ -115,7 +116,7 @@ struct Run: ParsableCommand {
             options.versionedClients = versionedClients
             (options.watchers, options.takesBackups) = (Int(watchers), backups)
             (options.readsReplicas, options.openClients) = (replicaReads, Int(open))
-            (options.usesJSON, options.isDistant) = (json, distant)
+            (options.usesJSON, options.isDistant, options.hasIndexes) = (json, distant, indexes)
             known?.switchOn(in: &options)
             let cluster = nodes > 1 ? " --nodes \(nodes)" : ""
             let kind = steady ? "--steady" : "--seconds \(seconds)"

@@ -77,6 +77,9 @@ extension World {
 
     func answered(_ exchange: ExchangeID, _ response: Response, _ node: SimNode) {
         if let steady { return steady.receive(response, to: exchange) }
+        guard exchange.slot < IndexClients.firstSlot else {
+            return indexClientAnswered(exchange, response)
+        }
         guard exchange.slot < OpenClients.firstSlot else { return openAnswered(exchange, response) }
         guard exchange.slot < BackupClients.firstSlot else {
             return backupAnswered(exchange, response)
@@ -182,6 +185,7 @@ extension World {
         watchersLose(node)
         backupsLose(node)
         openClientsLose(node)
+        indexClientsLose(node)
         for client in clients.clients.indices {
             guard let waiting = clients.clients[client].waiting, waiting.node == node.id else {
                 continue

@@ -126,6 +126,9 @@ extension World {
 
     /// Closes a connection instead of responding. The client does not learn the outcome.
     private func closes(_ exchange: ExchangeID, _ node: SimNode) {
+        guard exchange.slot < IndexClients.firstSlot else {
+            return indexClientAnswered(exchange, nil)
+        }
         guard exchange.slot < OpenClients.firstSlot else { return openAnswered(exchange, nil) }
         guard exchange.slot < BackupClients.firstSlot else { return backupLoses(exchange) }
         guard exchange.slot < Watchers.firstSlot else { return watcherLoses(exchange) }

@@ -3,6 +3,7 @@ internal import API
 internal import Base
 internal import ClusterAdmin
 internal import Commands
+internal import Coordination
 internal import Failpoints
 internal import Node
 internal import Raft
@@ -124,9 +125,8 @@ final class SimNode {
 
     func start(
         cores count: Int, settings: ShardSettings, raft: RaftSettings,
-        logBytesKept: LogBytesKept, commitLimits: CommitLimits, meter: WorkMeter?,
-        at instant: Instant,
-        generator: inout SeededGenerator
+        logBytesKept: LogBytesKept, commitLimits: CommitLimits, indexPace: IndexRun.Pace,
+        meter: WorkMeter?, at instant: Instant, generator: inout SeededGenerator
     ) throws(StorageError) {
         incarnation += 1
         // The origin of a monotonic clock is arbitrary, so each start gets a new one.
@@ -161,6 +161,7 @@ final class SimNode {
                 generator: &generator)
             // Otherwise only a change of leaders would bring a joined name to a node of 0.4.0.
             gateway.alwaysJoinsNames = id == 0
+            gateway.indexPace = indexPace
             let shard = Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,
                 replica: started[0], others: Array(started[1...]), past: past, settings: settings)

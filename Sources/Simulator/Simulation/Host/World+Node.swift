@@ -80,8 +80,8 @@ extension World {
             kept.bySizeMax = hasLargeRegions ? 4 * shape.logBytesKept : 0
             try node.start(
                 cores: shape.cores, settings: settings, raft: raft, logBytesKept: kept,
-                commitLimits: commitLimits, meter: steady?.meter, at: events.now,
-                generator: &clockStream)
+                commitLimits: commitLimits, indexPace: shape.indexes.pace, meter: steady?.meter,
+                at: events.now, generator: &clockStream)
         } catch {
             violate(.durability, "node \(node.id) cannot start: \(error)")
             return

@@ -8,6 +8,7 @@ package import Raft
 package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     case node(Mutation)
     case shortcut(ShortcutBug)
+    case index(IndexBug)
     case raft(RaftMutation)
     case planner(PlacementMutation)
     case host(HostBug)
@@ -18,10 +19,10 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     package static var all: [KnownBug] {
         let clusters = HostBug.ofClusters + HostBug.alsoInClusters
         #if MARTLET_MUTATIONS
-            let ofNode =
-                Mutation.allCases.map { KnownBug.node($0) }
-                + ShortcutBug.allCases.map { KnownBug.shortcut($0) }
-                + RaftMutation.allCases.map { .raft($0) } + ofPlanner.map { .planner($0) }
+            var ofNode = Mutation.allCases.map(KnownBug.node)
+            ofNode += ShortcutBug.allCases.map(KnownBug.shortcut)
+            ofNode += IndexBug.allCases.map(KnownBug.index)
+            ofNode += RaftMutation.allCases.map { .raft($0) } + ofPlanner.map { .planner($0) }
         #else
             let ofNode: [KnownBug] = []
         #endif
@@ -41,6 +42,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .node(let mutation): mutation.isOfCluster ? "cluster.\(mutation)" : "\(mutation)"
         case .shortcut(let bug): "shortcut.\(bug)"
+        case .index(let bug): "index.\(bug)"
         case .raft(let mutation): "raft.\(mutation)"
         case .planner(let mutation): "planner.\(mutation)"
         case .host(let bug): "\(bug)"
@@ -53,7 +55,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .node(let mutation): mutation.row
         case .raft(let mutation): mutation.row
-        case .planner, .shortcut: nil
+        case .planner, .shortcut, .index: nil
         case .host(let bug), .hostOfCluster(let bug): bug.row
         }
     }
@@ -61,7 +63,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// Whether the bug needs several nodes.
     package var isOfCluster: Bool {
         switch self {
-        case .raft, .planner, .hostOfCluster, .shortcut: true
+        case .raft, .planner, .hostOfCluster, .shortcut, .index: true
         case .node(let mutation): mutation.isOfCluster || mutation.isOfRegions
         case .host: false
         }
@@ -83,7 +85,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .node(let mutation): mutation.isOfRegions
         case .hostOfCluster(let bug): HostBug.ofRegions.contains(bug)
-        case .shortcut: true
+        case .shortcut, .index: true
         case .raft, .planner, .host: false
         }
     }
@@ -94,7 +96,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         case .hostOfCluster(let bug): HostBug.ofPlacement.contains(bug)
         case .node(let mutation): mutation.isOfPlacement
         case .planner: true
-        case .raft, .host, .shortcut: false
+        case .raft, .host, .shortcut, .index: false
         }
     }
 
@@ -104,7 +106,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         case .node(let mutation): mutation.isOfWatches
         case .hostOfCluster(let bug): bug == .recoveryKeepsHistory
         case .shortcut(let bug): bug == .groupNamesFirstMember
-        case .raft, .planner, .host: false
+        case .raft, .planner, .host, .index: false
         }
     }
 
@@ -127,11 +129,13 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// Whether a world that shows the bug takes many times as long as others.
     package var hasSlowWorlds: Bool {
         isOfPlacement || isOfWatches || isOfBackups || isOfTokens || isOfReplicaReads || isOfOpen
+            || isOfIndexes
     }
 
     /// The scenario files that may find the bug.
     package var scenarioNames: [String] {
         if case .shortcut = self, !isOfOpen { return ["distance", "names"] }
+        if isOfIndexes { return ["indexes"] }
         if isOfTokens { return ["tokens"] }
         if isOfQuotas { return ["quotas"] }
         if isOfOpen { return ["open"] }
@@ -166,6 +170,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// Simulations run longer if they need elections or expiry. Most clusters have three or five
     /// nodes.
     package func options(seed: UInt64) -> WorldOptions {
+        guard !isOfIndexes else { return optionsOfIndexes(seed: seed) }
         guard !isOfMerges else { return optionsOfMerges(seed: seed) }
         guard !isOfWatches, !isOfBackups, !isOfReplicaReads, !isOfOpen else {
             return optionsOfServices(seed: seed)
@@ -230,6 +235,12 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         case .shortcut(let bug):
             #if MARTLET_MUTATIONS
                 options.mutations.shortcut = bug
+            #else
+                invariant(false, "\(bug) is not in this build")
+            #endif
+        case .index(let bug):
+            #if MARTLET_MUTATIONS
+                options.mutations.index = bug
             #else
                 invariant(false, "\(bug) is not in this build")
             #endif

@@ -192,6 +192,7 @@ package enum CheckerName: String, CaseIterable, Hashable, Sendable {
     case progress, cleanupProgress, retention
     case placement, destruction, claims, availability, expectation, health, lineage
     case watches, backups, restores
+    case indexSections, queries, uniqueness
 }
 
 /// A property that does not hold.

@@ -97,7 +97,7 @@ extension VersionedChange {
     }
 
     /// Decodes a stored key: the prefix, groups of eight bytes with a marker, the inverted version.
-    private static func name(_ stored: Bytes) throws(UnreadableResponse) -> (Key, UInt64) {
+    static func name(_ stored: Bytes) throws(UnreadableResponse) -> (Key, UInt64) {
         let end = stored.count - 8
         guard end > 9, (end - 1).isMultiple(of: 9) else {
             throw UnreadableResponse(reason: "a versioned key has \(stored.count) bytes")
@@ -109,7 +109,7 @@ extension VersionedChange {
         return (Key(key), ~number(stored[end...]))
     }
 
-    private static func write(
+    static func write(
         _ key: Key, _ version: UInt64, _ record: Bytes
     ) throws(UnreadableResponse) -> Write {
         let end = record.count - 2

@@ -30,6 +30,7 @@ extension World {
         }
         found += watchers.clients.compactMap { backlog(of: $0) }
         if !open.areIdle { found.append("an open transaction is not done") }
+        found += indexes.clients.compactMap(\.job).map { "\($0.request.shown) is not done" }
         if !backups.isIdle { found.append("a backup or a restore is not done") }
         if let asked = operation.asked { found.append("the operator got no result for \(asked)") }
         for request in admin.requests { found.append("no result for \(request.content.shown)") }

@@ -16,6 +16,7 @@ extension World {
         if recorder.isRecording, case .effect(.send(let sent)) = content { observeActivity(sent) }
         if recorder.isRecording, case .effect(let effect) = content { recorder.costs.note(effect) }
         if case .effect(.send(let sent)) = content { checkPrewrites(in: sent) }
+        if options.hasIndexes, case .event(.received(let got)) = content { checkLevel(got, node) }
         if node.level < .release3, case .event(.received(let got)) = content {
             checkIsNoFeed(got, node)
         }

@@ -33,6 +33,7 @@ extension World {
                         continue
                     }
                     noteCommitted(batch, of: apply.group)
+                    noteSections(in: batch, of: apply.group, on: node)
                 }
                 // Neither the data nor the log of the new region is on disk yet.
                 if apply.split != nil { perform(splits.drawFault(on: node.id)) }

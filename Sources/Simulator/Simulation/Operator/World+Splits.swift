@@ -25,7 +25,8 @@ extension World {
         guard options.script == nil ? events.now < healsAt : !missing.isEmpty else { return }
         events.schedule(.regionsChange, after: splits.drawPause())
         // A release that can split stays long enough to lead regions during commits.
-        let isLate = events.now + shape.duration / 4 >= healsAt
+        // Indexes can only begin after the upgrade.
+        let isLate = events.now + shape.duration * (options.hasIndexes ? 3 : 1) / 4 >= healsAt
         let outdated = nodes.firstIndex { $0.level < (isLate ? .current : .release2) }
         perform(splits.drawRound(missing: missing, outdated: outdated, groups: groups.ids))
     }

@@ -23,6 +23,8 @@ package struct Report: Sendable {
     package var coordinatorStops: Int
     package var watches: WatchCounts
     package var openEnds: [String: Int]
+    /// How often indexes were built, used and checked.
+    package var indexes: [String: Int]
     /// The complete backups, and the requests that have restored a file.
     package var backups: Int
     package var restores: Int
@@ -58,6 +60,7 @@ package struct Report: Sendable {
         coordinatorStops = world.coordinatorStops.count
         watches = world.watchers.counts
         openEnds = world.tally.openEnds
+        indexes = world.indexes.history.counts.merging(world.sections.counts, uniquingKeysWith: +)
         backups = world.backups.taken.count { $0.archiveCursor == nil }
         restores = world.backups.restores.count { $0.version != nil }
         partitions = world.network.partitionCount

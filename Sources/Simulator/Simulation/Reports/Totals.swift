@@ -14,6 +14,7 @@ package struct Totals: Sendable {
     private var coordinatorStops = 0
     private var watches = WatchCounts()
     private var openEnds: [String: Int] = [:]
+    private var indexes: [String: Int] = [:]
     private var backups = 0
     private var restores = 0
     private var partitions = 0
@@ -40,6 +41,7 @@ package struct Totals: Sendable {
         coordinatorStops += report.coordinatorStops
         watches.add(report.watches)
         openEnds.merge(report.openEnds, uniquingKeysWith: +)
+        indexes.merge(report.indexes, uniquingKeysWith: +)
         backups += report.backups
         restores += report.restores
         partitions += report.partitions
@@ -63,11 +65,12 @@ package struct Totals: Sendable {
         counts.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
     }
 
-    /// A line each for watches, backups and open transactions, if the worlds have them.
+    /// A line each for watches, backups, open transactions and indexes, if the worlds have them.
     private var services: String {
         (watches.calls > 0 ? "\n" + watches.shown : "")
             + (backups > 0 ? "\n\(backups) backups, \(restores) files restored" : "")
             + (openEnds.isEmpty ? "" : "\nopen transactions: \(listed(openEnds))")
+            + (indexes.isEmpty ? "" : "\nindexes: \(listed(indexes))")
     }
 
     /// The trace hash is alone on the last line, so that two processes can be compared.

@@ -43,7 +43,7 @@
 ///     status                 a line for each node
 ///
 /// `World+RegionScenario`, `World+PlacementScenario`, `World+WatchScenario`, `World+OpenScenario`,
-/// `World+BackupScenario` and `World+Distances` have further commands.
+/// `World+BackupScenario`, `World+IndexScenario` and `World+Distances` have further commands.
 ///
 /// At the end of a scenario all faults heal, the members must converge, and all checkers run.
 /// Scenarios use the same `World` as seeds, without random faults. Nodes are numbered from 1.
@@ -81,7 +81,7 @@ package struct Scenario {
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
         "costs", "shortcuts", "quotas", "names",
         "regions", "distributed", "async", "placement", "merges", "watches", "backups", "tokens",
-        "followers", "open", "distance", "zones",
+        "followers", "open", "distance", "zones", "indexes",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
@@ -151,7 +151,7 @@ package struct Scenario {
             }
             return world.playOpen(verb, words) || world.playBackups(verb, words)
                 || world.playWatches(verb, words) || world.playDistances(verb, words)
-                || world.playPlacement(verb, words)
+                || world.playIndexes(verb, words) || world.playPlacement(verb, words)
                 || world.playRegions(verb, words) || play(verb, words, in: world)
         default: return false
         }
@@ -192,6 +192,7 @@ package struct Scenario {
         case "feed-page": shape.watches.limits.pageBytes = value
         case "records-scanned": shape.watches.limits.recordsScanned = value
         case "inherited-bytes": shape.watches.limits.inheritedBytes = value
+        case "index-step": shape.readerLimits.visitsPerSectionStep = value
         case "cold": shape.coldOfTen = UInt64(value)
         case "read": shape.readMicroseconds = UInt64(value)
         case "network": shape.networkMicroseconds = UInt64(value)
@@ -303,6 +304,7 @@ package struct Scenario {
         world.recorder.end()
         world.closeTokenCalls()
         world.finishScenario()
+        world.checkIndexes()
         world.checkTokensWork()
         for violation in world.violations { lines.append("  VIOLATION \(violation)") }
         checkers.formUnion(world.violations.map(\.checker))

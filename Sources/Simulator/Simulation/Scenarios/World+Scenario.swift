@@ -163,6 +163,7 @@ extension World {
         }
         finishWatchScenario()
         finishOpenScenario()
+        finishIndexes()
         guard shape.placement == nil else { return finishPlacementScenario() }
         let end = events.now + Self.waitLimit
         while !hasSettled, let next = events.nextInstant, next < end { runNextEvent() }

@@ -35,6 +35,7 @@ enum WorldEvent: Sendable {
     case clientActs(Int)
     case bankActs(Int)
     case versionedActs(Int)
+    case indexClientActs(Int)
     case openActs(Int)
     case openLeaves(ExchangeID)
     /// A client reads the next step of its streamed response.

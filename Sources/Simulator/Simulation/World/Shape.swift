@@ -145,6 +145,7 @@ package struct Shape: Sendable {
     package var splits = SplitShape()
     package var watches = WatchShape()
     var open = OpenShape()
+    var indexes = IndexShape()
     var distances = DistanceShape()
     var readerLimits = RuleLimits()
     /// Short enough that versions in use reach this age during a simulation.
@@ -309,7 +310,7 @@ package struct Shape: Sendable {
             stops [\(commits.stops.map { "\($0)" }.joined(separator: " "))], \
             \(splits.keys.count) raw and \(splits.versionedKeys.count) versioned splits, \
             \(open.summary)\(watches.summary)history \(historyKept.wholeMilliseconds) ms, \
-            \(distances.summary)faults [\(faults.joined(separator: " "))], \
+            \(indexes.summary)\(distances.summary)faults [\(faults.joined(separator: " "))], \
             failpoints [\(FailpointSetting.text(failpoints))], \
             operations [\(kinds.joined(separator: " "))]
             """

@@ -50,6 +50,7 @@ package final class World {
     var watchers: Watchers
     var backups: BackupClients
     var open: OpenClients
+    var indexes: IndexClients
 
     // The faults and the operator.
     var faults: FaultSchedule
@@ -68,6 +69,7 @@ package final class World {
     var time: TimeObserver
     var versions = VersionObserver()
     var locks: LockObserver
+    var sections = SectionChanges()
     var tolerance: ToleratedFailures
 
     // The results.
@@ -115,13 +117,12 @@ package final class World {
         open = OpenClients(
             workload: OpenWorkload(
                 generator: root.split(), allowsTimeouts: shape.placement?.isCalm != true))
+        indexes = IndexClients(shape: shape.indexes, generator: root.split())
         splits = SplitSchedule(shape: shape, generator: splitStream)
         time = TimeObserver(nodeCount: shape.nodeCount)
         locks = LockObserver(timeToLive: shape.commits.lockTimeToLive)
         tolerance = ToleratedFailures(grace: .milliseconds(3 * shape.electionMilliseconds))
-        // A fixed workload runs without random clients, and a restore replaces the bank.
-        let hasBank = options.script == nil && options.inheritedFiles.isEmpty
-        bank = Bank(tellers: hasBank ? 3 : 0, generator: bankStream.split())
+        bank = Bank(tellers: options.hasBank ? 3 : 0, generator: bankStream.split())
         versioned = VersionedClients(
             count: options.script == nil ? shape.versionedClients : Self.scenarioClientCount,
             generator: bankStream.split())
@@ -162,6 +163,7 @@ package final class World {
         beginWatches()
         beginBackups()
         beginOpenClients()
+        beginIndexClients()
         for (fault, _) in shape.faults { scheduleNext(fault) }
         events.schedule(.heals, at: healsAt)
     }
@@ -183,6 +185,7 @@ package final class World {
             drain()
         }
         checkRestoredIsOpen()
+        finishIndexes()
         passKeyLease()
         checkCleanup()
         checkPlacementRests()
@@ -190,6 +193,7 @@ package final class World {
         checkAnswered()
         checkNothingIsLeft()
         checkConverged()
+        checkIndexes()
         violations += checkHistory() + checkVersions()
     }
 
@@ -221,7 +225,7 @@ package final class World {
             && nodes.allSatisfy { $0.isUp && $0.isIdle } && hasConverged
             && operation.asked == nil && areSplitsDone && regions.closedRangeCount == 0
             && locks.count == 0 && admin.isIdle && watchers.areClosed && backups.isIdle
-            && open.areIdle
+            && open.areIdle && indexes.areIdle
     }
 
     /// Printed with the hash: equal at the end of two runs that drew equally often.
@@ -273,6 +277,7 @@ package final class World {
         case .bankActs(let teller): bankActs(teller)
         case .versionedActs(let client): versionedActs(client)
         case .openActs(let client): openActs(client)
+        case .indexClientActs(let client): indexClientActs(client)
         case .openLeaves(let exchange): openLeaves(exchange)
         case .readsStream(let exchange, let node): readsStream(exchange, nodes[node])
         case .watcherActs(let client): watcherActs(client)

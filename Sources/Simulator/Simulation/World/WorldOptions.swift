@@ -41,6 +41,8 @@ package struct WorldOptions: Sendable {
     package var readsReplicas = false
     /// Whether clients also send patches, comparisons of members and inserts.
     package var usesJSON = false
+    /// Whether clients declare indexes, write their rows and query them.
+    package var hasIndexes = false
     /// Whether the links between stores are slow and uneven.
     package var isDistant = false
     /// The files of another cluster, and the versions that a scenario has named in it.
@@ -63,6 +65,12 @@ package struct WorldOptions: Sendable {
         self.duration = duration
     }
 
+    /// A fixed workload runs without random clients, and a restore replaces the bank. Beside
+    /// indexes it runs only if other clients need it.
+    var hasBank: Bool {
+        script == nil && inheritedFiles.isEmpty && (!hasIndexes || takesBackups || openClients > 0)
+    }
+
     /// The world that restores the files of this one: another cluster, of another size.
     func restoring(_ files: [TakenBackup]) -> WorldOptions {
         var next = self
@@ -79,7 +87,7 @@ package struct WorldOptions: Sendable {
     ) -> (shape: Shape, ofStops: SeededGenerator, ofSplits: SeededGenerator) {
         var drawn = shape ?? .drawn(nodes: nodes, from: &generator, duration: duration)
         drawn.failpoints = failpoints ?? drawn.failpoints
-        drawn.versionedClients = versionedClients ?? drawn.versionedClients
+        drawn.versionedClients = versionedClients ?? (hasIndexes ? 1 : drawn.versionedClients)
         if usesJSON { drawn.versionedClients = max(drawn.versionedClients, 4) }
         if shape == nil { drawn.commits = CommitShape(for: drawn, from: &generator) }
         drawn.commits.keysPerPart = keysPerPart ?? drawn.commits.keysPerPart
@@ -114,7 +122,7 @@ package struct WorldOptions: Sendable {
         if watchers > 0 { drawn.drawWatches(clients: watchers, from: &ofServices) }
         if shape == nil,
             watchers + openClients > 0 || takesBackups || readsReplicas || usesJSON || isDistant
-                || !inheritedFiles.isEmpty
+                || hasIndexes || !inheritedFiles.isEmpty
         {
             drawn.favourCommits(from: &ofServices)
         }
@@ -129,6 +137,7 @@ package struct WorldOptions: Sendable {
                 earlier: isBasic ? [.release4, .release5, .release6] : [.release6],
                 from: &ofServices)
         }
+        if hasIndexes { drawn.drawIndexes(from: &ofServices) }
         return (drawn, ofStops, ofSplits)
     }
 }

@@ -11,7 +11,7 @@ import Testing
     /// build, whose node is the one that ships.
     static let nodeBugs = KnownBug.all.filter {
         switch $0 {
-        case .node, .shortcut: true
+        case .node, .shortcut, .index: true
         default: false
         }
     }

@@ -199,7 +199,7 @@ extension World {
 
     /// The locks of a coordinator that has failed end with their lease, by the slowest clock.
     func passKeyLease() {
-        if !open.clients.isEmpty {
+        if !open.clients.isEmpty || shape.indexes.hasOpenWrites {
             advance((shape.commits.lockTimeToLive * 5 / 4).wholeNanoseconds)
         }
     }

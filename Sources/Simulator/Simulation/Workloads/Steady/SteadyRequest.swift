@@ -9,6 +9,8 @@ enum SimJSON: Sendable {
     case text(String)
     case number(Int)
     case flag(Bool)
+    /// JSON text, such as `null`.
+    case raw(String)
     case array([SimJSON])
     case object(SimFields)
 
@@ -17,11 +19,12 @@ enum SimJSON: Sendable {
         if case .text(let text) = self { text } else { written }
     }
 
-    fileprivate var written: String {
+    var written: String {
         switch self {
         case .text(let text): "\"\(text)\""
         case .number(let number): "\(number)"
         case .flag(let flag): "\(flag)"
+        case .raw(let text): text
         case .array(let elements): "[" + elements.map(\.written).joined(separator: ",") + "]"
         case .object(let fields):
             "{" + fields.all.map { "\"\($0.name)\":\($0.value.written)" }.joined(separator: ",")
@@ -51,6 +54,8 @@ struct SimFields: ExpressibleByDictionaryLiteral, Sendable {
         joined.all += second.all
         return joined
     }
+
+    static func += (first: inout SimFields, second: SimFields) { first.all += second.all }
 
     static func put(_ key: String, _ value: String = "v") -> SimFields {
         ["op": "put", "key": .text(key), "value": .text(value)]

@@ -1,0 +1,104 @@
+/// The scenario commands for indexes, which `SimIndex` names. `set index-step 1` before `cluster`
+/// lets each step of a build take one version.
+///
+///     index create best at 1    waits for the response; also `index remove best at 1`
+///     index await best at 1     until it is ready, violated or gone
+///     rows put x/a1 mail=m n=1 for 1, delete x/b1, touch x/c1 at 2     sends one transaction
+///     query city.eq.a n.desc at 2       sends a query for x/; `past V` may precede `at`
+///     await rows                until all these requests have ended
+///     await sections            until the sections of all regions are finished
+///     sections                  a line for each region that has some
+internal import Base
+internal import Replication
+internal import Transactions
+
+extension World {
+    /// Returns false for any other command.
+    func playIndexes(_ verb: String, _ words: [String]) -> Bool {
+        let node = nodes.first { words.suffix(2) == ["at", "\($0.id + 1)"] }
+        let rest = Array(words.dropLast(2))
+        switch (verb, node) {
+        case ("index", let node?), ("rows", let node?), ("query", let node?):
+            if !splits.hasBegun { beginServices() }
+            let job: (any IndexJob)? =
+                switch verb {
+                case "index": catalogJob(rest)
+                case "rows": writeJob(rest)
+                default: queryJob(rest)
+                }
+            guard let job else { return false }
+            submit(job, at: node.id)
+            if verb == "index" { waitFor("answer") { indexes.clients.last?.job == nil } }
+        case ("await", _) where words == ["rows"]: waitFor("answers") { indexes.areIdle }
+        case ("await", _) where words == ["sections"]:
+            waitFor("sections") { unfinishedSection == nil }
+        case ("sections", _):
+            for group in regions.current.map(\.route.region) {
+                guard let stored = storedSections(of: group), !stored.isEmpty else { continue }
+                record("region \(group): \(stored.shown)")
+            }
+        default: return false
+        }
+        return true
+    }
+
+    private func catalogJob(_ words: [String]) -> CatalogJob? {
+        let index = (SimIndex.plain + SimIndex.unique).first { $0.name == words.last }
+        guard let index else { return nil }
+        let place = indexes.history.indexes.lastIndex { $0.index.name == index.name }
+        let isLive = place.map { indexes.history.indexes[$0].removedAfter == nil } ?? false
+        let steps: [String: CatalogJob.Step] = [
+            "create": .declare, "remove": .remove, "await": isLive ? .watchBuild : .watchRemoval,
+        ]
+        var job: CatalogJob
+        if words[0] == "create", !isLive {
+            job = CatalogJob(declaring: index, in: &indexes.history)
+        } else {
+            guard let place, let step = steps[words[0]] else { return nil }
+            job = CatalogJob(step, ofIndex: place, in: &indexes.history)
+        }
+        (job.repairs, job.requestsLeft) = (false, words[0] == "await" ? .max : 1)
+        return job
+    }
+
+    private func writeJob(_ words: [String]) -> WriteJob? {
+        var changes: [RowChange] = []
+        for part in words.joined(separator: " ").split(separator: ",") {
+            let words = part.split(separator: " ").map(String.init)
+            guard words.count > 1, let kind = RowChange.Kind(rawValue: words[0]) else { return nil }
+            var (members, mail): (SimFields, String?) = ([:], nil)
+            for pair in words.map({ $0.split(separator: "=").map(String.init) })
+            where pair.count == 2 {
+                let value = Int(pair[1]).map(SimJSON.number) ?? .text(pair[1])
+                if pair[0] == "mail" { mail = pair[1] } else { members += [pair[0]: value] }
+            }
+            var change =
+                [.put, .merge, .insert].contains(kind)
+                ? indexes.workload.row(kind, words[1], members, mail: mail)
+                : RowChange(kind, words[1])
+            change.seconds = words.last.flatMap { Int($0) }
+            changes.append(change)
+        }
+        var job = WriteJob(.transaction, changes, after: indexes.history.told)
+        job.mayMeetOddRows = true
+        return job
+    }
+
+    private func queryJob(_ words: [String]) -> QueryJob? {
+        var (query, words) = (SimQuery(isStrict: true), words)
+        if words.dropLast().last == "past" {
+            guard let version = versioned.named[words.removeLast()] else { return nil }
+            (query.version, words) = (version, words.dropLast())
+        }
+        for parts in words.map({ $0.split(separator: ".").map(String.init) }) {
+            guard parts.count > 1, let column = SimColumn(rawValue: parts[0]) else { return nil }
+            if let test = SimCondition.Test(rawValue: parts[1]) {
+                query.conditions.append(
+                    SimCondition(column: column, test: test, constants: Array(parts[2...])))
+            } else {
+                query.order.append(SimOrder(column: column, isDescending: parts[1] == "desc"))
+            }
+        }
+        return QueryJob(query, after: indexes.history.told)
+    }
+}
