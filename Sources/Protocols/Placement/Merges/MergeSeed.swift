@@ -123,8 +123,10 @@ package struct MergeSeed: Hashable, Sendable {
         }
         batch.put(.raw, group.records.safePoint, SafePoint.encode(safePoint))
         ExpiryIndex.addBacklog(region.versionedRange, of: group.records, to: &batch)
-        var sources: [IndexSections] = []
-        for found in records(\.records.sectionsKey) { sources.append(try IndexSections(found)) }
+        var sources: [(sections: IndexSections, keys: KeyRange)] = []
+        for (part, found) in zip(parts, records(\.records.sectionsKey)) {
+            sources.append((try IndexSections(found), part.region.versionedRange))
+        }
         let sections = IndexSections(merging: sources, keys: region.versionedRange)
         if sections != IndexSections() { sections.store(in: group.records, into: &batch) }
         guard rules.marksChangeIndex else { return }

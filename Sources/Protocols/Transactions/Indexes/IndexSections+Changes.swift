@@ -104,14 +104,21 @@ extension IndexSections {
 
     /// The sections of a merged region, which gets no entries. Each index is built again, at the
     /// latest stage that a source has reached.
-    package init(merging sources: [IndexSections], keys: KeyRange) {
+    ///
+    /// That includes a completed removal. History otherwise: (1) the `IndexRun` passes a region that
+    /// has removed the index, (2) that merges with the next and splits again, (3) it has the index.
+    package init(merging sources: [(sections: IndexSections, keys: KeyRange)], keys: KeyRange) {
         self.init()
-        revision = sources.map(\.revision).reduce(.zero, max)
-        let old = sources.flatMap(\.all)
+        revision = sources.map(\.sections.revision).reduce(.zero, max)
+        let old = sources.flatMap(\.sections.all)
         var seen: Set<Timestamp> = []
         for index in old.map(\.definition) where seen.insert(index.id).inserted {
             let stages = old.filter { $0.definition.id == index.id }.map(\.stage)
-            guard let stage = stages.max(), stage != .removing else { continue }
+            let isRemoved = sources.contains { sections, keys in
+                sections.revision >= index.id && !keys.intersection(index.keys).isEmpty
+                    && !sections.all.contains { $0.definition.id == index.id }
+            }
+            guard let stage = stages.max(), stage != .removing, !isRemoved else { continue }
             all.append(IndexSection(index, keys: keys, stage: stage))
         }
     }

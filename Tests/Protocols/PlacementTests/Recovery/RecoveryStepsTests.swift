@@ -1,6 +1,7 @@
 // What a plan writes on a survivor: locks, time, the records of a lost region 1, and old keys.
 import Base
 import Placement
+import QueryEngine
 import Raft
 import Replication
 import Storage
@@ -56,6 +57,23 @@ struct RecoveryStepsTests {
         try one.data.write(decision.batch, sync: false)
         #expect(try one.value(VersionedSpace.key(z, at: version)) != nil)
         #expect(try one.value(Intent.key(of: z)) == nil)
+    }
+
+    @Test func aRegionThatIsCutOutRemovesTheSectionsThatBeginInIt() throws {
+        let column = IndexColumn(name: Bytes("n".utf8), type: "int64")
+        let index = try IndexDefinition(name: "n", prefix: .least, columns: [column])
+        var sections = IndexSections()
+        sections.all = [IndexSection(index, keys: .all)]
+        sections.prepareSplit(at: z, isAutomatic: false)
+        var contents = WriteBatch()
+        sections.store(in: GroupID(2).records, into: &contents)
+        let (one, two) = (try SurvivorDisk(1), try SurvivorDisk(2))
+        try one.add(parent, at: early, contents: contents)
+        try two.add(child, at: late)
+
+        let rest = try recover(one, two).regions[1]
+        let kept = try IndexSections.stored(of: rest.group.records, in: one.data.view())
+        #expect(kept.all.map(\.keys.start) == [z] && kept.all.map(\.stage) == [.removing])
     }
 
     @Test(arguments: [false, true])

@@ -69,12 +69,17 @@ extension Part {
     }
 
     @Test func aMergeBuildsEachIndexAgainAtItsLatestStage() throws {
-        let early = try built("p/", "q/")
+        let early = try built("p/", "q/", "r/")
         var late = early
         late.revision = Timestamp(rawValue: 12)
         let enforced = IndexSection(try Part.index(1), keys: .all, stage: .enforced)
         late.follow([enforced])
-        let merged = IndexSections(merging: [early, late, IndexSections()], keys: .all)
+        late.all.removeLast()
+        var unrelated = IndexSections()
+        unrelated.revision = late.revision
+        let sources = [early, late, IndexSections()].map { ($0, KeyRange.all) }
+        let merged = IndexSections(
+            merging: sources + [(unrelated, Part.keys("x", "y"))], keys: .all)
         #expect(merged.all == [enforced] && merged.revision == late.revision)
     }
 
