@@ -34,6 +34,12 @@ struct BestRows {
     /// If `_key` is the first sorting column, the number of keys so far. It serves as their head,
     /// because they arrive in their order and usually begin alike.
     private var keyCount: Int128?
+    /// What each key adds to that number: -1 if they arrive backwards.
+    private let keyStep: Int128
+    /// The `SortedRow.order` at which the previous page has ended.
+    private let after: Bytes?
+    /// The rows that have ever entered the heap, unless their first sorting column is NULL.
+    private(set) var enteredCount = 0
     private var heap: [Candidate] = []
     /// One for each candidate, and a free one for the current row.
     private var slots = [Slot()]
@@ -41,22 +47,25 @@ struct BestRows {
     /// The size of the candidates' sorting columns and keys. The input of a step bounds the values.
     private var orderBytes = 0
 
-    init(_ query: Query, as format: RowFormat, limit: Int) {
+    init(_ query: Query, as format: RowFormat, limit: Int, isReverse: Bool) {
         (order, outputs, selection) = (query.order, query.outputs, query.selection)
         self.format = format
         self.limit = limit
+        (keyStep, after) = (isReverse ? -1 : 1, query.scope.after)
         if query.columns[order[0].column].source == .key { keyCount = 0 }
     }
 
     // Hot path: every row that passes the conditions.
     mutating func add(_ row: borrowing RowReader) throws(QueryFailure) {
         let first = try row.cell(order[0].column)
-        keyCount? += 1
+        keyCount? += keyStep
         let head = head(of: first)
         guard heap.count < limit || head <= heap[0].head else { return }
         try Self.fill(&slots[free], with: row, first: first, by: order)
+        if let after, compareBytes(slots[free].content.bytes, after) <= 0 { return }
         let candidate = Candidate(head: head, slot: free)
         guard heap.count < limit || precedes(candidate, heap[0]) else { return }
+        if head != .max { enteredCount += 1 }
         slots[free].content.bytes += row.value
         orderBytes += slots[free].key.upperBound
         if heap.count < limit {

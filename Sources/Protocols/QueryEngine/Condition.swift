@@ -9,11 +9,11 @@ final class Condition: Sendable {
     typealias Operation = QueryText.Condition.Operation
 
     let column: Int
-    private let operation: Operation
+    let operation: Operation
     /// The constants in ascending order, for a column whose cells are numbers or bytes.
-    private let numbers: [ExactNumber]
-    private let texts: [Bytes]
-    private let containment: Containment?
+    let numbers: [ExactNumber]
+    let texts: [Bytes]
+    let containment: Containment?
 
     /// - Parameters:
     ///   - index: the place of the condition in its part of the query.

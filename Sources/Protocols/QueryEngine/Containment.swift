@@ -18,6 +18,9 @@ struct Containment: Sendable {
         }
     }
 
+    /// The constant, if it is looked for in an array.
+    var element: Bytes? { search == nil ? constant : nil }
+
     func holds(for cell: Cell) -> Bool {
         guard case .bytes(let bytes) = cell else { return false }
         if let search { return search.isFound(in: bytes) }

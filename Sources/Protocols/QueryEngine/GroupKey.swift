@@ -15,6 +15,10 @@ struct GroupKey: Hashable, Sendable {
     private static let value: UInt8 = 1
     private static let null: UInt8 = 2
     private static let numberCount = 16
+    /// The bytes that end a text.
+    static let textEndCount = 2
+    /// All keys whose first column is not NULL.
+    static var values: KeyRange { KeyRange(prefix: Key([value])) }
 
     // An array would hash each byte separately.
     func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
@@ -44,6 +48,16 @@ struct GroupKey: Hashable, Sendable {
         let start = bytes.count + 1
         append(cell)
         for index in start..<bytes.count { bytes[index] = ~bytes[index] }
+    }
+
+    /// Removes the first value of a key, and returns it as it is encoded.
+    static func takeBytes(
+        _ type: ColumnType, isDescending: Bool, from key: inout ArraySlice<UInt8>
+    ) -> ArraySlice<UInt8> {
+        var rest = isDescending ? key.prefix(1) + key.dropFirst().map { ~$0 } : key
+        take(type, from: &rest) { _ in }
+        defer { key = key.suffix(rest.count) }
+        return key.dropLast(rest.count)
     }
 
     /// Removes the first value of a key.

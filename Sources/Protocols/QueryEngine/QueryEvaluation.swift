@@ -1,4 +1,6 @@
-/// Evaluates a query over the keys and values of one step, which arrive in the order of the keys.
+/// Evaluates a query over the keys and values of one step.
+///
+/// Unsorted rows, and rows that are sorted by `_key`, must arrive in the order of the keys.
 internal import Base
 internal import QuerySyntax
 
@@ -8,7 +10,10 @@ package struct QueryEvaluation {
     private let selection: [Int]
     private let isGrouped: Bool
     private let isSorted: Bool
-    private let rowLimit: Int
+    /// Whether the rows are sorted by `_key` and arrive best first, and whether that is backwards.
+    private let isBestFirst: Bool
+    package let isReverse: Bool
+    package let rowLimit: Int
     private let outputLimit: Int
     private var row: RowReader
     private var writer: RowWriter
@@ -16,6 +21,8 @@ package struct QueryEvaluation {
     private var best: BestRows?
     private var inputBytes = 0
     private var progress = QueryResult()
+    /// The rows that have met the conditions.
+    package private(set) var matchedCount = 0
 
     /// - Parameter outputLimit: the bytes of rows after which the step ends. One row may exceed it.
     package init(
@@ -26,17 +33,23 @@ package struct QueryEvaluation {
         selection = query.selection
         isGrouped = query.isGrouped
         isSorted = query.isSorted
+        isBestFirst = query.keyOrder != nil && query.scope.origin != nil
+        isReverse = isBestFirst && query.keyOrder == .descending
         rowLimit = limit ?? .max
         self.outputLimit = outputLimit
         row = RowReader(query)
         writer = RowWriter(query.outputs, as: format)
         groups = Groups(query)
         if isSorted, !isGrouped {
-            best = BestRows(query, as: format, limit: min(rowLimit, Limits.sortedRowsPerQuery))
+            let limit = min(rowLimit, Limits.sortedRowsPerQuery)
+            best = BestRows(query, as: format, limit: limit, isReverse: isReverse)
         }
     }
 
-    /// - Returns: false if the step has ended before this key, or has failed at it.
+    package var excludedCount: Int { progress.scannedCount - matchedCount }
+    package var hasFailed: Bool { progress.failure != nil }
+
+    /// - Returns: false if the step has ended before this key, has failed at it, or needs no other.
     // Hot path: every row of a query.
     package mutating func add(
         key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, version: UInt64
@@ -56,10 +69,12 @@ package struct QueryEvaluation {
                 guard conditions[index].holds(for: cell) else { return true }
             }
             if !alternatives.isEmpty, try !hasTrueAlternative() { return true }
+            matchedCount &+= 1
             if isGrouped {
                 try groups.add(row)
             } else if isSorted {
                 try best?.add(row)
+                if isBestFirst { return best?.enteredCount != rowLimit }
             } else {
                 for index in selection.indices {
                     writer.append(try row.cell(selection[index]), at: index)

@@ -91,6 +91,13 @@ package protocol EngineView: AnyObject, Sendable {
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome
 
+    /// A forward scan of the raw family that may block. It ends with `notCached` where the engine
+    /// would step over more deleted entries in a row.
+    func scan(
+        _ range: KeyRange, deletionsMax: Int?,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome
+
     /// Visits the records of one group (`VersionGroup`), from one of its stored keys on, which need
     /// not exist. Unlike `scan`, it does not read the tables that lack the group.
     func scanGroup(
@@ -117,6 +124,13 @@ package protocol EngineView: AnyObject, Sendable {
 
 extension EngineView {
     package var deletedRuns: RunsOfView? { nil }
+
+    package func scan(
+        _ range: KeyRange, deletionsMax: Int?,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        try scan(.raw, range, reverse: false, tier: .disk, visit)
+    }
 }
 
 /// An engine without tables has all its entries in memory.

@@ -66,6 +66,8 @@ package struct RuleLimits: Hashable, Sendable {
     package var keysPerUndo = Limits.keysPerUndo
     package var visitsPerSectionStep = Limits.visitsPerSectionStep
     package var indexEntryBytesPerPart = Limits.indexEntryBytesPerPart
+    /// Whether the step of a query ends with `notCached` instead of scanning many rows.
+    package var isShortRead = false
 
     package init() {}
 

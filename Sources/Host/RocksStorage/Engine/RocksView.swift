@@ -53,6 +53,20 @@ final class RocksView: EngineView, @unchecked Sendable {
         return try database.scanGroup(from: start, tier, options, visit)
     }
 
+    func scan(
+        _ range: KeyRange, deletionsMax: Int?,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        guard !range.isEmpty else { return .complete }
+        let options = makeReadOptions(.disk, snapshot: snapshot)
+        defer { rocksdb_readoptions_destroy(options) }
+        rocksdb_readoptions_set_max_skippable_internal_keys(options, UInt64(deletionsMax ?? 0))
+        switch try database.scan(.raw, range, false, options, .unlimited, visit) {
+        case .ended(let outcome): return outcome
+        case .spent: fatalError("an unlimited budget cannot be spent")
+        }
+    }
+
     func tableBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
         try approximateSize(database.pointer, database.handle(of: .raw), range)
     }

@@ -3,7 +3,8 @@
 /// The shard limits the number of concurrent reads, and the pool runs them in order. Long reads get
 /// half of the threads (`LongReads`). The steps of queries, and the counts of tokens with a limit
 /// of work, run on threads of lower priority. They have places of their own, so that no write waits
-/// for them. A cancelled read stops at its next check.
+/// for them. A step that may use an index is first tried as a short read. A cancelled read stops at
+/// its next check.
 internal import Base
 internal import Commands
 internal import Failpoints
@@ -71,7 +72,7 @@ final class ReaderPool: Sendable {
         let job = Job(
             read: read, view: view, time: time, ticket: ticket, untaken: untaken, done: done)
         guard !read.isCount else { return divide(job) }
-        guard read.isQueryStep else { return submit(job, isLong: false) }
+        guard read.isQueryStep, !read.mayUseIndex else { return submit(job, isLong: false) }
         if let job = wait(job) { submit(job, isLong: true) }
     }
 
@@ -122,7 +123,8 @@ final class ReaderPool: Sendable {
     }
 
     private func submit(_ job: Job, isLong: Bool, isResumed: Bool = false) {
-        (job.yields ? queries : readers).submit { [self] state in
+        let yields = job.yields && (isLong || !job.read.isQueryStep)
+        (yields ? queries : readers).submit { [self] state in
             var isLong = isLong
             if isResumed {
                 job.untaken.beginResumed()
@@ -130,7 +132,7 @@ final class ReaderPool: Sendable {
                 return
             }
             // After a refusal the read only has the usual priority.
-            if job.yields, state == .active { _ = BackgroundPriority.lowerThisThread() }
+            if yields, state == .active { _ = BackgroundPriority.lowerThisThread() }
             let stopping = Result<Outcome, StorageError>.failure(
                 .unreadable("the node is stopping"))
             guard let result = state == .active ? attempt(job, isLong: &isLong) : stopping else {
@@ -148,23 +150,30 @@ final class ReaderPool: Sendable {
         job.untaken.holdBack { [self] in submit(job, isLong: isLong, isResumed: true) }
     }
 
-    /// Returns nil if the read has become long and has found no place.
+    /// Returns nil if the read has become long and has found no place, or is on the wrong thread.
     private func attempt(_ job: Job, isLong: inout Bool) -> Result<Outcome, StorageError>? {
         var looks = 0
         var hasYielded = false
+        var limits = RuleLimits()
+        limits.isShortRead = !isLong && job.read.isQueryStep
         job.ticket.begin()
         // An attempt that has yielded is repeated, and its client pays only once.
         defer { job.ticket.end(looks: hasYielded ? 0 : looks) }
         do throws(StorageError) {
-            if !isLong { try failpoints.check(.readBegin) }
-            let outcome = try job.read.run(on: engine, job.view, at: job.time, tier: .disk) {
+            if !isLong, !limits.isShortRead { try failpoints.check(.readBegin) }
+            let outcome = try job.read.run(
+                on: engine, job.view, at: job.time, tier: .disk, limits: limits
+            ) {
                 looks += 1
-                if looks == Limits.looksOfShortRead, !isLong {
+                if limits.isShortRead {
+                    hasYielded = looks > Limits.looksOfShortQueryStep
+                } else if looks == Limits.looksOfShortRead, !isLong {
                     isLong = long.withLock { $0[job].begin() }
                     hasYielded = !isLong
                 }
                 return !hasYielded && !job.ticket.isStopped
             }
+            if limits.isShortRead, outcome == nil { hasYielded = true }
             guard !hasYielded else { return nil }
             guard let outcome else {
                 return .failure(.unreadable("the engine returned no result for a read from disk"))

@@ -1,6 +1,7 @@
 /// Everything that a region reads from the storage engine. A read runs on an event loop if the data
 /// is in memory, otherwise on a reader thread, and returns the same result on every engine.
 package import Base
+internal import QueryEngine
 package import Raw
 internal import Replication
 package import Storage
@@ -40,8 +41,16 @@ package enum EngineRead: Hashable, Sendable {
         if case .atVersion(let transaction, _) = self { transaction.query != nil } else { false }
     }
 
-    /// Reads as of `time`. The result is nil only with `.cached`, if the data is not completely in
-    /// memory.
+    /// Such a step of a query is first tried as a short read, so that no lookup waits for scans.
+    package var mayUseIndex: Bool {
+        guard case .atVersion(let transaction, _) = self,
+            case .evaluate(let query, _, _)? = transaction.query?.work
+        else { return false }
+        return query.mayUseIndex
+    }
+
+    /// Reads as of `time`. The result is nil with `.cached` if the data is not completely in
+    /// memory, and with `RuleLimits.isShortRead` if a query has to scan.
     ///
     /// - Parameters:
     ///   - view: the state to read; nil for the newest state of the engine.

@@ -7,36 +7,57 @@ extension VersionReader {
     func result(of step: QueryStep) throws(Interruption) -> QueryResult {
         // A step takes far longer than an event loop may.
         guard tier == .disk else { throw .ruling(.notCached) }
-        let result: QueryResult?
-        do throws(StorageError) {
-            switch step.work {
-            case .evaluate(let query, let format, let limit):
-                result = try evaluate(query, as: format, limit: limit, over: step.range)
-            case .divide(let count): result = try divide(step.range, into: count)
-            case .listColumns(let limit): result = try listColumns(of: step.range, keyLimit: limit)
+        switch step.work {
+        case .evaluate(let query, let format, let limit):
+            return try evaluate(query, as: format, limit: limit, over: step.range)
+        case .divide(let count):
+            return try wanted { () throws(StorageError) in try divide(step.range, into: count) }
+        case .listColumns(let limit):
+            return try wanted { () throws(StorageError) in
+                try listColumns(of: step.range, keyLimit: limit)
             }
-        } catch {
-            throw .storage(error)
         }
-        guard let result else { throw .ruling(.unwanted) }
-        return result
     }
 
-    /// Returns nil if the result is no longer wanted.
+    /// - Parameter read: returns nil if its result is no longer wanted.
+    private func wanted<Value>(
+        _ read: () throws(StorageError) -> Value?
+    ) throws(Interruption) -> Value {
+        let value = try Result(catching: read).mapError(Interruption.storage).get()
+        guard let value else { throw .ruling(.unwanted) }
+        return value
+    }
+
     private func evaluate(
         _ query: Query, as format: RowFormat, limit: Int?, over range: KeyRange
-    ) throws(StorageError) -> QueryResult? {
-        var evaluation = QueryEvaluation(
+    ) throws(Interruption) -> QueryResult {
+        let evaluation = QueryEvaluation(
             query, as: format, limit: limit, outputLimit: limits.bytesPerPage)
-        var budget = Budget(versionCount: limits.versionsPerQueryStep)
-        let ending = try scan(range, reverse: false, within: &budget) { key, entry in
-            evaluation.add(key: key, value: entry.value, version: entry.version.rawValue)
-                ? .more : .stop
+        if let keys = query.listedKeys {
+            var scan = QueryScan(evaluation, over: range, by: self, steps: 1)
+            try scan.read(keys.map { Candidate(row: $0, version: .newest) }, of: range)
+            return scan.result
         }
-        guard ending != .unwanted else { return nil }
-        var result = evaluation.result
-        result.next = result.next ?? budget.next
-        return result
+        let sections = try wanted { () throws(StorageError) -> [IndexSection]? in
+            guard query.mayUseIndex else { return [] }
+            let keys = query.scope.origin ?? range
+            return try IndexSections(of: records, overlapping: keys, in: view, tier: .disk)?.all
+        }
+        let choice: IndexChoice?
+        do throws(QueryFailure) {
+            choice = query.mayUseIndex ? try .best(of: sections, for: query, over: range) : nil
+        } catch {
+            var result = QueryResult()
+            result.failure = error
+            return result
+        }
+        if let choice {
+            var step = IndexedStep(query, evaluation, over: range, through: choice, by: self)
+            return try step.run()
+        }
+        guard query.scope.position == nil else { return .lostPosition }
+        var scan = QueryScan(evaluation, over: range, by: self, steps: 1)
+        return try scan.finish()
     }
 
     private func listColumns(of range: KeyRange, keyLimit: Int) throws(StorageError) -> QueryResult?
