@@ -81,6 +81,7 @@ extension RegionRequest {
             case .raw(.put(let put)): count += put.value.count
             case .transaction(let work): count += work.operationBytes
             case .commitStep(.prewrite(let part)): count += part.work.operationBytes
+            case .commitStep(.probe(let probe)): count += probe.byteCount
             default: count += command.call?.work.operationBytes ?? 0
             }
         }

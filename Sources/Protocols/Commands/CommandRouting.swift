@@ -68,7 +68,7 @@ extension RegionMap {
         }
         // Only a prewrite has other keys than the anchor of its part.
         if case .commitStep(let step) = command, step.isRepeatable, dividesVersionedKeys {
-            return step.lock.map { route(ofVersioned: $0.anchor) } ?? .first
+            return step.anchor.map { route(ofVersioned: $0) } ?? .first
         }
         return dividedExtent(of: command).map { route(ofVersioned: $0.start) } ?? .first
     }
@@ -151,8 +151,8 @@ extension RegionKeys {
             return extent.isEmpty || extent.intersection(raw) == extent
         }
         if group == .first, versioned == .all { return true }
-        if case .commitStep(let step) = command, step.isRepeatable, let lock = step.lock {
-            return versioned.contains(lock.anchor)
+        if case .commitStep(let step) = command, step.isRepeatable, let anchor = step.anchor {
+            return versioned.contains(anchor)
         }
         let hull = command.hull
         if let (least, greatest) = hull?.keys {

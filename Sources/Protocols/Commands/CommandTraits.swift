@@ -38,7 +38,8 @@ extension Command {
         case .transaction(let transaction): transaction.level
         // An earlier leader would give the lock its start timestamp as `minCommit`.
         case .commitStep(.prewrite(let part)) where part.isJoined: max(.release7, part.work.level)
-        case .commitStep(.prewrite(let part)): part.work.level
+        case .commitStep(.prewrite(let part)): part.work.isUndo ? .release7 : part.work.level
+        case .commitStep(.probe), .commitStep(.listCells): .release7
         case .commitStep, .rangeDeletion: .release2
         case .feed(let step): step.isForArchive ? .release6 : .release3
         case .restore: .release3

@@ -166,7 +166,7 @@ package struct OpenReport: Hashable, Sendable {
     /// How a commit has ended, or why a patch has failed.
     package init(_ outcome: TransactionOutcome) {
         switch outcome.failure {
-        case .notPatched, .keyMissing:
+        case .notPatched, .keyMissing, .notUnique, .notIndexable, .entriesTooLarge:
             (status, outcomes) = (.refused, [.transaction(outcome)])
             return
         case nil, .notIncremented, .keyTaken, .cancelled, .nameReused, .forgotten: break

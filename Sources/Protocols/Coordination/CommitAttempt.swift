@@ -33,10 +33,14 @@ struct CommitAttempt: Sendable {
     var record: Bytes = []
     /// The commit timestamp while parts are revised, and the parts that were not sent yet.
     var revision: (version: Timestamp, parts: [Int])?
+    var probes: ClaimProbes?
+    /// Whether a revision has a claim that was not probed before the commit timestamp.
+    private(set) var hasLateClaims = false
 
     init(partCount: Int = 0) { prepared = Array(repeating: nil, count: partCount) }
 
     mutating func note(_ found: PreparedPart, ofPart part: Int) {
+        if revision != nil, prepared[part].map(found.claimsMore) == true { hasLateClaims = true }
         prepared[part] = found
         if found.minCommit == nil { isAsync = false }
         patchedBytes += found.outcome.patchedBytes

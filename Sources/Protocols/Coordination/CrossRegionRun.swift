@@ -18,6 +18,8 @@ package struct CrossRegionRun: Sendable {
         package var commands: [Command]
         /// Set when a read is repeated, because a stale replica would return the same again.
         package var isLinearizable = false
+        /// Set for a single write that its leader has returned as `blocked`.
+        package var needsLocks = false
         /// The positions of the commands in the run.
         fileprivate var indices: [Int]
         /// The keys of the part, if it belongs to a `RangeRead` or a `QueryRun`.
@@ -46,6 +48,7 @@ package struct CrossRegionRun: Sendable {
     private var versionRead: CrossRegionVersionRead?
     /// Takes over a query, which is the only command of its run.
     private var query: QueryRun?
+    private var blocked = BlockedWrites()
     private var partsInFlight = 0
     private var answerBytes = 0
     private var isAbandoned = false
@@ -64,7 +67,7 @@ package struct CrossRegionRun: Sendable {
     /// The outcomes in the order of the commands; nil until the run has ended.
     package var outcomes: [Outcome]? {
         guard partsInFlight == 0 || versionRead?.isDone == true,
-            isAbandoned || waiting.isEmpty && read == nil
+            isAbandoned || waiting.isEmpty && read == nil && blocked.isEmpty
         else { return nil }
         return known.map { $0 ?? .refused(.deadlineExceeded) }
     }
@@ -103,9 +106,12 @@ package struct CrossRegionRun: Sendable {
             }
             return
         }
+        if part.needsLocks { endBlocked(part.indices[0], with: outcomes[0]) }
         var again: [Int] = []
         for (index, outcome) in zip(part.indices, outcomes) {
-            if isReturned, outcome.letsSendAgain {
+            if outcome.isBlocked {
+                blocked.add(index, of: commands[index].versionedExtent?.start ?? .least)
+            } else if isReturned, outcome.letsSendAgain {
                 again.append(index)
             } else {
                 known[index] = outcome.counted(in: &answerBytes)
@@ -117,7 +123,22 @@ package struct CrossRegionRun: Sendable {
     /// Sends no further part. The run ends when the parts in flight have ended.
     package mutating func abandon() { isAbandoned = true }
 
+    /// No write may overtake one that can still be applied. Without a leader or room, each of the
+    /// others would only wait for the same refusal.
+    private mutating func endBlocked(_ index: Int, with outcome: Outcome) {
+        blocked.end(index)
+        switch outcome.refusal {
+        case .outcomeUnknown?, .noLeader?, .overloaded?:
+            let refusal = outcome.definiteRefusal ?? .noLeader
+            for other in blocked.takeWaiting() { known[other] = .refused(refusal) }
+        default: break
+        }
+    }
+
     private mutating func nextWrites(_ map: RegionMap) -> Part? {
+        if waiting.isEmpty, partsInFlight == blocked.runningCount, let index = blocked.next() {
+            return Part(commands: [commands[index]], needsLocks: true, indices: [index])
+        }
         guard partsInFlight < Limits.regionsWrittenAtOnce, let indices = waiting.popLast() else {
             return nil
         }

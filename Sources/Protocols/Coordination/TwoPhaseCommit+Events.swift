@@ -1,5 +1,6 @@
 /// What the coordinator of a commit is told, what it asks for, and its phases.
 package import Commands
+package import Replication
 package import Transactions
 
 extension TwoPhaseCommit {
@@ -9,6 +10,8 @@ extension TwoPhaseCommit {
         case startedAt(Timestamp, isOld: Bool)
         /// Each step gets one outcome, unless it was withdrawn.
         case answered(CommitStep, Outcome)
+        /// The immediate answer to `needsRegions`.
+        indirect case regions(RegionMap)
         case deadlineReached
         /// The request's time is over, or its client has left.
         case abandoned
@@ -18,6 +21,8 @@ extension TwoPhaseCommit {
         case send(CommitStep)
         /// The outcomes of all steps so far are no longer needed.
         case withdrawSteps
+        /// Only probes need the map. This is the last effect of its event.
+        case needsRegions
         /// The one answer to the client.
         case answer(Outcome)
     }
@@ -25,6 +30,7 @@ extension TwoPhaseCommit {
     enum Phase: Sendable {
         case takingStartTimestamp
         case prewriting
+        case probing
         case takingCommitTimestamp
         /// The primary part was asked for this verdict, which has this answer.
         case deciding(Verdict, Outcome)
@@ -32,6 +38,8 @@ extension TwoPhaseCommit {
         /// with the refusal, if there is one.
         case retracting(Refusal?)
         case finishing(Verdict)
+        /// The attempt has given way to another claim, and has no locks any more.
+        case pausing
         case done
     }
 }

@@ -11,6 +11,8 @@
 /// A lock does not keep a value from expiring. A part that has read a value which has expired at
 /// the commit timestamp is prewritten again at that timestamp, before the primary is finished.
 ///
+/// Claims in unique indexes are probed before the commit timestamp (`ClaimProbes`).
+///
 /// It stores nothing. If it stops, the leaders finish its parts (`LockResolution`).
 ///
 /// Transactions cannot deadlock, because a prewrite waits for a lock only while its transaction has
@@ -30,18 +32,20 @@ package import Transactions
 package struct TwoPhaseCommit: Sendable {
 
     /// nil after the answer, which frees the values.
-    private var plan: CommitPlan?
+    private(set) var plan: CommitPlan?
     private var anchors: [Key]
     /// See `CommitPlan.isSmall`.
     package let isSmall: Bool
     private let allowsAsyncCommit: Bool
-    private var phase = Phase.done
-    private var attempt = CommitAttempt()
-    private var branch = CommitPlan.Branch.then
+    var phase = Phase.done
+    var attempt = CommitAttempt()
+    private(set) var branch = CommitPlan.Branch.then
     private var isInKeyOrder = false
     private var hasMetAlias = false
     /// When the next heartbeat is due, or the wait for a rollback ends.
-    package private(set) var nextDeadline: Instant?
+    private var due: Instant?
+    /// When the next round of probes or the next attempt may begin.
+    var pauseEnd: Instant?
     package private(set) var restartCount = 0
     /// Whether the client was answered directly after the prewrites.
     package private(set) var hasCommittedAsync = false
@@ -55,6 +59,7 @@ package struct TwoPhaseCommit: Sendable {
         isSmall = plan.isSmall
     }
 
+    package var nextDeadline: Instant? { pauseEnd.map { min($0, due ?? $0) } ?? due }
     package var isDone: Bool { if case .done = phase { true } else { false } }
 
     package mutating func step(_ event: Event, at now: Instant, into effects: inout [Effect]) {
@@ -66,21 +71,23 @@ package struct TwoPhaseCommit: Sendable {
             beginPrewrites(start, at: now, &effects)
         case .answered(.heartbeat, _): break
         case .answered(let step, let outcome): take(outcome, of: step, at: now, &effects)
+        case .regions(let map): beginProbes(by: map, at: now, &effects)
         case .deadlineReached:
-            guard let due = nextDeadline, due <= now else { return }
+            if let pauseEnd, pauseEnd <= now { endPause(at: now, &effects) }
+            guard let end = due, end <= now else { return }
             if case .retracting = phase {
-                nextDeadline = nil
+                due = nil
                 return answer(Self.unknown, &effects)
             }
-            nextDeadline = now + Limits.lockHeartbeat
+            due = now + Limits.lockHeartbeat
             effects.append(.send(.heartbeat(lock(0))))
         case .abandoned:
             if case .prewriting = phase, isInDoubt { retract(&effects) }
             switch phase {
             case .retracting:
                 phase = .retracting(.deadlineExceeded)
-                nextDeadline = now + Limits.rollbackWait
-            case .takingStartTimestamp, .prewriting, .takingCommitTimestamp:
+                due = now + Limits.rollbackWait
+            case .takingStartTimestamp, .prewriting, .probing, .takingCommitTimestamp, .pausing:
                 giveUp(.deadlineExceeded, &effects)
             case .deciding: answer(Self.unknown, &effects)
             case .finishing, .done: answer(.refused(.deadlineExceeded), &effects)
@@ -99,6 +106,9 @@ package struct TwoPhaseCommit: Sendable {
                 if case .prewriting = phase { takePrewrite(due.outcome, of: due.step, &effects) }
             }
         case (.prewriting, _): takePrewrite(outcome, of: step, &effects)
+        case (.probing, _):
+            guard case .probe(let probe) = step else { return }
+            follow(attempt.probes?.receive(outcome, of: probe), at: now, &effects)
         case (.takingCommitTimestamp, .commitStep(.timestamp(let version))):
             decide(at: version, &effects)
         case (.takingStartTimestamp, _), (.takingCommitTimestamp, _):
@@ -117,7 +127,7 @@ package struct TwoPhaseCommit: Sendable {
             // A part that could not be finished is resolved by its leader.
             attempt.stepsInFlight -= 1
             sendVerdicts(verdict, &effects)
-        case (.done, _): break
+        case (.pausing, _), (.done, _): break
         }
     }
 
@@ -130,7 +140,7 @@ package struct TwoPhaseCommit: Sendable {
         if attempt.isAsync { attempt.writes = plan?.writtenRanges(branch) }
     }
 
-    private mutating func beginAttempt(_ effects: inout [Effect]) {
+    mutating func beginAttempt(_ effects: inout [Effect]) {
         resetAttempt()
         phase = .takingStartTimestamp
         effects.append(.send(.timestamp))
@@ -141,7 +151,7 @@ package struct TwoPhaseCommit: Sendable {
     ) {
         attempt.start = start
         phase = .prewriting
-        nextDeadline = now + Limits.lockHeartbeat
+        due = now + Limits.lockHeartbeat
         sendPrewrites(&effects)
     }
 
@@ -235,7 +245,9 @@ package struct TwoPhaseCommit: Sendable {
             attempt.failure = TransactionOutcome(version: .zero, mismatch: mismatch, results: [])
             return takeCommitTimestamp(&effects)
         }
-        if branch == .otherwise && mismatch == nil || attempt.hasOutdatedFailure {
+        if branch == .otherwise && mismatch == nil || attempt.hasOutdatedFailure
+            || attempt.hasLateClaims
+        {
             branch = .then
             return finishParts(.rolledBack, &effects)
         }
@@ -248,7 +260,14 @@ package struct TwoPhaseCommit: Sendable {
                 return finishParts(.rolledBack, &effects)
             }
             attempt.failure = TransactionDecision(failure: failure).outcome(at: .zero)
+        } else if parts.contains(where: { !$0.claims.isEmpty }) {
+            phase = .probing
+            return effects.append(.needsRegions)
         }
+        decideWithTimestamp(&effects)
+    }
+
+    mutating func decideWithTimestamp(_ effects: inout [Effect]) {
         guard let version = attempt.revision?.version else { return takeCommitTimestamp(&effects) }
         decide(at: version, &effects)
     }
@@ -257,28 +276,6 @@ package struct TwoPhaseCommit: Sendable {
     private mutating func takeCommitTimestamp(_ effects: inout [Effect]) {
         phase = .takingCommitTimestamp
         effects.append(.send(.commitTimestamp(plan?.writtenRanges(branch))))
-    }
-
-    // MARK: Expiries
-
-    /// A revised part writes no key that has no intent yet, or a latest read could have missed the
-    /// write. A failed operation has left no intents. An optimistic transaction has a conflict,
-    /// which the next attempt reports.
-    private mutating func revise(_ parts: [Int], at version: Timestamp, _ effects: inout [Effect]) {
-        guard attempt.revision == nil, attempt.failure == nil, plan?.isOptimistic == false else {
-            return finishParts(.rolledBack, &effects)
-        }
-        attempt.revision = (version, parts)
-        phase = .prewriting
-        sendRevisions(&effects)
-    }
-
-    private mutating func sendRevisions(_ effects: inout [Effect]) {
-        while let plan, attempt.stepsInFlight < Limits.partsInFlight,
-            let prewrite = attempt.nextRevision(of: plan, branch)
-        {
-            effects.append(.send(.prewrite(prewrite)))
-        }
     }
 
     // MARK: Async commit
@@ -303,7 +300,7 @@ package struct TwoPhaseCommit: Sendable {
     private mutating func retract(_ effects: inout [Effect]) {
         effects.append(.withdrawSteps)
         phase = .retracting(nil)
-        nextDeadline = nil
+        due = nil
         finishPrimary(.rolledBack, &effects)
     }
 
@@ -330,16 +327,16 @@ package struct TwoPhaseCommit: Sendable {
     }
 
     /// Only while neither this coordinator nor a resolver can have committed the primary.
-    private mutating func giveUp(_ refusal: Refusal, _ effects: inout [Effect]) {
+    mutating func giveUp(_ refusal: Refusal, _ effects: inout [Effect]) {
         answer(.refused(refusal), &effects)
         finishParts(.rolledBack, &effects)
     }
 
     /// Unlocks all parts. If the client has no answer by then, the next attempt follows.
-    private mutating func finishParts(_ verdict: Verdict, _ effects: inout [Effect]) {
+    mutating func finishParts(_ verdict: Verdict, _ effects: inout [Effect]) {
         effects.append(.withdrawSteps)
         phase = .finishing(verdict)
-        nextDeadline = nil
+        due = nil
         attempt.prepared = []
         attempt.stepsInFlight = 0
         sendVerdicts(verdict, &effects)
@@ -361,7 +358,7 @@ package struct TwoPhaseCommit: Sendable {
         guard let plan else { return end(&effects) }
         anchors = plan.anchors
         restartCount += 1
-        beginAttempt(&effects)
+        if pauseEnd == nil { beginAttempt(&effects) } else { phase = .pausing }
     }
 
     private mutating func answer(_ outcome: Outcome, _ effects: inout [Effect]) {
@@ -371,7 +368,7 @@ package struct TwoPhaseCommit: Sendable {
     private mutating func end(_ effects: inout [Effect]) {
         effects.append(.withdrawSteps)
         phase = .done
-        nextDeadline = nil
+        (due, pauseEnd) = (nil, nil)
     }
 
     private func lock(_ part: Int) -> LockID {

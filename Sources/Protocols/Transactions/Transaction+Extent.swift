@@ -51,7 +51,7 @@ extension CommitStep {
     /// nil for a step that asks for timestamps.
     package var extent: KeyRange? {
         guard case .prewrite(let prewrite) = self else {
-            return lock.map { KeyRange(only: $0.anchor) }
+            return anchor.map { KeyRange(only: $0) }
         }
         return prewrite.hull.range
     }
@@ -61,6 +61,8 @@ extension Prewrite {
     package var hull: KeyHull {
         var hull = work.hull
         hull.add(id.anchor)
+        // A lock cannot end at the border of its region, as an undo in one phase does.
+        if work.isUndo { hull.ofRanges = work.footprint.ranges.first }
         return hull
     }
 }

@@ -195,6 +195,12 @@ package struct TransactionOutcome: Hashable, Sendable {
         case nameReused
         /// A question came so late that the record of its request may have been deleted.
         case forgotten
+        /// Another row has the cells that this key would get in a unique index.
+        indirect case notUnique(index: String, key: Key)
+        /// The value of this key would be odd in a unique index.
+        indirect case notIndexable(index: String, key: Key)
+        /// The index entries of one part exceed `Limits.indexEntryBytesPerPart`.
+        case entriesTooLarge
     }
 
     /// Everything that the transaction read is still valid at this version, and what it wrote has

@@ -43,6 +43,33 @@ import Transactions
         #expect(received == sent.commands)
     }
 
+    @Test func claimsAndProbes() throws {
+        let (claim, keys) = (Claim([1, 0], by: Key([7])), KeyRange(prefix: Key([7])))
+        var part = PreparedPart()
+        part.claims = [IndexClaims([claim], index: Self.version, name: "mail", keys: keys)]
+        var probe = Probe(part.claims[0], of: Self.version)
+        probe.doubts = Probe.Doubts(locks: [Self.lock], expired: [Key([8])])
+        let listing = CellListing(index: Self.version, keys: keys, after: claim, limit: 3)
+        for step in [CommitStep.probe(probe), .listCells(listing)] {
+            let sent = RegionRequest(
+                number: 1, deadline: Samples.now, commands: [.commitStep(step)])
+            var received: [Command] = []
+            if case .request(let request) = try Self.transmit(.request(sent)) {
+                received = request.commands
+            }
+            #expect(received == sent.commands && sent.commands[0].level == .release7)
+        }
+        let outcomes: [StepOutcome] = [
+            .prepared(part), .probed(ProbeReport()), .probed(ProbeReport(refused: claim.row)),
+            .probed(ProbeReport(doubts: Probe.Doubts(), rest: keys)), .listed(CellPage()),
+            .listed(CellPage(rows: [claim], last: claim, rest: keys)),
+        ]
+        let sent = RegionReply(number: 1, outcomes: outcomes.map { .commitStep($0) })
+        var received: [Outcome] = []
+        if case .reply(let reply) = try Self.transmit(.reply(sent)) { received = reply.outcomes }
+        #expect(received == sent.outcomes)
+    }
+
     @Test func outcomes() throws {
         var report = InspectionReport()
         report.locks = [

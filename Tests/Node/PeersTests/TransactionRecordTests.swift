@@ -106,7 +106,8 @@ import Transactions
         .notIncremented(nil), .notIncremented(0), .notIncremented(.min), .cancelled, .nameReused,
         .notIncremented(nil, key: key), .notIncremented(.max, key: key), .forgotten,
         .notPatched(PatchFailure(.testFailed, step: 0), key: key), .keyMissing(key), .keyTaken,
-        .notPatched(PatchFailure(.commitTooLarge), key: nil),
+        .notPatched(PatchFailure(.commitTooLarge), key: nil), .entriesTooLarge,
+        .notUnique(index: "mail", key: key), .notIndexable(index: "mail", key: key),
     ]
 
     @Test(arguments: failures) func eachFailureComesBack(_ failure: TransactionOutcome.Failure)

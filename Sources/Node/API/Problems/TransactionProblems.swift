@@ -2,6 +2,7 @@
 internal import Base
 internal import Commands
 internal import JSONBytes
+internal import QueryEngine
 internal import Transactions
 
 /// A key that another client has changed, as a problem document names it.
@@ -54,6 +55,39 @@ extension Problem {
                 + "at a new version (GET /v1/version).")
         problem.oldestVersion = String(oldest)
         return problem
+    }
+}
+
+// MARK: Indexes
+
+extension Problem {
+    /// It does not name the other key, which the client may have no right to know.
+    fileprivate static func notUnique(_ key: Key, in index: String) -> Problem {
+        var problem = Problem(
+            .uniqueViolation,
+            "Another key has the same values in the unique index \(index). Nothing was written. "
+                + "Choose other values, or change the other key first. A query finds it.")
+        (problem.index, problem.key) = (index, key.bytes)
+        return problem
+    }
+
+    fileprivate static func notIndexable(_ key: Key, in index: String) -> Problem {
+        var problem = Problem(
+            .typeMismatch,
+            "The value does not fit the unique index \(index). Nothing was written. Send a JSON "
+                + "object whose indexed members have the types of their columns, and together at "
+                + "most \(Limits.indexCellBytes) bytes. GET /v1/indexes/\(index) shows the columns."
+        )
+        (problem.index, problem.key) = (index, key.bytes)
+        return problem
+    }
+
+    fileprivate static var entriesTooLarge: Problem {
+        Problem(
+            .requestTooLarge,
+            "The index entries of these writes exceed \(Limits.indexEntryBytesPerPart) bytes. "
+                + "Nothing was written. Divide the writes into several transactions.",
+            limit: Limits.indexEntryBytesPerPart)
     }
 }
 
@@ -120,6 +154,11 @@ extension Problem {
         case nil: return nil
         case .notIncremented where isQuestion, .cancelled where isQuestion: return nil
         case .notPatched where isQuestion, .keyMissing where isQuestion: return nil
+        case .notUnique where isQuestion, .notIndexable where isQuestion: return nil
+        case .entriesTooLarge where isQuestion: return nil
+        case .notUnique(let index, let key): self = .notUnique(key, in: index)
+        case .notIndexable(let index, let key): self = .notIndexable(key, in: index)
+        case .entriesTooLarge: self = .entriesTooLarge
         case .notPatched(let cause, let key): self.init(cause, key: key)
         case .keyMissing(let key):
             self.init(

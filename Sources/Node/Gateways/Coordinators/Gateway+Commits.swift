@@ -77,6 +77,8 @@ extension Gateway {
                 let deadline = commitLimits.deadline(of: step, ofClient: client, at: now.instant)
                 send(.commitStep(step), for: .commit(handle), until: deadline, into: &effects)
             case .withdrawSteps: deliveries.withdrawAll(of: .commit(handle), into: &effects)
+            case .needsRegions:
+                return stepCommit(handle, .regions(routing.regions), at: now, into: &effects)
             case .answer(let outcome):
                 if isAsync { counters.commits.asyncCommits += 1 }
                 if let owner = requests[exchange]?.owner {
@@ -114,7 +116,7 @@ extension Gateway {
     /// verdict. History that this prevents: (1) a transaction is acknowledged, and `b` is still
     /// locked, (2) a read of `b` skips the intent and returns the old value.
     ///
-    /// A blocked write has had no effect, because expiries have overtaken it. It takes locks now.
+    /// A blocked write has had no effect, because of expiries or a claim. It takes locks now.
     mutating func repeatBlocked(
         _ handle: CommandExchange.Handle, at now: Now, into effects: inout Effects
     ) {
@@ -203,9 +205,13 @@ extension CommitLimits {
     func plan(of run: [Command], in regions: RegionMap, needsLocks: Bool = false) -> CommitPlan? {
         guard run.count == 1, case .transaction(let transaction) = run[0], transaction.isWrite
         else { return nil }
+        var undone: KeyRange?
+        if needsLocks, case .undo(let undo)? = transaction.then.first, undo.source == nil {
+            undone = regions.firstPiece(of: undo.range, in: .versioned)
+        }
         return CommitPlan(
             transaction, limits: self, borders: regions.versionedBorders(in: run[0]),
-            needsLocks: needsLocks)
+            needsLocks: needsLocks, undone: undone)
     }
 
     /// A step for which the client waits has at least as much time as the client.
@@ -214,10 +220,10 @@ extension CommitLimits {
         switch step {
         // The leader names the lock for which a prewrite has waited until then.
         case .prewrite: client
-        case .timestamp, .commitTimestamp, .grant: max(now + stepTimeout, client)
+        case .timestamp, .commitTimestamp, .grant, .probe: max(now + stepTimeout, client)
         case .finish(let id, let verdict, _) where id.part == 0 && verdict != .rolledBack:
             max(now + stepTimeout, client)
-        case .finish, .finishLater, .heartbeat, .status, .check: now + stepTimeout
+        case .finish, .finishLater, .heartbeat, .status, .check, .listCells: now + stepTimeout
         }
     }
 }

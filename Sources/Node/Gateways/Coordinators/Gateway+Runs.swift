@@ -84,7 +84,11 @@ extension Gateway {
             else { return invariant(false, "an exchange outlives its run") }
             let added = requests.add(part: exchange)
             runs.sent(part, of: handle, as: added)
-            send(exchange.run, of: added, at: now, into: &effects)
+            if part.needsLocks {
+                repeatBlocked(added, at: now, into: &effects)
+            } else {
+                send(exchange.run, of: added, at: now, into: &effects)
+            }
         }
         guard let run = runs.conclude(handle) else { return }
         for part in run.unneeded where requests[part]?.isExpired == false {

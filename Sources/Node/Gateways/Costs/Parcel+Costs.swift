@@ -60,6 +60,7 @@ extension Command {
     var spanName: String {
         switch self {
         case .commitStep(.prewrite): "prewrite"
+        case .commitStep(.probe), .commitStep(.listCells): "read"
         case .commitStep: asksForTimestamp ? "timestamp" : "finish"
         case .open: "transaction"
         case .raw, .transaction, .feed, .rangeDeletion, .restore, .index: isWrite ? "write" : "read"

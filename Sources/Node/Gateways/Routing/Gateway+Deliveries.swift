@@ -191,8 +191,11 @@ extension Gateway {
             return beginCommit(plan, of: handle, at: now, into: &effects)
         }
         switch CommandObstacle.first(in: outcomes, of: run) {
-        case .unsettledValue, .expiries: return repeatBlocked(handle, at: now, into: &effects)
-        case .busy, .timedOut, .lost:
+        case .unsettledValue: return repeatBlocked(handle, at: now, into: &effects)
+        case .expiries, .busy, .timedOut, .lost:
+            if outcomes.contains(where: \.isBlocked) {
+                return commitBlocked(handle, after: outcomes, at: now, into: &effects)
+            }
             return waitForLocks(handle, after: outcomes, at: now, into: &effects)
         case .otherCommit, nil: break
         }

@@ -5,7 +5,7 @@ internal import Transactions
 
 enum CommitStepRecord {
     private enum Kind: UInt64 {
-        case timestamp, prewrite, heartbeat, status, finish, grant, check
+        case timestamp, prewrite, heartbeat, status, finish, grant, check, probe, listCells
     }
 
     static func append(_ step: CommitStep, _ number: UInt32, to bytes: inout Bytes) {
@@ -34,6 +34,12 @@ enum CommitStepRecord {
                 bytes.appendField(40, writes: prewrite.writes)
                 bytes.appendField(16, bool: prewrite.positions != nil)
                 bytes.appendField(17, packed: prewrite.positions ?? [])
+            case .probe(let probe):
+                bytes.appendField(2, varint: Kind.probe.rawValue)
+                ClaimRecord(probe).append(18, to: &bytes)
+            case .listCells(let listing):
+                bytes.appendField(2, varint: Kind.listCells.rawValue)
+                ClaimRecord(listing).append(19, to: &bytes)
             case .heartbeat: bytes.appendField(2, varint: Kind.heartbeat.rawValue)
             case .status: bytes.appendField(2, varint: Kind.status.rawValue)
             case .check: bytes.appendField(2, varint: Kind.check.rawValue)
@@ -86,6 +92,8 @@ enum CommitStepRecord {
             case 15: isBackground = try reader.bool(field)
             case 16: storesResults = try reader.bool(field)
             case 17: try reader.numbers(field, into: &positions)
+            case 18: return .probe(try ClaimRecord(reading: reader.message(field)).probe)
+            case 19: return .listCells(try ClaimRecord(reading: reader.message(field)).listing)
             case 40: writes = try reader.writes(field)
             case 105: isLater = try reader.bool(field)
             default: try reader.skip(field)
@@ -100,7 +108,7 @@ enum CommitStepRecord {
             var request = TimestampRequest(count: count, holds: held, writes: writes)
             request.isBackground = isBackground
             return .grant(request)
-        case (.prewrite, let id?, let primary?) where !work.isUndo:
+        case (.prewrite, let id?, let primary?) where work.restoringUndo == nil:
             var prewrite = Prewrite(id: id, primary: primary, work: work, canWait: canWait)
             (prewrite.isAsync, prewrite.secondaries) = (isAsync, secondaries)
             (prewrite.revisedAt, prewrite.writes) = (revisedAt, writes)
@@ -123,6 +131,7 @@ enum CommitStepRecord {
 enum StepOutcomeRecord {
     private enum Kind: UInt64 {
         case undecided, timestamp, prepared, recorded, blocked, finished, granted, locked
+        case probed, listed
     }
 
     static func append(_ outcome: StepOutcome, _ number: UInt32, to bytes: inout Bytes) {
@@ -143,6 +152,13 @@ enum StepOutcomeRecord {
                 bytes.appendField(5, optionalVarint: part.validUntil?.milliseconds)
                 bytes.appendField(6, varint: part.excess?.rawValue ?? 0)
                 bytes.appendField(8, optionalVarint: part.minCommit?.rawValue)
+                for claims in part.claims { ClaimRecord(claims).append(11, to: &bytes) }
+            case .probed(let report):
+                bytes.appendField(1, varint: Kind.probed.rawValue)
+                ClaimRecord(report).append(11, to: &bytes)
+            case .listed(let page):
+                bytes.appendField(1, varint: Kind.listed.rawValue)
+                ClaimRecord(page).append(11, to: &bytes)
             case .locked(let minCommit, let secondaries, let results):
                 bytes.appendField(1, varint: Kind.locked.rawValue)
                 bytes.appendField(8, optionalVarint: minCommit?.rawValue)
@@ -175,6 +191,7 @@ enum StepOutcomeRecord {
         var version = Timestamp.zero
         var part = PreparedPart()
         var results = Bytes()
+        var claims: [ClaimRecord] = []
         var grant = TimestampGrant(first: .zero, safePoint: .zero)
         var secondaries: [Key] = []
         while let field = try reader.next() {
@@ -189,10 +206,12 @@ enum StepOutcomeRecord {
             case 8: part.minCommit = Timestamp(rawValue: try reader.varint(field))
             case 9: secondaries.append(Key(try reader.copied(field)))
             case 10: results = try reader.copied(field)
+            case 11: claims.append(try ClaimRecord(reading: reader.message(field)))
             case 40: grant.isIndexed = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
+        if !claims.isEmpty { part.claims = claims.map(\.claims) }
         part.excess = PreparedPart.Excess(rawValue: excess)
         switch Kind(rawValue: kind) {
         case .undecided: return .undecided
@@ -207,7 +226,9 @@ enum StepOutcomeRecord {
             return .locked(minCommit: part.minCommit, secondaries: secondaries, results: results)
         case .finished where !results.isEmpty: return .committed(version, results: results)
         case .finished: return .finished(try Verdict(kind: verdict, version: version))
-        case .prepared, nil:
+        case .probed where claims.count == 1: return .probed(claims[0].report)
+        case .listed where claims.count == 1: return .listed(claims[0].page)
+        case .prepared, .probed, .listed, nil:
             throw DecodeError(expected: "a step's outcome of a known kind", offset: start)
         }
     }

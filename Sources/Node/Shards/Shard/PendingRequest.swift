@@ -32,6 +32,8 @@ package struct PendingRequest: Sendable {
     var role: ServingRole?
     /// nil until a lock stops one of several writes.
     var stopped: StoppedWrites?
+    /// The keys of those of several writes that were returned for a commit in two phases.
+    var blockedKeys: Set<Key>?
     /// The size of the values that its writes return.
     private var answerBytes = 0
 

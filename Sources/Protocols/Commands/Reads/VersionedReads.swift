@@ -152,6 +152,10 @@ extension EngineRead {
             return .stepped(
                 try FinishRule.decide(
                     id, verdict, outcome: outcome, in: view, records: records, limits: limits))
+        case .probe(let probe):
+            return try probe.search(in: view, records: records, isWanted: isWanted)
+        case .listCells(let listing):
+            return try listing.page(of: view, records: records, isWanted: isWanted)
         case .timestamp, .commitTimestamp, .grant, .heartbeat, .finishLater:
             invariant(false, "the leader answers these steps without a read")
             return .unwanted

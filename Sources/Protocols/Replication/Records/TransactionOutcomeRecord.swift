@@ -52,8 +52,19 @@ package enum TransactionOutcomeRecord {
             case .cancelled: bytes.appendField(7, varint: 3)
             case .nameReused: bytes.appendField(7, varint: 4)
             case .forgotten: bytes.appendField(7, varint: 5)
+            case .notUnique(let index, let key): append(9, of: key, in: index, to: &bytes)
+            case .notIndexable(let index, let key): append(10, of: key, in: index, to: &bytes)
+            case .entriesTooLarge: bytes.appendField(7, varint: 11)
             }
         }
+    }
+
+    private static func append(
+        _ failure: UInt64, of key: Key, in index: String, to bytes: inout Bytes
+    ) {
+        bytes.appendField(7, varint: failure)
+        bytes.appendField(9, optionalBytes: key.bytes)
+        bytes.appendField(12, bytes: Bytes(index.utf8))
     }
 
     private static func append(
@@ -165,6 +176,7 @@ package enum TransactionOutcomeRecord {
         var index: Int?
         var actual: Timestamp?
         var failure: UInt64 = 0
+        var name = ""
         var key: Key?
         var (reason, step): (PatchFailure.Reason?, Int?)
         var number: Int64 = 0
@@ -182,6 +194,7 @@ package enum TransactionOutcomeRecord {
             case 9: key = Key(try reader.copied(field))
             case 10: reason = PatchFailure.Reason(rawValue: try reader.varint(field))
             case 11: step = try reader.count(field)
+            case 12: name = String(decoding: try reader.copied(field), as: UTF8.self)
             default: try reader.skip(field)
             }
         }
@@ -197,6 +210,9 @@ package enum TransactionOutcomeRecord {
             outcome.failure = reason.map { .notPatched(PatchFailure($0, step: step), key: key) }
         case 7: outcome.failure = .keyMissing(key ?? .least)
         case 8: outcome.failure = .keyTaken
+        case 9: outcome.failure = .notUnique(index: name, key: key ?? .least)
+        case 10: outcome.failure = .notIndexable(index: name, key: key ?? .least)
+        case 11: outcome.failure = .entriesTooLarge
         default: throw DecodeError(expected: "a failure of a known kind", offset: start)
         }
         return outcome

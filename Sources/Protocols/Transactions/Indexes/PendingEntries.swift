@@ -13,6 +13,7 @@ struct PendingEntries: Hashable, Sendable {
     private(set) var unique = WriteBatch()
     /// The bytes of the values, once for each section.
     private(set) var parsedBytes = 0
+    var claims: [IndexClaims] = []
 
     var byteCount: Int { plain.byteCount + unique.byteCount }
 
@@ -57,7 +58,7 @@ extension Evaluation {
                 throw .ruling(.notCached)
             }
             guard entries.byteCount <= reader.limits.indexEntryBytesPerPart else {
-                throw .ruling(.answerTooLarge)
+                throw .ruling(.failed(.entriesTooLarge))
             }
             while looks < byteCount / Limits.writtenBytesPerWork {
                 looks += 1

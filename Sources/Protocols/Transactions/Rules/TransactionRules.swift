@@ -94,7 +94,10 @@ extension Transaction {
             let mismatch = try evaluation.firstMismatch(of: comparisons)
             let branch = mismatch == nil ? then : otherwise
             for operation in branch { try evaluation.carryOut(operation) }
-            if let sections = reader.records.sections { try evaluation.addEntries(in: sections) }
+            if let sections = reader.records.sections {
+                try evaluation.addEntries(in: sections)
+                try evaluation.claimCells(in: sections)
+            }
             return .decided(
                 TransactionDecision(
                     mismatch: mismatch, results: evaluation.results, writes: evaluation.writes,

@@ -68,6 +68,7 @@ package struct CommitPlan: Sendable {
     package var isOptimistic: Bool {
         transaction.readSet != nil || transaction.hold?.purpose == .commit
     }
+    package var isUndo: Bool { transaction.isUndo }
     package var hasOtherBranch: Bool { !transaction.otherwise.isEmpty }
     package var hasAlias: Bool { alias != nil }
     package var isJoined: Bool { joined != nil }
@@ -91,13 +92,14 @@ package struct CommitPlan: Sendable {
     /// - Parameters:
     ///   - borders: Ascending; the first keys of the regions inside the transaction's extent.
     ///   - needsLocks: Two phases are needed even for a single part.
+    ///   - undone: The keys of an undo that its first region has. Without them it has no plan.
     // Hot path: every transaction, as far as the first guard.
     package init?(
         _ transaction: Transaction, limits: CommitLimits, borders: [Key] = [],
-        needsLocks: Bool = false
+        needsLocks: Bool = false, undone: KeyRange? = nil
     ) {
         guard !borders.isEmpty || needsLocks || Self.mayExceed(limits, transaction),
-            transaction.isWrite, let items = Self.items(of: transaction), !items.isEmpty
+            transaction.isWrite, let items = Self.items(of: transaction, undone), !items.isEmpty
         else { return nil }
         isTooLarge = Self.crossTooMany(borders, items)
         let regions = isTooLarge ? [] : Self.divide(items, at: borders)
@@ -148,6 +150,7 @@ package struct CommitPlan: Sendable {
             },
             // The part after the name begins at the least key.
             identity: part == 0 ? identity : part == 1 ? alias : nil)
+        if isUndo { work.asOf = transaction.asOf }
         if let all = transaction.hold {
             work.hold = KeyHold(
                 all.purpose, indices(.locks, part).map { all.keys[$0] }, by: all.holder)
@@ -201,6 +204,12 @@ package struct CommitPlan: Sendable {
             return joined.result
         }
         for place in results.indices { results[place].settleOwn(at: version) }
+        if isUndo, case .undo(let undo) = operations[0], case .undone(var result) = results[0],
+            let next = result.rest?.start ?? parts.last?.first?.range.end, undo.range.contains(next)
+        {
+            result.rest = KeyRange(start: next, end: undo.range.end)
+            results = [.undone(result)]
+        }
         return TransactionOutcome(
             version: version, mismatch: mismatch(in: prepared), results: results)
     }
@@ -252,7 +261,8 @@ package struct CommitPlan: Sendable {
     }
 
     /// Returns nil if an operation needs a transaction of its own.
-    private static func items(of transaction: Transaction) -> [Item]? {
+    private static func items(of transaction: Transaction, _ undone: KeyRange?) -> [Item]? {
+        if let undone { return [Item(list: .then, index: 0, range: undone)] }
         var leastPrefix: Key?
         var items: [Item] = []
         func add(_ list: List, _ index: Int, _ key: Key, valueBytes: Int = 0) {

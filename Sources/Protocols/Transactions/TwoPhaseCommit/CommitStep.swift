@@ -27,6 +27,10 @@ package enum CommitStep: Hashable, Sendable {
     /// Commits a part at this version like `finish`, but no client waits for that. An earlier
     /// program reads it as a `finish`.
     case finishLater(LockID, Timestamp, outcome: Bytes = [])
+    /// Looks for other rows with the cells that a locked transaction claims.
+    indirect case probe(Probe)
+    /// Reads a unique index as a probe does, but belongs to no transaction.
+    indirect case listCells(CellListing)
 
     /// What the step does once it is carried out.
     package var atOnce: CommitStep {
@@ -34,13 +38,22 @@ package enum CommitStep: Hashable, Sendable {
         return .finish(id, .committed(version), outcome: outcome)
     }
 
-    /// The lock that the step concerns; nil for a timestamp.
+    /// The lock that the step concerns; nil for timestamps and searches.
     package var lock: LockID? {
         switch self {
-        case .timestamp, .commitTimestamp, .grant: nil
+        case .timestamp, .commitTimestamp, .grant, .probe, .listCells: nil
         case .prewrite(let prewrite): prewrite.id
         case .heartbeat(let id), .status(let id), .check(let id), .finish(let id, _, _): id
         case .finishLater(let id, _, _): id
+        }
+    }
+
+    /// The region of this key gets the step; nil for a timestamp.
+    package var anchor: Key? {
+        switch self {
+        case .probe(let probe): probe.claims.keys.start
+        case .listCells(let listing): listing.keys.start
+        default: lock?.anchor
         }
     }
 
@@ -95,7 +108,8 @@ package enum StepOutcome: Hashable, Sendable {
     case blocked
     /// An open transaction has the lock of this key. Nothing was written.
     case held(Key)
-    /// The transaction has no verdict yet, or its verdict may have been deleted.
+    /// The transaction has no verdict yet, or its verdict may have been deleted. To a search: the
+    /// region has no complete section that enforces the index.
     case undecided
     /// The part has no verdict, and a lock with these fields (`PartLock`).
     indirect case locked(minCommit: Timestamp?, secondaries: [Key], results: Bytes = [])
@@ -103,11 +117,15 @@ package enum StepOutcome: Hashable, Sendable {
     case committed(Timestamp, results: Bytes)
     /// The recorded verdict, which may differ from the requested one.
     case finished(Verdict)
+    indirect case probed(ProbeReport)
+    indirect case listed(CellPage)
 
     /// The size of the keys and values in the outcome.
     package var byteCount: Int {
         switch self {
-        case .prepared(let part): part.outcome.byteCount
+        case .prepared(let part): part.claims.reduce(part.outcome.byteCount) { $0 + $1.byteCount }
+        case .probed(let report): report.byteCount
+        case .listed(let page): page.byteCount
         case .recorded(let outcome): outcome.byteCount
         case .locked(_, let secondaries, let results):
             secondaries.reduce(results.count) { $0 + $1.bytes.count }
@@ -132,6 +150,8 @@ package struct PreparedPart: Hashable, Sendable {
     package var excess: Excess?
     /// The `minCommit` of the part's lock.
     package var minCommit: Timestamp?
+    /// The coordinator must probe them before it commits.
+    package var claims: [IndexClaims] = []
 
     package init() {}
 
@@ -139,7 +159,7 @@ package struct PreparedPart: Hashable, Sendable {
     /// resolver judges no results, so only such a part can take part in an async commit.
     var isUnconditional: Bool {
         outcome.mismatch == nil && outcome.conflicts.isEmpty && outcome.failure == nil
-            && excess == nil && validUntil == nil
+            && excess == nil && validUntil == nil && claims.isEmpty
             && outcome.byteCount <= Limits.answerBytesPerAsyncPart
             && outcome.patchedBytes <= Limits.patchedBytesPerAsyncPart
     }

@@ -94,12 +94,12 @@ package struct Prewrite: Hashable, Sendable {
         guard case .decided(let compared) = comparison else {
             guard case .failed(let failure) = comparison else { return comparison }
             part.outcome.failure = failure
-            return .stepped(lock(part, PendingWrites(), replacing: replaced, reader.limits))
+            return .stepped(try lock(part, PendingWrites(), replacing: replaced, reader))
         }
         part.outcome.mismatch = compared.mismatch
         part.validUntil = compared.validUntil
         var writes = PendingWrites()
-        var operations = Transaction(then: work.then, readSet: work.readSet)
+        var operations = Transaction(then: work.then, asOf: work.asOf, readSet: work.readSet)
         if work.hold?.purpose != .commit { operations.readSet?.keys += work.comparisons.map(\.key) }
         operations.hold = work.hold
         let ruling = try operations.decide(with: reader)
@@ -108,6 +108,7 @@ package struct Prewrite: Hashable, Sendable {
             part.outcome.results = decision.results
             part.validUntil = [part.validUntil, decision.validUntil].compactMap(\.self).min()
             writes = decision.writes
+            part.claims = writes.claims
         case .conflicting(let conflicts): part.outcome.conflicts = conflicts
         case .failed(let failure): part.outcome.failure = failure
         case .rangeTooLarge: part.excess = .range
@@ -117,15 +118,19 @@ package struct Prewrite: Hashable, Sendable {
             .locks:
             return ruling
         }
-        return .stepped(lock(part, writes, replacing: replaced, reader.limits))
+        return .stepped(try lock(part, writes, replacing: replaced, reader))
     }
 
     private func lock(
         _ part: PreparedPart, _ writes: PendingWrites, replacing replaced: [Key],
-        _ limits: RuleLimits
-    ) -> StepDecision {
+        _ reader: VersionReader
+    ) throws(StorageError) -> StepDecision {
         var decision = StepDecision(.prepared(part))
         decision.reserve(for: writes)
+        if !replaced.isEmpty {
+            try FinishRule.removeIntentEntries(
+                of: replaced, in: reader.view, reader.records, from: &decision.batch)
+        }
         for key in replaced where writes[key] == nil {
             decision.batch.delete(.raw, Intent.key(of: key))
         }
@@ -139,6 +144,7 @@ package struct Prewrite: Hashable, Sendable {
             lock.commitBytes += stored.bytes.count
             decision.batch.put(.raw, stored, Intent.encode(write))
         }
+        lock.commitBytes += writes.storeIntentEntries(into: &decision.batch)
         if isAsync, part.isUnconditional {
             lock.secondaries = secondaries
             decision.pendingLock = lock
@@ -147,7 +153,7 @@ package struct Prewrite: Hashable, Sendable {
         }
         decision.reservedBytes = lock.commitBytes
         decision.freesSpace = writes.areDeletions
-        if writes.storedBytes <= limits.keptIntentBytes, writes.count <= Limits.keysPerPart {
+        if writes.storedBytes <= reader.limits.keptIntentBytes, writes.count <= Limits.keysPerPart {
             decision.intents = KeptIntents(writes: writes, name: lock.name)
         }
         return decision

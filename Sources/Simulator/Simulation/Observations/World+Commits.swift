@@ -111,6 +111,8 @@ extension CommitStep {
         case .prewrite(let prewrite): "prewrite \(prewrite.id.part)"
         case .heartbeat: "heartbeat"
         case .status: "status"
+        case .probe: "probe"
+        case .listCells: "list cells"
         case .check(let id): "check \(id.part)"
         case .finish(let id, .committed, _), .finishLater(let id, _, _): "commit \(id.part)"
         case .finish(let id, _, _): "rollback \(id.part)"

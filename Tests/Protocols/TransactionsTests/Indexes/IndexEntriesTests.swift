@@ -152,7 +152,7 @@ private final class IndexedRows {
         try rows.declare()
         rows.limits.indexEntryBytesPerPart = 60
         let two = Transaction(then: [put("k1", "x"), put("k2", "x")])
-        #expect(try two.decide(with: rows.reader()) == .answerTooLarge)
+        #expect(try two.decide(with: rows.reader()) == .failed(.entriesTooLarge))
         var block = RestoreBlock()
         for key in keys {
             Bytes(key.utf8).withUnsafeBytes { key in

@@ -33,6 +33,8 @@ package struct Admission: Sendable {
     var keyLocks: KeyLocks
     var commitWaits = CommitWaits()
     var hasSections = false
+    /// The keys of the sections that refuse duplicates.
+    var uniqueKeys: [KeyRange] = []
     /// No request stops waiting for a lock before this time.
     private var timeoutAt = Instant.distantFuture
 
@@ -137,7 +139,7 @@ package struct Admission: Sendable {
             return wait(write, ticket, for: blocker, at: now, on: &work)
         }
         gate.start(ticket)
-        let isBlind = transaction.isBlind && (!hasSections || transaction.isSmallWrite)
+        let isBlind = self.isBlind(transaction) && (!hasSections || transaction.isSmallWrite)
         let hold = gate.latches(of: ticket, isBlind: isBlind, among: work.latches)
         return take(hold, for: write, on: &work)
     }
@@ -171,7 +173,8 @@ package struct Admission: Sendable {
         case .status(let id) where locks.isAlive(id, at: now):
             return .answered(.commitStep(.undecided))
         case .finish(let id, _, _), .finishLater(let id, _, _): noteEnding(id)
-        case .timestamp, .commitTimestamp, .grant, .status, .check, .prewrite: break
+        case .timestamp, .commitTimestamp, .grant, .status, .check, .prewrite, .probe, .listCells:
+            break
         }
         return takeLatch(of: step.lock, for: write, on: &work)
     }

@@ -115,6 +115,7 @@ extension Region {
             abandon(write, refusal, at: now, on: &shard)
             return true
         }
+        guard !shard.followsBlockedWrite(task) else { return false }
         let (wall, isNamed) = (decisionTime(at: now), transaction.identity != nil)
         let ruling = try decideInline(
             transaction, over: GroupView(round.changes, over: shard.engine.latest), by: wall,
@@ -126,7 +127,7 @@ extension Region {
         switch attempt.step(after: ruling, isNamed: isNamed, isOracle: isOracle) {
         case .commit(let decision):
             let writes = !decision.writes.isEmpty || isNamed
-            guard !isTooMuch(task, on: shard),
+            guard !isTooMuch(task, on: shard), decision.writes.claims.isEmpty,
                 case .version(let version) = attempt.stamp(
                     writes: writes, validUntil: decision.validUntil, from: &time, at: now)
             else { return false }

@@ -37,6 +37,7 @@ extension Region {
         if new.isSplitPrepared, !sections.isSplitPrepared { leadership?.preparation.hurry(at: now) }
         let records = group.records.with(new)
         admission.hasSections = !new.isEmpty
+        admission.uniqueKeys = new.enforcing.map(\.keys)
         leadership?.sections = new
         leadership?.records = records
         leadership?.builder.note(new, at: now)

@@ -20,11 +20,18 @@ extension Region {
         _ step: CommitStep, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
         if case .grant(let request) = step { return grant(request, write, at: now, on: &shard) }
+        if case .probe(let probe) = step { return begin(probe, write, at: now, on: &shard) }
+        if case .listCells = step {
+            return readElsewhere(.commitStep(step, now.wall), .decide(write), at: now, on: &shard)
+        }
         if let id = step.lock {
             let wall = max(time.ofCommit(at: now), id.start.wall)
             var step = step.atOnce
             rules.injectBug(in: &step)
             if decideInMemory(step, write, by: wall, at: now, on: &shard) { return }
+            if case .prewrite(let part) = step, part.work.isUndo {
+                return prewrite(undo: part, write, by: wall, at: now, on: &shard)
+            }
             return readElsewhere(.commitStep(step, wall), .decide(write), at: now, on: &shard)
         }
         keepReserve(at: now, on: shard)
@@ -38,7 +45,10 @@ extension Region {
         _ decision: StepDecision, of write: WriteTask.Handle, _ task: WriteTask, at now: Now,
         on shard: inout ShardState
     ) {
-        guard case .commitStep(let step) = task.command, let id = step.lock else { return }
+        guard case .commitStep(let step) = task.command else { return }
+        guard let id = step.lock else {
+            return answer(write, step, found: decision.outcome, at: now, on: &shard)
+        }
         let isPrewrite = if case .prewrite = step { true } else { false }
         var decision = decision
         if isPrewrite, isTooMuch(task, on: shard) {

@@ -97,7 +97,7 @@ extension Region {
         on shard: inout ShardState
     ) throws(StorageError) -> TransactionRuling {
         // It needs no view, which costs the engine's lock, and its work follows from its size.
-        if transaction.isBlind {
+        if admission.isBlind(transaction) {
             let tier: ReadTier = admission.hasSections && transaction.isSmallWrite ? .disk : .cached
             return try transaction.decide(
                 with: VersionReader(
@@ -153,7 +153,9 @@ extension Region {
         if let key = task.heldKey, case .decided = ruling {
             return answer(write, .commitStep(.held(key)), at: now, on: &shard)
         }
+        if shard.followsBlockedWrite(task) { return block(write, at: now, on: &shard) }
         if case .decided(let decision) = ruling {
+            guard decision.writes.claims.isEmpty else { return block(write, at: now, on: &shard) }
             guard task.command.isUndo else {
                 return commit(decision, of: write, task, at: now, on: &shard)
             }

@@ -1,0 +1,35 @@
+/// Continues a run of which a leader has returned writes that need two phases.
+internal import API
+internal import Base
+internal import Commands
+internal import Coordination
+internal import Messages
+internal import Replication
+internal import Transactions
+
+extension Gateway {
+    /// The writes of a batch get their turns from a `CrossRegionRun` (`BlockedWrites`).
+    mutating func commitBlocked(
+        _ handle: CommandExchange.Handle, after outcomes: [Outcome], at now: Now,
+        into effects: inout Effects
+    ) {
+        guard let exchange = requests[handle] else { return }
+        func refusing(_ refusal: Refusal) -> [Outcome] {
+            outcomes.map { $0.isBlocked || $0.heldKey != nil ? .refused(refusal) : $0 }
+        }
+        guard !exchange.isExpired else {
+            return proceed(handle, with: refusing(.deadlineExceeded), at: now, into: &effects)
+        }
+        let left = refusing(.noLeader)
+        guard let rest = left.count == 1 ? exchange.run : requests[handle]?.batch.rest(after: left)
+        else { return proceed(handle, with: left, endsRequest: true, at: now, into: &effects) }
+        if exchange.parent != nil {
+            proceed(handle, with: rest.map { _ in .commitStep(.blocked) }, at: now, into: &effects)
+        } else if rest.count > 1 {
+            sendAcrossRegions(rest, of: handle, at: now, into: &effects)
+        } else {
+            requests[handle]?.run = rest
+            repeatBlocked(handle, at: now, into: &effects)
+        }
+    }
+}

@@ -1,0 +1,107 @@
+/// Claims, probes and listings of unique indexes between stores; see `Claims` in `peers.proto`.
+internal import Base
+internal import Replication
+internal import Transactions
+
+/// The fields of all these messages, of which each uses a few.
+struct ClaimRecord {
+    private var index = Timestamp.zero
+    private var name = ""
+    private var keys: KeyRange?
+    private var rows: [Claim] = []
+    private var start = Timestamp.zero
+    private var doubts: Probe.Doubts?
+    private var refused: Key?
+    private var last: Claim?
+    private var limit = 0
+
+    init(_ claims: IndexClaims) {
+        (index, name, keys, rows) = (claims.index, claims.name, claims.keys, claims.all)
+    }
+
+    init(_ probe: Probe) {
+        self.init(probe.claims)
+        (start, doubts) = (probe.start, probe.doubts)
+    }
+
+    init(_ report: ProbeReport) {
+        (refused, doubts, keys) = (report.refused, report.doubts, report.rest)
+    }
+
+    init(_ listing: CellListing) {
+        (index, keys, last, limit) = (listing.index, listing.keys, listing.after, listing.limit)
+    }
+
+    init(_ page: CellPage) { (rows, last, keys) = (page.rows, page.last, page.rest) }
+
+    var claims: IndexClaims { IndexClaims(rows, index: index, name: name, keys: keys ?? .all) }
+    var report: ProbeReport { ProbeReport(refused: refused, doubts: doubts, rest: keys) }
+    var page: CellPage { CellPage(rows: rows, last: last, rest: keys) }
+    var listing: CellListing {
+        CellListing(index: index, keys: keys ?? .all, after: last, limit: limit)
+    }
+
+    var probe: Probe {
+        var probe = Probe(claims, of: start)
+        probe.doubts = doubts
+        return probe
+    }
+
+    func append(_ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            bytes.appendField(1, varint: index.rawValue)
+            bytes.appendField(2, bytes: Bytes(name.utf8))
+            if let keys { bytes.appendField(3, range: keys) }
+            for row in rows { Self.append(row, 4, to: &bytes) }
+            bytes.appendField(5, varint: start.rawValue)
+            bytes.appendField(6, bool: doubts != nil)
+            for lock in doubts?.locks ?? [] { bytes.appendField(7, lock: lock) }
+            for key in doubts?.expired ?? [] { bytes.appendField(8, optionalBytes: key.bytes) }
+            bytes.appendField(9, optionalBytes: refused?.bytes)
+            if let last { Self.append(last, 10, to: &bytes) }
+            bytes.appendField(11, varint: UInt64(limit))
+        }
+    }
+
+    init(reading reader: WireReader) throws(DecodeError) {
+        var reader = reader
+        var (hasDoubts, found) = (false, Probe.Doubts())
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: index = Timestamp(rawValue: try reader.varint(field))
+            case 2: name = String(decoding: try reader.copied(field), as: UTF8.self)
+            case 3: keys = try reader.range(field)
+            case 4: rows.append(try Self.claim(reader.message(field)))
+            case 5: start = Timestamp(rawValue: try reader.varint(field))
+            case 6: hasDoubts = try reader.bool(field)
+            case 7: found.locks.append(try reader.lock(field))
+            case 8: found.expired.append(Key(try reader.copied(field)))
+            case 9: refused = Key(try reader.copied(field))
+            case 10: last = try Self.claim(reader.message(field))
+            case 11: limit = try reader.count(field)
+            default: try reader.skip(field)
+            }
+        }
+        if hasDoubts { doubts = found }
+    }
+
+    private static func append(_ claim: Claim, _ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            bytes.appendField(1, bytes: claim.cells)
+            bytes.appendField(2, bytes: claim.row.bytes)
+        }
+    }
+
+    private static func claim(_ reader: WireReader) throws(DecodeError) -> Claim {
+        var reader = reader
+        var (cells, row) = (Bytes(), Bytes())
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: cells = try reader.copied(field)
+            case 2: row = try reader.copied(field)
+            default: try reader.skip(field)
+            }
+        }
+        return Claim(cells, by: Key(row))
+    }
+}

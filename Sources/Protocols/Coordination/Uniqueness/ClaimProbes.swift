@@ -1,0 +1,99 @@
+/// The probes of one attempt whose parts are all locked: each claim in each region of its index.
+///
+/// Probes with doubts are repeated in rounds. An attempt waits only for younger transactions, and
+/// gives way to older ones, so the oldest of any rivals wins (wait-die).
+internal import Base
+internal import Commands
+internal import Replication
+internal import Transactions
+
+struct ClaimProbes: Sendable {
+    enum Next {
+        case send([Probe])
+        /// `nextRound` follows.
+        case pause(Duration)
+        case commit
+        case fail(TransactionOutcome.Failure)
+        /// Roll back, and begin again after a pause.
+        case giveWay
+        case refuse(Refusal)
+    }
+
+    /// It may be outdated, because each region reports the keys that it lacks.
+    private let map: RegionMap
+    /// The last one is next, and may span regions.
+    private var waiting: [Probe] = []
+    private var doubtful: [Probe] = []
+    private var inFlight = 0
+    private var roundCount = 0
+
+    init(_ claimed: [IndexClaims], of start: Timestamp, by map: RegionMap) {
+        self.map = map
+        var byteCount = 0
+        for var claims in claimed.sorted(by: { $0.index < $1.index }) {
+            for claim in exchange(&claims.all, with: []) {
+                if byteCount >= Limits.bytesPerProbe || waiting.last?.claims.index != claims.index {
+                    waiting.append(Probe(claims, of: start))
+                    byteCount = 0
+                }
+                waiting[waiting.count - 1].claims.all.append(claim)
+                byteCount += claim.byteCount
+            }
+        }
+        waiting.reverse()
+    }
+
+    /// The pause of a transaction that has given way so often. It differs between rivals.
+    static func pause(after restartCount: Int, of start: Timestamp) -> Duration {
+        var generator = SeededGenerator(seed: start.rawValue)
+        let least = 1 << min(restartCount + 1, Limits.probeRounds - 1)
+        return Limits.firstProbePause * Int.random(in: least...2 * least, using: &generator)
+    }
+
+    mutating func nextRound() -> Next {
+        waiting += exchange(&doubtful, with: [])
+        return next()
+    }
+
+    mutating func receive(_ outcome: Outcome, of sent: Probe) -> Next {
+        inFlight -= 1
+        switch outcome {
+        case .commitStep(.probed(let report)):
+            if let key = report.refused {
+                return .fail(.notUnique(index: sent.claims.name, key: key))
+            }
+            var probe = sent
+            if let rest = report.rest { cut(&probe, at: rest.start) }
+            guard let doubts = report.doubts else { return next() }
+            guard doubts.locks.allSatisfy({ $0.start > sent.start }) else { return .giveWay }
+            probe.doubts = doubts
+            doubtful.append(probe)
+            return next()
+        // The section may be waiting for a lock of this attempt.
+        case .commitStep(.undecided): return .giveWay
+        default: return .refuse(outcome.definiteRefusal ?? .noLeader)
+        }
+    }
+
+    private mutating func next() -> Next {
+        var probes: [Probe] = []
+        while inFlight < Limits.probesInFlight, var probe = waiting.popLast() {
+            let piece = map.firstPiece(of: probe.claims.keys, in: .versioned)
+            if let border = piece.end, piece != probe.claims.keys { cut(&probe, at: border) }
+            probes.append(probe)
+            inFlight += 1
+        }
+        guard inFlight == 0 else { return .send(probes) }
+        guard !doubtful.isEmpty else { return .commit }
+        guard roundCount < Limits.probeRounds else { return .giveWay }
+        defer { roundCount += 1 }
+        return .pause(Limits.firstProbePause * (1 << roundCount))
+    }
+
+    /// Leaves the keys from the border on to another probe.
+    private mutating func cut(_ probe: inout Probe, at border: Key) {
+        var rest = probe
+        (rest.claims.keys.start, probe.claims.keys.end) = (border, border)
+        waiting.append(rest)
+    }
+}

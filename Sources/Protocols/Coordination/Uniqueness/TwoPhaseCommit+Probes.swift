@@ -1,0 +1,52 @@
+/// The phase of a commit between its prewrites and its timestamp, if it has claims.
+///
+/// The timestamp follows the probes. History otherwise: (1) a claim gets 10, (2) the holder is
+/// deleted at 12, (3) the probe finds no holder, and version 11 has a duplicate.
+internal import Base
+internal import Commands
+internal import Replication
+internal import Transactions
+
+extension TwoPhaseCommit {
+    mutating func beginProbes(by map: RegionMap, at now: Instant, _ effects: inout [Effect]) {
+        guard case .probing = phase else { return }
+        let claims = attempt.prepared.flatMap { $0?.claims ?? [] }
+        attempt.probes = ClaimProbes(claims, of: attempt.start, by: map)
+        follow(attempt.probes?.nextRound(), at: now, &effects)
+    }
+
+    mutating func follow(_ next: ClaimProbes.Next?, at now: Instant, _ effects: inout [Effect]) {
+        switch next {
+        case nil: invariant(false, "an attempt that probes has its probes")
+        case .send(let probes): effects += probes.map { .send(.probe($0)) }
+        case .pause(let pause): pauseEnd = now + pause
+        case .commit: decideWithTimestamp(&effects)
+        // The holder may have expired since a spare timestamp.
+        case .fail where attempt.hasOldStart: finishParts(.rolledBack, &effects)
+        case .fail(let failure):
+            attempt.failure = TransactionOutcome(failure: failure)
+            effects.append(.withdrawSteps)
+            decideWithTimestamp(&effects)
+        case .giveWay:
+            finishParts(.rolledBack, &effects)
+            pauseEnd = now + ClaimProbes.pause(after: restartCount, of: attempt.start)
+        case .refuse(let refusal): giveUp(refusal, &effects)
+        }
+    }
+
+    mutating func endPause(at now: Instant, _ effects: inout [Effect]) {
+        pauseEnd = nil
+        if case .probing = phase { return follow(attempt.probes?.nextRound(), at: now, &effects) }
+        if case .pausing = phase { beginAttempt(&effects) }
+    }
+}
+
+extension PreparedPart {
+    /// Whether this revision claims more than the part that was probed before the timestamp.
+    func claimsMore(than probed: PreparedPart) -> Bool {
+        claims.contains { revised in
+            let earlier = probed.claims.first { $0.index == revised.index }
+            return !Set(earlier?.all ?? []).isSuperset(of: revised.all)
+        }
+    }
+}

@@ -1,0 +1,111 @@
+/// What a write claims in a unique index: cells without a NULL that its row did not have before.
+///
+/// A claim commits only in two phases, after its probes (docs/dev/unique-indexes.md). A write that
+/// keeps the cells of its row needs neither, because no other row can have got them meanwhile.
+package import Base
+internal import QueryEngine
+internal import Storage
+
+package struct Claim: Hashable, Sendable {
+    package let cells: Bytes
+    package let row: Key
+
+    package init(_ cells: Bytes, by row: Key) { (self.cells, self.row) = (cells, row) }
+
+    package var byteCount: Int { cells.count + row.bytes.count }
+}
+
+/// The claims in one index, with all that a gateway has to know of that index.
+package struct IndexClaims: Hashable, Sendable {
+    package let index: Timestamp
+    package let name: String
+    /// The rows among which the claims must be unique.
+    package var keys: KeyRange
+    package var all: [Claim]
+
+    package init(_ all: [Claim], index: Timestamp, name: String, keys: KeyRange) {
+        (self.all, self.index, self.name, self.keys) = (all, index, name, keys)
+    }
+
+    package var byteCount: Int { all.reduce(keys.byteCount) { $0 + $1.byteCount } }
+}
+
+extension IndexDefinition {
+    /// The cells that no other row may have; nil with a NULL, and `oddCells` for an odd value.
+    package func uniqueCells(of value: Bytes) -> Bytes? {
+        guard let cells = value.withUnsafeBytes(columns.cells) else { return IndexSection.oddCells }
+        return cells.hasNull ? nil : cells.keys.first
+    }
+}
+
+extension IndexSections {
+    /// One section of each index that refuses duplicates. A prepared split has a second one, whose
+    /// keys are among those of the first.
+    package var enforcing: [IndexSection] {
+        let found = all.filter { $0.stage == .enforced && $0.definition.isUnique }
+        return found.filter { one in
+            !found.contains {
+                $0.definition.id == one.definition.id && $0.keys.start < one.keys.start
+            }
+        }
+    }
+}
+
+extension PendingWrites {
+    package var claims: [IndexClaims] { entries?.claims ?? [] }
+}
+
+extension Evaluation {
+    /// Follows the last write. Only the final value of each key counts.
+    mutating func claimCells(in sections: IndexSections) throws(Interruption) {
+        guard writes.entries?.unique.isEmpty == false else { return }
+        for section in sections.enforcing {
+            let index = section.definition
+            var claims = IndexClaims([], index: index.id, name: index.name, keys: index.keys)
+            for case (let key, .put(let value, _)) in zip(writes.order, writes.values) {
+                guard section.covers(key), let cells = index.uniqueCells(of: value) else {
+                    continue
+                }
+                guard cells != IndexSection.oddCells else {
+                    throw .ruling(.failed(.notIndexable(index: index.name, key: key)))
+                }
+                if try !keeps(cells, at: key, in: index) {
+                    claims.all.append(Claim(cells, by: key))
+                }
+            }
+            if !claims.all.isEmpty { writes.entries?.claims.append(claims) }
+        }
+    }
+
+    /// Whether the stored value has these cells. The decision then holds only until that expires.
+    private mutating func keeps(
+        _ cells: Bytes, at key: Key, in index: IndexDefinition
+    ) throws(Interruption) -> Bool {
+        guard reader.isWanted() else { throw .ruling(.unwanted) }
+        let lookup: VersionLookup
+        do throws(StorageError) {
+            lookup = try reader.get(key)
+        } catch {
+            throw .storage(error)
+        }
+        let previous: VersionedValue
+        switch lookup {
+        case .found(let value): previous = value
+        case .missing: return false
+        case .locked: throw .ruling(.unwanted)
+        case .notCached: throw .ruling(.notCached)
+        }
+        guard
+            reader.tier == .disk || previous.value.count <= Limits.indexedBytesInline / writes.count
+        else { throw .ruling(.notCached) }
+        noteDiscarded(byteCount: previous.value.count, reader.isWanted)
+        guard index.uniqueCells(of: previous.value) == cells else { return false }
+        guard let end = previous.expiresAt else { return true }
+        // History: (1) an undo rewrites 100,000 sessions, (2) one expires before each commit
+        // timestamp, and becomes a new claim, (3) the undo begins again until its timeout.
+        let isLarge = writes.count > Limits.keysDecidedInline && reader.version == .newest
+        if isLarge, end < reader.wall.adding(seconds: Limits.earlyClaimSeconds) { return false }
+        validUntil = min(validUntil ?? end, end)
+        return true
+    }
+}

@@ -1,0 +1,112 @@
+/// Asks one region whether other rows have the cells that a locked transaction claims.
+///
+/// A probe never waits. It reports its doubts, and its coordinator sends it again with them. Once
+/// they have ended, only committed values count: every claim that the first search has not seen was
+/// stored after this one, so its own probe waits for this transaction. History without that rule:
+/// (1) many clients want one address, (2) each search meets a new rival, (3) no client ever wins.
+package import Base
+package import Storage
+
+package struct Probe: Hashable, Sendable {
+    /// The writes that may still give a claimed value to another row, or leave it there.
+    package struct Doubts: Hashable, Sendable {
+        package var locks: [LockID] = []
+        /// Rows that have expired. A touch from before the expiry may still be on its way.
+        package var expired: [Key] = []
+
+        package init(locks: [LockID] = [], expired: [Key] = []) {
+            (self.locks, self.expired) = (locks, expired)
+        }
+
+        var byteCount: Int {
+            (expired + locks.map(\.anchor)).reduce(0) { $0 + $1.bytes.count }
+        }
+    }
+
+    /// The probe goes to the region of the first of their keys.
+    package var claims: IndexClaims
+    /// Identifies the transaction. Expiries are judged at this time, which precedes its commit.
+    package let start: Timestamp
+    /// nil before the first search.
+    package var doubts: Doubts?
+
+    package init(_ claims: IndexClaims, of start: Timestamp) {
+        (self.claims, self.start) = (claims, start)
+    }
+
+    package var byteCount: Int { claims.byteCount + (doubts?.byteCount ?? 0) }
+
+    /// The first half, on a reader thread. It is `undecided` if the section cannot answer.
+    package func search(
+        in view: any EngineView, records: RegionRecords = .first, isWanted: () -> Bool = { true }
+    ) throws(StorageError) -> TransactionRuling {
+        guard let rows = try SectionRows(of: claims.index, at: claims.keys.start, in: view, records)
+        else { return .stepped(StepDecision(.undecided)) }
+        var report = ProbeReport(rest: rows.rest(of: claims.keys))
+        var searched: Set<Bytes> = []
+        // Of equal claims the last one finds the intents of the others.
+        for claim in claims.all.reversed() where searched.insert(claim.cells).inserted {
+            guard isWanted() else { return .unwanted }
+            var stored = rows.section.entries(cells: claim.cells, rows: claims.keys)
+            while let other = try rows.take(from: &stored) {
+                guard other.row != claim.row else { continue }
+                guard isWanted() else { return .unwanted }
+                let (value, intent) = (try rows.value(with: other), try rows.intentHas(other))
+                guard value != nil || intent == true else { continue }
+                let holds = value.map { $0.expiresAt.map { $0 > start.wall } ?? true } ?? false
+                report.rivals.append(
+                    .init(row: other.row, claimant: claim.row, holds: holds, willHold: intent))
+                if holds, intent != false { break }
+            }
+        }
+        return .stepped(StepDecision(.probed(report)))
+    }
+
+    /// The second half, at the leader, because an intent does not name its transaction.
+    /// - Parameter lock: returns the lock that may write a row; nil if it has ended meanwhile.
+    package func judge(_ found: ProbeReport, lock: (Key) -> LockID?) -> ProbeReport {
+        var report = ProbeReport(rest: found.rest)
+        for rival in found.rivals.reversed() {
+            let owner = rival.willHold == nil ? nil : lock(rival.row)
+            if owner?.start == start {
+                // Its own intents commit together with the claim, so two rows can swap.
+                if rival.willHold == true { return ProbeReport(refused: rival.claimant) }
+            } else if rival.holds, rival.willHold != false || doubts != nil {
+                return ProbeReport(refused: rival.claimant)
+            } else if doubts == nil {
+                var open = report.doubts.take() ?? Doubts()
+                if rival.willHold == nil { open.expired.append(rival.row) }
+                if let owner, !open.locks.contains(owner) { open.locks.append(owner) }
+                report.doubts = open
+            }
+        }
+        return report
+    }
+}
+
+/// Without a refused row and without doubts, the claims are unique in this region.
+package struct ProbeReport: Hashable, Sendable {
+    /// Another row that has claimed cells in its newest value or in its intent.
+    package struct Rival: Hashable, Sendable {
+        package let row: Key
+        let claimant: Key
+        /// Whether its committed value has them, and has not expired.
+        package let holds: Bool
+        /// Whether its intent has them; nil without an intent.
+        package let willHold: Bool?
+    }
+
+    /// The row of a claim that is not unique.
+    package var refused: Key?
+    package var doubts: Probe.Doubts?
+    /// The keys of the probe that lie behind the region.
+    package var rest: KeyRange?
+    /// What `Probe.search` leaves to `Probe.judge`. They never leave the leader.
+    package var rivals: [Rival] = []
+
+    package init(refused: Key? = nil, doubts: Probe.Doubts? = nil, rest: KeyRange? = nil) {
+        (self.refused, self.doubts, self.rest) = (refused, doubts, rest)
+    }
+
+    var byteCount: Int { doubts?.byteCount ?? 0 }
+}

@@ -1,0 +1,68 @@
+/// Reads the rows that a unique section proposes, without waiting for any lock.
+internal import Base
+internal import Storage
+
+struct SectionRows {
+    let section: IndexSection
+    private let view: any EngineView
+
+    /// nil unless a complete section enforces the index for this key. History otherwise: (1) a
+    /// region answers a probe, (2) it does not enforce yet, and stores the same cells, (3) the
+    /// search for duplicates ends, (4) the claim commits.
+    init?(
+        of index: Timestamp, at key: Key, in view: any EngineView, _ records: RegionRecords
+    ) throws(StorageError) {
+        let found = try IndexSections.stored(of: records, in: view).enforcing.first {
+            $0.definition.id == index && $0.isComplete && $0.keys.contains(key)
+        }
+        guard let found else { return nil }
+        (section, self.view) = (found, view)
+    }
+
+    /// Those of the keys that belong to later regions.
+    func rest(of keys: KeyRange) -> KeyRange? {
+        guard let end = section.keys.end, keys.contains(end) else { return nil }
+        return KeyRange(start: end, end: keys.end)
+    }
+
+    /// Returns the first entry of a stored range, which then begins behind its other versions.
+    func take(from stored: inout KeyRange) throws(StorageError) -> Claim? {
+        guard !stored.isEmpty else { return nil }
+        var found: Result<Claim, DecodeError>?
+        _ = try view.scan(.raw, stored, reverse: false, tier: .disk) { key, record in
+            found = Result { () throws(DecodeError) in
+                let entry = try section.entry(key, record)
+                return Claim(Bytes(entry.cells), by: entry.row)
+            }
+            return .stop
+        }
+        switch found {
+        case nil: return nil
+        case .failure(let error): throw .corrupt("the index \(section.definition.name): \(error)")
+        case .success(let entry):
+            stored.start = position(after: entry)
+            return entry
+        }
+    }
+
+    func position(after entry: Claim) -> Key {
+        section.key(cells: entry.cells, row: entry.row, at: .zero).successor
+    }
+
+    /// The newest committed value of the row if it has these cells, even after its expiry.
+    func value(with entry: Claim) throws(StorageError) -> VersionedValue? {
+        let belowIntents = Timestamp(rawValue: Timestamp.newest.rawValue - 1)
+        let reader = VersionReader(view, at: belowIntents, wall: Timestamp.zero.wall, tier: .disk)
+        guard case .found(let found) = try reader.get(entry.row) else { return nil }
+        return section.definition.uniqueCells(of: found.value) == entry.cells ? found : nil
+    }
+
+    /// Whether the intent of the row has these cells; nil if it has no intent.
+    func intentHas(_ entry: Claim) throws(StorageError) -> Bool? {
+        guard try view.get(.raw, Intent.key(of: entry.row), tier: .disk) != .missing else {
+            return nil
+        }
+        let key = section.key(cells: entry.cells, row: entry.row, at: .newest)
+        return try view.get(.raw, key, tier: .disk) != .missing
+    }
+}
