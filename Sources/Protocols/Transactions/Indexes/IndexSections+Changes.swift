@@ -105,8 +105,8 @@ extension IndexSections {
     /// The sections of a merged region, which gets no entries. Each index is built again, at the
     /// latest stage that a source has reached.
     ///
-    /// That includes a completed removal. History otherwise: (1) the `IndexRun` passes a region that
-    /// has removed the index, (2) that merges with the next and splits again, (3) it has the index.
+    /// That includes a completed removal. History otherwise: (1) the removal passes a region that
+    /// is done with it, (2) that merges with the next and splits again, (3) it has the index.
     package init(merging sources: [(sections: IndexSections, keys: KeyRange)], keys: KeyRange) {
         self.init()
         revision = sources.map(\.sections.revision).reduce(.zero, max)
