@@ -32,6 +32,7 @@ struct ArchivedConfiguration: Equatable, Sendable {
         var names = differing(tokens, other.tokens).map { "token \($0.name)" }
         names += differing(saved.settings, other.saved.settings).map { "setting \($0.name)" }
         names += differing(saved.quotas, other.saved.quotas).map { "quota \($0.name)" }
+        names += differing(saved.indexes, other.saved.indexes).map { "index \($0.item.name)" }
         return Set(names).sorted()
     }
 }

@@ -1,4 +1,4 @@
-/// Keeps the settings, quotas and tokens of an archive as recent as its commits.
+/// Keeps the indexes, settings, quotas and tokens of an archive as recent as its commits.
 ///
 /// They have no change feed, so the recorder reads them after a segment is fetched and before it is
 /// stored. Then no moment is restorable without the changes before it. If a read fails, the commits
@@ -57,8 +57,9 @@ struct ConfigurationRecorder {
             // One read serves all segments up to the present.
             let checked = segment.hasMore ? try await present() : segment.cursor.version
             let tokens = writer.schedule.savesTokens ? try await tokens(backups: backups) : nil
-            let content = ArchivedConfiguration(
-                saved: try await SavedConfiguration(of: server), tokens: tokens)
+            var saved = try await SavedConfiguration(of: server)
+            saved.indexes = try await SavedIndex.all(of: server)
+            let content = ArchivedConfiguration(saved: saved, tokens: tokens)
             if content != newest?.content { stored = nil }
             if failedAt != nil {
                 writer.log("info", "archive_configuration", "the configuration is saved again")
@@ -67,7 +68,8 @@ struct ConfigurationRecorder {
         } catch {
             if failedAt == nil {
                 writer.log(
-                    "archive_configuration", "changes of settings, quotas and tokens are not saved",
+                    "archive_configuration",
+                    "changes of indexes, settings, quotas and tokens are not saved",
                     error.aboutConfiguration)
             }
             failedAt = .now

@@ -9,10 +9,13 @@ internal import Terminal
 package struct FirstLine {
     package let cluster: String?
     package let configuration: SavedConfiguration?
+    package let indexes: [SavedIndex]
     /// nil unless the tokens are saved.
     package let tokenNames: [String]?
     /// nil if the backup lacks the raw keys.
     package let rawRange: KeyRange?
+    /// The same for the versioned keys.
+    package let versionedRange: KeyRange?
     /// For a moment of an archive: the time of its raw keys.
     package let rawTime: String?
     package let time: String?
@@ -23,12 +26,15 @@ package struct FirstLine {
         let line: AnswerObject
         do { line = try AnswerObject(Bytes(start.prefix { $0 != Self.end })) } catch { return nil }
         cluster = line.text("cluster")
-        configuration = line.object("configuration").map(SavedConfiguration.init(saved:))
+        let indexes = SavedIndex.all(in: line.objects("indexes"))
+        self.indexes = indexes
+        configuration = line.object("configuration").map { .init(saved: $0, indexes: indexes) }
         tokenNames =
             line["tokens"] == nil ? nil : line.objects("tokens").compactMap { $0.text("name") }
         let range = KeyRange(
             start: Key(line.bytes("start") ?? []), end: line.bytes("end").map { Key($0) })
         rawRange = line["spaces"]?.encoded.contains("\"raw\"") == true ? range : nil
+        versionedRange = line["spaces"]?.encoded.contains("\"kv\"") == true ? range : nil
         (time, rawTime) = (line.text("time"), line.text("raw_time"))
     }
 

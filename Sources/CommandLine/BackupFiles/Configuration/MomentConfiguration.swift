@@ -49,7 +49,8 @@ package struct MomentConfiguration {
             (damage, header.tokens) = (error, nil)
             if var warning = error.diagnosis {
                 warning.severity = .warning
-                warning.fact += ", so this moment has no tokens, settings and quotas"
+                warning.fact +=
+                    ", so this moment has no tokens, settings and quotas, and no indexes"
                 report(warning, format: .text)
             }
             return

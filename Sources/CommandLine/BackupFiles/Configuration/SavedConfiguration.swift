@@ -23,6 +23,8 @@ package struct SavedConfiguration: Equatable, Sendable {
     package let quotas: [Item]
     /// Whether requests needed a token. It is known even if the tokens are not saved.
     package let needsTokens: Bool
+    /// Only an archive sets them, because a node lists those of a backup itself.
+    var indexes: [SavedIndex] = []
 
     /// In the order of a restore: `replicas` begins moves, which should obey the others.
     private static let settingNames = [
@@ -42,19 +44,15 @@ package struct SavedConfiguration: Equatable, Sendable {
                 Item(name: name, json: $0.encoded)
             }
         }
-        // A cluster with a program that knows no quotas has none.
-        let listing = try await server.readPatiently("quotas")
-        let isOutdated = ServerProblem(listing).code == ProblemCode.storeOutdated.rawValue
-        quotas =
-            listing.status == 404 || isOutdated
-            ? [] : try server.document(listing).objects("quotas").map(Self.quota)
+        quotas = try await server.listing("quotas").map(Self.quota)
         let token = try await server.readPatiently("token")
         needsTokens = token.status != 404
         if needsTokens { _ = try server.document(token) }
     }
 
     /// It keeps the members that only a later program knows, for the node to judge.
-    init(saved: AnswerObject) {
+    init(saved: AnswerObject, indexes: [SavedIndex]) {
+        self.indexes = indexes
         func items(_ name: String) -> [Item] {
             saved.object(name)?.members.map { Item(name: $0.name, json: $0.value.encoded) } ?? []
         }
@@ -88,6 +86,9 @@ package struct SavedConfiguration: Equatable, Sendable {
         own.add("needs_tokens", needsTokens)
         var members = JSONObject()
         members.addRaw("configuration", own.text)
+        if !indexes.isEmpty {
+            members.addRaw("indexes", "[\(indexes.map(\.json).joined(separator: ","))]")
+        }
         return members
     }
 

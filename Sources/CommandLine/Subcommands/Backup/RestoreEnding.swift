@@ -1,5 +1,5 @@
-/// What follows the keys of a restore: the settings and quotas, and a warning for everything that
-/// the cluster still lacks.
+/// What follows the keys of a restore: the indexes, settings and quotas, and a warning for
+/// everything that the cluster still lacks.
 ///
 /// The configuration comes last. Otherwise a refused restore would change the cluster, and a quota
 /// that was exceeded at the time of the backup would refuse its own keys.
@@ -31,11 +31,18 @@ struct RestoreEnding {
         do { namesInUse = .success(try await tokenNames()) } catch { namesInUse = .failure(error) }
     }
 
-    /// It fails only if the configuration was asked for, because the keys are restored.
+    /// It fails only for indexes, or a configuration that was asked for: the keys are restored.
     func run() async throws(CommandFailure) {
         var failure: CommandFailure?
-        if command.withConfiguration, let saved = backup.configuration {
-            do { try await apply(saved) } catch { failure = error }
+        var unfinished = command.withConfiguration ? "indexes, settings and quotas" : "indexes"
+        do throws(CommandFailure) {
+            try await declareIndexes()
+            unfinished = "settings and quotas"
+            if command.withConfiguration, let saved = backup.configuration {
+                try await apply(saved)
+            }
+        } catch {
+            failure = error
         }
         if command.rawRange(of: backup) != nil, let raw = backup.rawTime, let time = backup.time {
             warn(
@@ -47,6 +54,7 @@ struct RestoreEnding {
             let isForeign = stores.text("cluster_id") != backup.cluster
             try await reportTokens(isForeign: isForeign)
             if !command.withConfiguration { try await reportConfiguration(isForeign: isForeign) }
+            if command.dryRun, !command.withoutKeys { try await reportUniqueIndexes() }
         } catch {
             warn(
                 "tokens, settings or quotas may be left out: \(error.diagnosis?.fact ?? "")",
@@ -54,9 +62,50 @@ struct RestoreEnding {
         }
         guard var failure else { return }
         let cause = failure.diagnosis?.fact ?? ""
-        failure.diagnosis?.fact = "only the settings and quotas are unfinished: \(cause)"
+        failure.diagnosis?.fact = "only the \(unfinished) are unfinished: \(cause)"
         failure.diagnosis?.advice = repetition(with: nil)
         throw failure
+    }
+
+    // MARK: Indexes
+
+    private func ofRestoredKeys(_ indexes: [SavedIndex]) throws(CommandFailure) -> [SavedIndex] {
+        guard !command.withoutKeys else { return indexes }
+        guard command.space != "raw", let saved = backup.versionedRange else { return [] }
+        let prefix = Key(try command.form.bytes(command.prefix ?? "", "the prefix"))
+        return indexes.filter {
+            !$0.keys.intersection(saved).intersection(KeyRange(prefix: prefix)).isEmpty
+        }
+    }
+
+    /// They need no option, because an application may rely on a unique one.
+    private func declareIndexes() async throws(CommandFailure) {
+        let saved = try ofRestoredKeys(backup.indexes)
+        guard !saved.isEmpty else { return }
+        let present = try await outlastingElections { () async throws(CommandFailure) in
+            try await SavedIndex.all(of: server)
+        }
+        var count = 0
+        for index in saved where !present.contains(index) {
+            let route = "indexes/\(percentEncoded(index.item.name))"
+            if try await set("index", index.item, "PUT", route, index.item.json) { count += 1 }
+        }
+        guard count > 0 else { return }
+        var result = JSONObject()
+        result.add("restored_indexes", count)
+        let verb = command.dryRun ? "would be declared" : "declared; see martlet index list"
+        printLine(command.json ? result.text : "\(counted(count, "index", "indexes")) \(verb)")
+    }
+
+    private func reportUniqueIndexes() async throws(CommandFailure) {
+        for index in try ofRestoredKeys(await SavedIndex.all(of: server)) where index.isUnique {
+            let name = TextTable.printable(index.item.name)
+            let warning = Diagnosis(
+                .warning, ProblemCode.restoreConflict.rawValue,
+                "the unique index \(name) would refuse this restore",
+                advice: server.command("index remove \(name)", because: "first"))
+            report(warning, format: .text)
+        }
     }
 
     // MARK: Settings and quotas
