@@ -514,6 +514,22 @@ tests:
               summary: "writes under the quota shop are refused"
               runbook: "Raise the limit with martlet quota set, or delete keys and wait for the history to pass."
 
+  # The leader of region 1 changes after ten minutes, and the rows are corrected after twenty.
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_index_state{job="martlet",instance="a",index="email",state="violated"}', values: "1x9 stale"}
+      - {series: 'martlet_index_state{job="martlet",instance="b",index="email",state="violated"}', values: "_x11 1x8 stale"}
+      - {series: 'martlet_index_state{job="martlet",instance="b",index="email",state="ready"}', values: "_x20 1x9"}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: MartletIndexViolated
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet, index: email}
+            exp_annotations:
+              summary: "stored rows violate the unique index email"
+              runbook: "Correct the rows that martlet index list names, and declare the index again."
+      - {eval_time: 25m, alertname: MartletIndexViolated, exp_alerts: []}
+
   - interval: 1m
     input_series:
       - {series: 'martlet_errors_total{job="martlet",instance="a",code="rate_limited"}', values: "0+600x60"}

@@ -330,6 +330,13 @@ groups:
           summary: "writes under the quota {{ $labels.quota }} are refused"
           runbook: "Raise the limit with martlet quota set, or delete keys and wait for the history to pass."
 
+      - alert: MartletIndexViolated
+        expr: max by (job, index) (max_over_time(martlet_index_state{state="violated"}[2m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "stored rows violate the unique index {{ $labels.index }}"
+          runbook: "Correct the rows that martlet index list names, and declare the index again."
+
       - alert: MartletTokensLimited
         expr: sum by (job) (rate(martlet_errors_total{code="rate_limited"}[5m])) > 1
         for: 30m

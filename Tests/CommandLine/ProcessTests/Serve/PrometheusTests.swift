@@ -52,8 +52,10 @@ import Testing
             let unused = /_(peer_round_trip|zone_may_fail|archive_(state|age|encrypted))/
             let listed: [Substring] =
                 names
-                // This node has no links, tokens, quotas, zone or archive.
-                .filter { $0.firstMatch(of: /^martlet_(quota_used|token_(work|requests))_/) == nil }
+                // This node has no links, tokens, quotas, indexes, zone or archive.
+                .filter {
+                    $0.firstMatch(of: /^martlet_(quota_used|index|token_(work|requests))_/) == nil
+                }
                 .filter { $0.firstMatch(of: unused) == nil }
             #expect(listed.count > 40)
             // These appear only on the leader of an active cluster.
