@@ -56,7 +56,8 @@ info:
       still excludes the fields that a bound excludes, such as `key` or `all`.
     - Empty is a value of its own in `value`, `value_json`, `previous_value`, `not_equal`, `values`,
       `path`, `select`, `or_prefix`, `spread_by`, `leader_zone`, `QueryColumn.name`,
-      `QueryAggregate.name`, `QuotaSetting.prefix` and `TokenRight.prefix`.
+      `QueryAggregate.name`, `IndexColumn.name`, `IndexDefinition.prefix`, `QuotaSetting.prefix`
+      and `TokenRight.prefix`.
     - Empty matches nothing in `event`, `token`, `ID` and `If-Range`.
 
     A whole number may be written as `60.0`.
@@ -1002,15 +1003,18 @@ paths:
         - { $ref: '#/components/parameters/QueryInvalid' }
         - { $ref: '#/components/parameters/QueryLimit' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/QueryIndex' }
       responses:
         '200':
           description: The rows.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
             Martlet-Read-Version: { $ref: '#/components/headers/StreamVersion' }
+            Martlet-Index: { $ref: '#/components/headers/UsedIndex' }
           content:
             application/x-ndjson:
               schema: { type: string, format: binary }
+        '409': { $ref: '#/components/responses/Problem' }
         '410': { $ref: '#/components/responses/Problem' }
         '422': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
@@ -1027,8 +1031,13 @@ paths:
         response has all groups in ascending order, and no cursor. More than 10000 groups are 422
         `too_many_groups`, and a sum of more than 38 digits is 409 `number_overflow`.
 
-        With `order_by` the response has the first `limit` rows or groups of the whole range, and no
-        cursor. Sorted rows of more than 8 MiB are 413 `answer_too_large`.
+        With `order_by` the response has the first `limit` rows or groups of the whole range, also of
+        more than 10000 groups. With `paged` a full page has a `next_cursor`; later pages may change
+        only `limit` and `index`. Sorted rows of more than 8 MiB, or a cursor of more than 8 KiB, are
+        413 `answer_too_large`.
+
+        A query uses a suitable index by itself (see createIndex), and returns the same rows as
+        without it. If the one in `index` cannot serve it, the response is 409 `index_unusable`.
 
         With `Accept: application/vnd.apache.arrow.stream` the body is an Arrow IPC stream, and the
         cursor is in Martlet-Next-Cursor.
@@ -1047,11 +1056,117 @@ paths:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
             Martlet-Read-Version: { $ref: '#/components/headers/StreamVersion' }
             Martlet-Next-Cursor: { $ref: '#/components/headers/NextCursor' }
+            Martlet-Index: { $ref: '#/components/headers/UsedIndex' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/QueryPage' }
+        '409': { $ref: '#/components/responses/Problem' }
         '410': { $ref: '#/components/responses/Problem' }
         '422': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/indexes:
+    get:
+      operationId: listIndexes
+      tags: [KV]
+      summary: The declared indexes and their states
+      description: Needs the role `operator` or `backup`, and a leader of region 1.
+      parameters:
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: All indexes, ordered by name.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/IndexList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/indexes/{name}:
+    get:
+      operationId: getIndex
+      tags: [KV]
+      summary: One index and its state
+      description: Needs the role `operator`. An unknown name is 404 `index_not_found`.
+      parameters:
+        - { $ref: '#/components/parameters/IndexName' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: The index.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/DeclaredIndex' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+    put:
+      operationId: createIndex
+      tags: [KV]
+      summary: Declare an index on members of the JSON values under a prefix
+      description: |
+        The index is built in the background, while reads and writes continue. Repeat getIndex until
+        its `state` is no longer `building`. The request can be repeated, which also checks a
+        `violated` index again. Another definition under the same name is 409 `index_exists`.
+
+        With `unique`, a write that would give two keys the same values gets 409 `unique_violation`,
+        and one whose value does not fit the columns gets 422 `type_mismatch`. A unique index and a
+        restore of its keys exclude each other (409 `restore_conflict`).
+
+        Needs the role `admin`. The first index needs all stores reachable and upgraded (503
+        `store_outdated`); afterwards no node can return to a version without indexes.
+      parameters:
+        - { $ref: '#/components/parameters/IndexName' }
+        - { $ref: '#/components/parameters/Pretty' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/IndexDefinition' }
+      responses:
+        '200':
+          description: The same index exists already.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/DeclaredIndex' }
+        '201':
+          description: The index is declared.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/DeclaredIndex' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+    delete:
+      operationId: removeIndex
+      tags: [KV]
+      summary: Remove an index
+      description: |
+        The index is `removing` until all regions have deleted its entries. Its rows stay. Needs the
+        role `admin`. An unknown name is 404 `index_not_found`.
+      parameters:
+        - { $ref: '#/components/parameters/IndexName' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: The removal has begun.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/DeclaredIndex' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/columns:
     get:
@@ -2297,6 +2412,9 @@ paths:
 
         The border stays until `/v1/regions/merge`. The first split needs all stores reachable and
         upgraded (`membership_conflict`); afterwards no node can return to a version without regions.
+
+        A split inside an indexed prefix first builds the indexes of one half. If that takes long,
+        the response is 504 `outcome_unknown`, and the split continues by itself.
       parameters:
         - { $ref: '#/components/parameters/RegionId' }
         - { $ref: '#/components/parameters/Pretty' }
@@ -2745,6 +2863,18 @@ components:
       in: query
       description: The maximum number of rows. With `order_by` it is at most 10000, and also applies to groups.
       schema: { type: integer, format: int64, minimum: 1, maximum: 140737488355328 }
+    QueryIndex:
+      name: index
+      in: query
+      description: The index to use, or `none` for a scan. By default each region chooses.
+      schema: { type: string, minLength: 1, maxLength: 256 }
+    IndexName:
+      name: name
+      in: path
+      required: true
+      description: The name of the index, which queries, errors and metrics show. `none` cannot be declared.
+      schema: { type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }
+      example: email
     RangeCount:
       name: count
       in: query
@@ -3260,6 +3390,10 @@ components:
       description: The `next_cursor` of a page in Arrow. It is absent on the last page.
       schema: { type: string }
       example: AVQFc2hvcC8
+    UsedIndex:
+      description: The index that the page has used. A stream reports its first page.
+      schema: { type: string }
+      example: email
     StreamVersion:
       description: The version of the state that a stream or a query shows. A page of a scan has it in its body.
       schema: { type: string }
@@ -3608,6 +3742,8 @@ components:
           type: string
           pattern: '^(error|null)$'
           description: With `null` a value of another type is NULL; `error` by default.
+        index: { type: string, minLength: 1, maxLength: 256, description: 'The index to use, or `none` for a scan. By default each region chooses.' }
+        paged: { type: boolean, description: Gives a full page of sorted rows or groups a `next_cursor`. }
       example:
         prefix: shop/orders/
         columns: [{ name: channel, type: text }, { name: amount, type: 'decimal(12,2)' }]
@@ -3624,7 +3760,8 @@ components:
           type: string
           description: |
             `int64`, `decimal(p,s)`, `decimal`, `float64`, `text`, `bool`, `date`, `timestamp`,
-            `timestamp_ntz` (without a zone), `bytes` or `json`. A missing member and `null` are NULL.
+            `timestamp_ntz` (without a zone), `text_lower` (text with A to Z lowered), `bytes` or
+            `json`. A missing member and `null` are NULL.
         path: { type: string, description: 'A nested member, such as `user.name` or `tags.0`.' }
       example: { name: amount, type: 'decimal(12,2)' }
     QueryCondition:
@@ -3655,7 +3792,7 @@ components:
       additionalProperties: false
       required: [op]
       properties:
-        op: { type: string, description: '`count`, `sum`, `min` or `max`. All of them skip NULL.' }
+        op: { type: string, description: '`count`, `sum`, `avg`, `min` or `max`. All of them skip NULL.' }
         column: { type: string, description: 'Without it, `count` counts the rows.' }
         name: { type: string, description: 'The name in the result; such as `sum_amount` by default.' }
       example: { op: sum, column: amount }
@@ -3667,14 +3804,15 @@ components:
           type: array
           description: The numbers have all their digits, which some JSON libraries round. `_version` is a string, unless `columns` declares it.
           items: { type: object, additionalProperties: {} }
-        scanned: { type: integer, format: int64, description: The number of keys that were read. }
+        scanned: { type: integer, format: int64, description: The number of rows that were evaluated. }
         version: { type: string, description: The version of the snapshot that all pages show. }
         next_cursor: { type: string, description: Absent on the last page. }
         missing_columns:
           type: array
-          description: The used columns that none of these keys has. Check their spelling; a nested member needs `path`.
+          description: The used columns that none of these keys has. Check their spelling; a nested member needs `path`. Absent if an index or `_key` has selected the rows.
           items: { type: string }
         hint: { type: string, description: Advice for a missing column whose name looks like a path. }
+        index: { type: string, description: 'The index that was used, if any.' }
       example: { rows: [{ channel: air, count: 2, sum_amount: 10.3 }], scanned: 3, version: '9' }
     ColumnList:
       type: object
@@ -4604,6 +4742,14 @@ components:
         size_ranges: { type: integer, format: int64 }
         quotas: { type: integer, format: int64 }
         quota_prefix_bytes: { type: integer, format: int64 }
+        indexes: { type: integer, format: int64 }
+        indexes_per_key: { type: integer, format: int64 }
+        index_columns: { type: integer, format: int64 }
+        index_prefix_bytes: { type: integer, format: int64 }
+        index_definition_bytes: { type: integer, format: int64 }
+        index_cell_bytes: { type: integer, format: int64 }
+        index_list_elements: { type: integer, format: int64 }
+        index_entry_bytes: { type: integer, format: int64 }
       example:
         key_bytes: 4096
         value_bytes: 4194304
@@ -5192,6 +5338,69 @@ components:
       properties:
         bytes: { type: integer, format: int64 }
       example: { bytes: 1048576 }
+    IndexDefinition:
+      type: object
+      description: Needs `prefix` or `prefix_base64`, of at most 1,024 bytes. The empty prefix stands for all keys.
+      additionalProperties: false
+      required: [columns]
+      properties:
+        prefix: { type: string }
+        prefix_base64: { type: string }
+        columns:
+          type: array
+          minItems: 1
+          maxItems: 8
+          description: One may be `json`, unless the index is unique.
+          items: { $ref: '#/components/schemas/IndexColumn' }
+        unique: { type: boolean, description: Refuses a second row with the same values. Rows with a NULL never collide. }
+      example: { prefix: users/, columns: [{ name: email, type: text_lower }], unique: true }
+    IndexColumn:
+      type: object
+      additionalProperties: false
+      required: [name, type]
+      properties:
+        name: { type: string, description: 'A top-level member; with `path`, any name.' }
+        type: { type: string, description: 'A type of a query except `decimal` without a precision. `json` indexes the elements of a list.' }
+        path: { type: string, description: 'A nested member, such as `user.name`.' }
+        descending: { type: boolean }
+      example: { name: email, type: text_lower }
+    DeclaredColumn:
+      type: object
+      required: [name, type]
+      properties:
+        name: { type: string }
+        type: { type: string }
+        path: { type: string }
+        descending: { type: boolean }
+      example: { name: email, type: text_lower }
+    DeclaredIndex:
+      type: object
+      required: [name, columns, unique, state]
+      properties:
+        name: { type: string }
+        prefix: { type: string }
+        prefix_base64: { type: string }
+        columns: { type: array, items: { $ref: '#/components/schemas/DeclaredColumn' } }
+        unique: { type: boolean }
+        state: { type: string, description: '`building`, `ready`, `violated` or `removing`.' }
+        built_ratio: { type: number, format: double, description: 'With `building`, an estimate from 0 to 1. A unique index is checked at 1.' }
+        violations:
+          type: array
+          description: 'With `violated`, up to ten rows that are duplicates or do not fit the columns.'
+          items: { $ref: '#/components/schemas/IndexViolation' }
+      example: { name: email, prefix: users/, columns: [{ name: email, type: text_lower }], unique: true, state: ready }
+    IndexViolation:
+      type: object
+      properties:
+        key: { type: string }
+        key_base64: { type: string }
+      example: { key: users/8 }
+    IndexList:
+      type: object
+      required: [indexes]
+      properties:
+        indexes: { type: array, items: { $ref: '#/components/schemas/DeclaredIndex' } }
+      example: { indexes: [] }
     QuotaSetting:
       type: object
       description: Needs `prefix` or `prefix_base64`, of at most 1,024 bytes. The empty prefix stands for all keys.
@@ -5469,7 +5678,7 @@ components:
         oldest_version: { type: string, description: 'With `snapshot_expired` and `history_lost`, the oldest readable version.' }
         txn_id: { type: string, description: 'With `outcome_unknown` and an Idempotency-Key or an open transaction; see resolveTxn.' }
         id: { type: string, description: 'With `state_lock_conflict`, the holder of the lock.' }
-        key: { type: string, description: 'With a failed patch, `not_a_number`, `number_overflow`, `type_mismatch` and `lock_timeout`, the versioned key. With `txn_conflict`, a key whose lock was lost.' }
+        key: { type: string, description: 'With a failed patch, `not_a_number`, `number_overflow`, `type_mismatch`, `unique_violation` and `lock_timeout`, the versioned key. With `txn_conflict`, a key whose lock was lost.' }
         key_base64: { type: string }
         step: { type: integer, format: int32, description: The index of the step of a JSON Patch that is malformed or has failed. }
         conflicts:
@@ -5485,6 +5694,7 @@ components:
           type: array
           description: 'With `txn_deadlock`, the transactions of the cycle, beginning with this one.'
           items: { $ref: '#/components/schemas/TxnKey' }
+        index: { type: string, description: 'With `unique_violation`, `type_mismatch` and `restore_conflict`, the unique index that refuses the request.' }
       example:
         type: /problems/key_not_found
         title: Key not found

@@ -206,6 +206,15 @@ OPERATIONS = {
         "admin", "PUT /v1/quotas/{name}", body={"space": "kv", "prefix": "~", "bytes": 1}, name="q"
     ),
     **rows("admin", "DELETE /v1/quotas/{name}", statuses=ABSENT, name="none"),
+    **rows("operator or backup", "GET /v1/indexes"),
+    **rows("operator", "GET /v1/indexes/{name}", statuses=ABSENT, name="none"),
+    **rows(
+        "admin",
+        "PUT /v1/indexes/{name}",
+        body={"prefix": "~", "columns": [{"name": "n", "type": "int64"}]},
+        name="i",
+    ),
+    **rows("admin", "DELETE /v1/indexes/{name}", statuses=ABSENT, name="none"),
     **rows("admin", "GET /v1/tokens", "GET /v1/tokens/{name}", name="admin"),
     **rows("admin", "PUT /v1/tokens/{name}", body={"role": "monitor"}, name="another"),
     **rows("admin", "DELETE /v1/tokens/{name}", statuses=ABSENT, name="none"),

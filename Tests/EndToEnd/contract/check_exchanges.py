@@ -89,6 +89,7 @@ class Contract:
                 ("/v1/txns/", "/v1/txns/{txn_id}"),
                 ("/v1/tokens/", "/v1/tokens/{name}"),
                 ("/v1/requests/", "/v1/requests/{id}"),
+                ("/v1/indexes/", "/v1/indexes/{name}"),
                 ("/v1/quotas/", "/v1/quotas/{name}"),
                 ("/v1/restores/", "/v1/restores/{restore_id}"),
                 ("/problems/", "/problems/{code}"),

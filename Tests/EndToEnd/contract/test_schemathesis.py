@@ -8,9 +8,9 @@ import yaml
 from harness import SEED, WAIT_SECONDS
 from tools import DESCRIPTION, HERE, installed, succeed
 
-# A random failpoint would break the node, and a random token or quota would lock the test out.
+# Random failpoints would break the node, and tokens, quotas or indexes would lock the test out.
 # Watches never end, and /v1/changes has the same parameters. A profile takes up to a minute.
-EXCLUDED = "^/v1/(debug/(failpoints|profile)|tokens/|quotas/|watch$)"
+EXCLUDED = "^/v1/(debug/(failpoints|profile)|tokens/|quotas/|indexes/|watch$)"
 # Responses have ids and times, which must not choose the later requests of a fixed run.
 FIXED = """
 phases.examples.extra-data-sources.responses = false

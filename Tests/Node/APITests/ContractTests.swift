@@ -38,7 +38,9 @@ import Testing
         let links = try #require(object?["links"] as? [String: String]).values
             .map { $0.prefix { $0 != "?" } }
         // Itself, what the lists of regions and responses lead to, and what few nodes serve.
-        let elsewhere: Set<Route> = [.root, .region, .outcome, .token, .failpoints, .failpoint]
+        let elsewhere: Set<Route> = [
+            .root, .region, .outcome, .token, .index, .failpoints, .failpoint,
+        ]
         for route in Route.allCases where route.methods.contains(.get) {
             #expect(links.contains(route.template[...]) != elsewhere.contains(route), "\(route)")
         }

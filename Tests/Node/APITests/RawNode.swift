@@ -15,6 +15,7 @@ struct RawNode {
     private final class State {
         var oracle = TimestampOracle(after: WallTime(milliseconds: 0))
         var placement = PlacementSettings(replicas: 5)
+        var indexes = IndexTable()
     }
 
     let engine = MemoryEngine()
@@ -129,6 +130,9 @@ struct RawNode {
             }
         case .transaction(let transaction): return try carryOut(transaction)
         case .open: return .open(OpenReport(.expired))
+        case .index(.table(let change)):
+            let (verdict, indexes) = state.indexes.apply(change, at: Timestamp(wall))
+            return .index(.table(verdict, indexes))
         case .commitStep, .feed, .rangeDeletion, .restore, .index:
             fatalError("only gateways create steps")
         }

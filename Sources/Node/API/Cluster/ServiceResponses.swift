@@ -70,6 +70,7 @@ extension Response {
             json.member("slow_requests", Route.slowRequests.template)
             json.member("sizes", Route.sizes.template)
             json.member("quotas", Route.quotas.template)
+            json.member("indexes", Route.indexes.template)
             json.member("events", Route.events.template)
             json.member("log", Route.log.template)
             json.member("report", Route.report.template)

@@ -37,7 +37,7 @@ extension Router {
     private static func definition(
         of name: String, in request: Request
     ) throws(Problem) -> IndexDefinition {
-        guard name != "none" else {
+        guard name != QueryText.noIndex else {
             throw .mistake(
                 .invalidArgument, at: "name",
                 "In a query, index=none asks for a scan. Choose another name.")

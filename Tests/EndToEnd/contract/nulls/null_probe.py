@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from urllib.parse import urlencode
 
 from document import Json
-from harness import Client, Node
+from harness import Client, Node, until
 from harness.client import Response
 from null_rules import json_body
 from null_samples import SETTINGS, STORED, Sample
@@ -93,6 +93,9 @@ class Probe:
             self.open_transactions.append(response.json()["txn_id"])
         if response.status < 300 and name in ("putToken", "putQuota"):
             self.call("DELETE", operation["path"].format(name=sample.arguments["name"]))
+        if response.status < 300 and name == "createIndex":
+            path = operation["path"].format(name=sample.arguments["name"])
+            until(lambda: self.node.send("DELETE", path).status == 404, "the removal of the index")
         if response.status < 300 and name == "addStore":
             self.call("DELETE", f"/v1/stores/{response.json()['store_id']}")
         while self.open_transactions:

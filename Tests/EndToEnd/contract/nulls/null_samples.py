@@ -92,6 +92,8 @@ QUERIES: list[Json] = [
         "where_any": [{"column": "_key", "op": "in", "values": ["b/1", "b/2"]}],
         "order_by": [{"column": "_key", "descending": True}],
         "limit": 1,
+        "index": "none",
+        "paged": True,
     },
 ]
 SETTINGS = {"history_seconds": 3600, "replicas": 5, "spread_by": ["zone"], "leader_zone": "east"}
@@ -156,6 +158,9 @@ SAMPLES: dict[str, list[Sample]] = {
     "restoreBackup": [Sample("$backup", {"dry_run": "true", "replace": "true"})],
     "changeLogSettings": bodies({"level": "info", "slow_ms": 50, "ttl_seconds": 60}),
     "estimateSizes": bodies({"space": "kv", "ranges": RANGES}),
+    "createIndex": bodies(
+        {"prefix": "i/", "columns": [COLUMNS[1] | {"descending": True}], "unique": True}, name="i"
+    ),
     "putQuota": bodies({"space": "kv", "prefix": "q/", "bytes": 1 << 30}, name="shop"),
     "splitRegion": [Sample(KEY | {"space": "kv"}, {"region_id": "99"}, "region_not_found")],
     "mergeRegions": bodies(KEY | {"space": "kv"}),
