@@ -84,6 +84,10 @@ private final class Leader {
             }
         }
         #expect(leader.stage == .checking)
+        try leader.answer(.refused(.noLeader))
+        #expect(leader.stage == .checking)
+        try leader.answer(.commitStep(.listed(CellPage())))
+        #expect(leader.stage == .ready && leader.calls.isEmpty)
     }
 
     @Test func aReportOfTheBuildDoesNotEndTheRemoval() throws {

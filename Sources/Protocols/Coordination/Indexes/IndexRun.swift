@@ -47,6 +47,7 @@ package struct IndexRun: Sendable {
 
     private enum Work: Sendable {
         case walk(Round)
+        case search(DuplicateSearch)
         case record(DeclaredIndex)
     }
 
@@ -86,7 +87,11 @@ package struct IndexRun: Sendable {
         }
         var calls: [Call] = []
         for place in jobs.indices where jobs[place].dueAt <= now && callsInFlight < pace.calls {
-            calls.append(Call(job: jobs[place].number, command(for: jobs[place].work)))
+            guard let command = Self.command(for: &jobs[place].work, by: table) else {
+                invariant(false, "a search has a command until it ends")
+                continue
+            }
+            calls.append(Call(job: jobs[place].number, command))
             jobs[place].dueAt = .distantFuture
             callsInFlight += 1
         }
@@ -98,7 +103,7 @@ package struct IndexRun: Sendable {
     private mutating func follow(_ new: IndexTable, at now: Instant) {
         table = new
         jobs.removeAll { new[$0.index.name]?.since != $0.index.since }
-        for index in new.indexes where [.building, .enforcing, .removing].contains(index.stage) {
+        for index in new.indexes where index.stage != .ready && index.stage != .violated {
             guard !jobs.contains(where: { $0.index.id == index.id }) else { continue }
             jobCount += 1
             jobs.append(
@@ -109,10 +114,12 @@ package struct IndexRun: Sendable {
     }
 
     private func beginning(of index: DeclaredIndex) -> Work {
-        .walk(Round(rest: index.definition.keys))
+        index.stage == .checking
+            ? .search(DuplicateSearch(index.definition, pageSize: pace.pageSize))
+            : .walk(Round(rest: index.definition.keys))
     }
 
-    private func command(for work: Work) -> Command {
+    private static func command(for work: inout Work, by table: IndexTable) -> Command? {
         switch work {
         case .walk(let round):
             let wanted = table.indexes.map {
@@ -120,6 +127,9 @@ package struct IndexRun: Sendable {
             }
             let order = SectionOrder(keys: round.rest, revision: table.revision, indexes: wanted)
             return .index(.sections(order))
+        case .search(var search):
+            defer { work = .search(search) }
+            return search.next()
         case .record(let index): return .index(.table(.advance(index)))
         }
     }
@@ -148,6 +158,14 @@ package struct IndexRun: Sendable {
             let next = Self.index(job.index, after: round)
             job.work = next == job.index ? beginning(of: next) : .record(next)
             return next != job.index
+        case .search(var search):
+            search.receive(outcome)
+            job.work = search.hasFailed ? beginning(of: job.index) : .search(search)
+            guard !search.hasFailed, let found = search.violations else { return !search.hasFailed }
+            var next = job.index
+            (next.stage, next.violations) = (found.isEmpty ? .ready : .violated, found)
+            job.work = .record(next)
+            return true
         case .record(let index):
             guard !outcome.isRefused else { return false }
             job.index.builtPercent = index.builtPercent
