@@ -35,10 +35,13 @@ extension Admission {
 }
 
 extension Transaction {
-    /// Whether a blind write makes its entries on the event loop, however many they are. Only then
-    /// may it share its latch. History otherwise: (1) a batch puts a large value and then a small
-    /// one under the same key, (2) the first waits for a reader thread, (3) it commits last.
+    /// Whether a blind write makes its entries on the event loop, however many they are.
     var isSmallWrite: Bool {
         then.count == 1 && valueBytes <= Limits.indexedBytesInline / Limits.indexesPerKey
     }
+
+    /// Whether it may be an operation of a batch that needs a reader thread for its entries. It
+    /// then shares no latch. History otherwise: (1) a batch puts a large value and then a small one
+    /// under the same key, (2) the first waits for its thread, (3) it commits last.
+    var isLargeWrite: Bool { then.count == 1 && !isSmallWrite }
 }

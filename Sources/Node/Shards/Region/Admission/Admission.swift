@@ -139,7 +139,7 @@ package struct Admission: Sendable {
             return wait(write, ticket, for: blocker, at: now, on: &work)
         }
         gate.start(ticket)
-        let isBlind = self.isBlind(transaction) && (!hasSections || transaction.isSmallWrite)
+        let isBlind = self.isBlind(transaction) && !(hasSections && transaction.isLargeWrite)
         let hold = gate.latches(of: ticket, isBlind: isBlind, among: work.latches)
         return take(hold, for: write, on: &work)
     }
