@@ -27,23 +27,36 @@ extension String {
         return String(decoding: shown, as: UTF8.self)
     }
 
-    /// Spares nearly all lines of a log the search: a password needs `@`, and a secret `ml`.
+    /// Spares most lines of a log the search: a password needs `@`, a secret `ml`, and a JWT `yJ`.
     private var mayHaveSecrets: Bool {
         var previous: UInt8 = 0
         return utf8.contains { byte in
             defer { previous = byte }
             return byte == UInt8(ascii: "@")
                 || previous == UInt8(ascii: "m") && byte == UInt8(ascii: "l")
+                || previous == UInt8(ascii: "y") && byte == UInt8(ascii: "J")
         }
     }
 
     /// A secret has 64 digits. A part of one is hidden too.
     private static let secretDigitsMin = 16
 
+    private static func isPartOfJWT(_ byte: UInt8) -> Bool {
+        switch Unicode.Scalar(byte) {
+        case "a"..."z", "A"..."Z", "0"..."9", "-", "_", ".": true
+        default: false
+        }
+    }
+
     private static func append(_ word: ArraySlice<UInt8>, to shown: inout Bytes) {
         var rest = word
         while let byte = rest.popFirst() {
             shown.append(byte)
+            // The claims of a JWT begin like this, and its signature follows them.
+            if shown.suffix(4).elementsEqual(".eyJ".utf8) {
+                shown += "***".utf8
+                rest = rest.drop(while: isPartOfJWT)
+            }
             guard byte == UInt8(ascii: "_"),
                 ["mlt_", "mlp_"].contains(where: { shown.suffix(4).elementsEqual($0.utf8) })
             else { continue }

@@ -35,6 +35,15 @@ def test_no_message_repeats_a_secret(admin, programs, line):
     assert "5ec2e7" not in said and "hunter2" not in said
 
 
+@pytest.mark.parametrize("words", ["kv get k --token-file", "kv get k", "config show --token-file"])
+def test_no_message_repeats_a_jwt(programs, words):
+    command = programs.start("martlet", *words.split(), "eyJhbGc.eyJzdWI.5ec2e7")
+    command.wait()
+    said = command.text + command.messages
+    assert "***" in said or "in place of a file" in said, said
+    assert "5ec2e7" not in said
+
+
 def test_the_audit_log_hides_a_secret_in_the_place_of_a_name(admin, programs):
     programs.run("martlet", "token", "revoke", SECRET[:40], "--token-file", admin.file, status=1)
     until(lambda: '"DELETE"' in admin.node.log.read_text(), "the line of the audit log")
