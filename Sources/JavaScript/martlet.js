@@ -135,7 +135,7 @@ export class Client {
   }
 
   /**
-   * Returns one page of a query: by default 100 rows, or all groups. Its cursor continues.
+   * Returns one page of a query, by default 100 rows. The same call with its cursor continues.
    * @param {Keys} keys @param {QueryOptions & ReadOptions & {cursor?: string | null}} options
    */
   async queryPage(keys, options) {

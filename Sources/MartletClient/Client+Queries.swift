@@ -41,8 +41,8 @@ extension Client {
     }
 
     /// Returns one page of a `query`, also of a sorted one. The same call with its cursor continues
-    /// at the same version. Groups have only one page.
-    /// - Parameter limit: by default 100 rows, or all groups.
+    /// at the same version.
+    /// - Parameter limit: by default 100 rows, or all groups that are not sorted.
     public func queryPage(
         _ keys: Keys, columns: String = "", select: String? = nil,
         where conditions: [Condition] = [], whereAny: [Condition]? = nil, groupBy: String = "",
@@ -55,8 +55,8 @@ extension Client {
             invalidNull: invalidNull, index: index)
         var text = try await queryText(of: arguments, at: version)
         let isGrouped = !text.groupColumns.isEmpty || !text.aggregates.isEmpty
-        text.isPaged = !text.order.isEmpty && !isGrouped
-        let limit = limit ?? (isGrouped ? nil : RowPage.rowsDefault)
+        text.isPaged = !text.order.isEmpty
+        let limit = limit ?? (isGrouped && !text.isPaged ? nil : RowPage.rowsDefault)
         return try await rows(of: text, in: keys, at: version, cursor: cursor, rest: limit)
     }
 

@@ -167,13 +167,13 @@ export class Reads {
    * @returns {Promise<import("./queries.js").RowPage>}
    */
   async queryPage(range, query) {
-    const isGrouped = query.groupBy?.length || query.aggregates?.length;
-    const { rows, next_cursor: cursor, version, index, scanned } = await this.#send("/v1/query", {},
-      {
-        ...range.fields, ...queryFields(query), at: this.#at, cursor: query.cursor || undefined,
-        limit: query.limit ?? (isGrouped ? undefined : PAGE_ENTRIES_DEFAULT),
-        paged: query.orderBy?.length && !isGrouped ? true : undefined,
-      });
+    const paged = query.orderBy?.length ? true : undefined;
+    const isWhole = !paged && (query.groupBy?.length || query.aggregates?.length);
+    const page = await this.#send("/v1/query", {}, {
+      ...range.fields, ...queryFields(query), at: this.#at, cursor: query.cursor || undefined,
+      paged, limit: query.limit ?? (isWhole ? undefined : PAGE_ENTRIES_DEFAULT),
+    });
+    const { rows, next_cursor: cursor, version, index, scanned } = page;
     return { rows: rows.map(dateReader(query)), cursor, version, index, scanned };
   }
 

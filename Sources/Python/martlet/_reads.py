@@ -143,17 +143,18 @@ class Reads:
         at: int | None = None,
         cursor: str | None = None,
     ) -> RowPage:
-        """Returns one page of a `query`, also of a sorted one: by default 100 rows, or all groups.
+        """Returns one page of a `query`, also of a sorted one. By default it has 100 rows.
 
-        The same call with its cursor continues at the same version. Groups have only one page.
+        The same call with its cursor continues at the same version. Unsorted groups have one page.
         """
         keys, columns = KeyRange.of(prefix, start, end), columns or {}
         clauses = query_fields(columns, select, where, where_any, group_by, aggregates, order_by)
         query = Query.of(keys, clauses, invalid, dates, index)
         more: Json = {**_at_field(at), "limit": checked_limit(limit), "cursor": cursor or None}
-        if not query.is_grouped:
-            more |= {"limit": PAGE_ROWS_DEFAULT} if limit is None else {}
-            more |= {"paged": True} if query.is_sorted else {}
+        if query.is_sorted:
+            more["paged"] = True
+        if limit is None and (query.is_sorted or not query.is_grouped):
+            more["limit"] = PAGE_ROWS_DEFAULT
         page = await self._read_rows(query, more)
         cursor, version = page.get("next_cursor"), int(page["version"])
         return RowPage(page["rows"], cursor, version, page.get("index"), page["scanned"])
