@@ -1,8 +1,8 @@
 """All parts together, for MINUTES (60) at RATE (300) requests per second: `make soak`.
 
-Three encrypted nodes with tokens, quotas and delayed links serve transfers, patches, locks, a watch
-and pgbench, while an archive follows them, nodes are killed and regions split. Then all nodes are
-destroyed, and new clusters get two moments of the archive.
+Three encrypted nodes with tokens, quotas and delayed links serve transfers, patches, locks,
+indexes, a watch and pgbench, while an archive follows them, nodes are killed and regions split.
+Then all nodes are destroyed, and new clusters get two moments of the archive.
 
 The first node is never killed, because a restart would hide a leak. The report shows that node.
 """
@@ -40,6 +40,7 @@ from soak_clients import (
     lasting_keys,
     require_equal,
 )
+from soak_indexes import WRITERS, Members
 
 MINUTES = float(os.environ.get("MINUTES") or 60)
 RATE = float(os.environ.get("RATE") or 300)
@@ -52,11 +53,12 @@ HISTORY_SECONDS = 120
 # has recorded at least half of the time that it counted down, so a hold may last twice as long.
 HOLD_SECONDS = 2 * 20 * 60
 SCHEMA = "soak"
-FIRST_BORDERS = [workloads.ACCOUNTS[50], Locks.pair[1], f"{SCHEMA}/pgbench_branches/"]
+FIRST_BORDERS = [workloads.ACCOUNTS[50], Locks.pair[1], f"{SCHEMA}/pgbench_branches/", "member/2/"]
 LATER_BORDERS = [
     *workloads.ACCOUNTS[5::10], "document/", "hot", "queue/", "queue/1/", "session/", "session/1/",
     *(f"{SCHEMA}/pgbench_accounts/{number:019}" for number in range(10, 100, 20)),
     f"{SCHEMA}/pgbench_history/", f"{SCHEMA}/pgbench_tellers/", f"{FullTenant.prefix}0/{5:09}",
+    "member/0/25", "member/1/", "member/3/",
 ]
 
 
@@ -85,6 +87,10 @@ def connect(cluster: Cluster) -> martlet.Client:
     """The client asks the last node first, which will be killed."""
     token = new_token(cluster, f"client-{secrets.token_hex(4)}", rights=[right("kv", "")])
     return martlet.Client(urls(cluster), token=token, timeout=WAIT_SECONDS)
+
+
+def administer(cluster: Cluster) -> martlet.Client:
+    return martlet.Client(urls(cluster), token=cluster.secret, timeout=WAIT_SECONDS)
 
 
 def attach(sql: Session, cluster: Cluster) -> None:
@@ -148,6 +154,8 @@ class Soak:
         attach(sql, cluster)
         pgbench.create_tables(sql, SCHEMA)
         sql.run("CREATE INDEX ON pgbench_accounts (abalance)")
+        self.members, self.admin = Members(), administer(cluster)
+        self.members.declare(self.admin)
         self.archive = Archive(cluster, programs)
 
     def run(self, db: martlet.Client) -> endurance.Report:
@@ -155,7 +163,8 @@ class Soak:
         load, mirror = FailoverLoad(self.cluster.nodes, self.cluster[:1]), Mirror(db)
         # Each workload with its number of clients and its share of the requests.
         mix = [
-            (workloads.teller, 6, 0.4),
+            (workloads.teller, 6, 0.3),
+            (self.members, WRITERS, 0.1),
             (workloads.queue, 2, 0.1),
             (workloads.expiring("/v1/raw/kv"), 2, 0.1),
             (workloads.expiring("/v1/kv"), 2, 0.1),
@@ -168,8 +177,9 @@ class Soak:
               for workload, clients, share in mix for index in range(clients)),
             *((work, load.stop) for work in (mirror.run, self.run_sql, self.disturb)),
             *[(self.locks.run, db, load.stop)] * 3,
+            (self.members.run, self.admin, load.stop),
         ]
-        with ThreadPoolExecutor(len(tasks)) as pool:
+        with self.admin, ThreadPoolExecutor(len(tasks)) as pool:
             runs = [pool.submit(*task) for task in tasks]
             for run in runs:
                 run.add_done_callback(lambda _: load.stop.set())
@@ -184,6 +194,7 @@ class Soak:
         print(f"{report.requests} requests; repeated: {dict(report.repeated)}")
         print(f"{self.kills} kills, {self.splits} splits, {self.sql_commits} SQL commits, "
               f"{mirror.commits} watched commits, {self.tenant.refusals} refusals by the quota")
+        print(f"{self.members.duplicates} refused duplicates, {self.members.builds} built indexes")
         return report
 
     def run_sql(self, stop: threading.Event) -> None:
@@ -226,6 +237,11 @@ class Soak:
                 clients.check(node)
         self.ballast.check(cluster)
         check_tables(sql, self.sql_commits)
+        self.check_indexes(cluster, is_final=True)
+
+    def check_indexes(self, cluster: Cluster, is_final: bool) -> None:
+        with administer(cluster) as admin:
+            self.members.check(cluster, admin, is_final)
 
 
 @pytest.mark.long
@@ -260,6 +276,7 @@ def test_all_parts_together(tmp_path: Path) -> None:
             attach(sql, cluster)
             if at:
                 check_tables(sql, pgbench.history(sql))
+                soak.check_indexes(cluster, is_final=False)
             else:
                 soak.check(cluster, sql)
             turns[f"the {name} restore"] = max(node.busy.measure() for node in cluster)
