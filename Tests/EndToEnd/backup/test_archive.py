@@ -313,3 +313,21 @@ def test_a_commit_above_the_memory_of_a_core_leaves_no_gap(archive, tmp_path, co
         stop(writer)
     assert len(archive.ranges()) == 1, writer.messages
     assert list(contents(archive.export()).values()) == [value] * count
+
+
+def test_a_check_that_keeps_failing_is_logged_once(start, s3):
+    node = start()
+    writer = s3.archive.start([node])
+    s3.archive.catch_up(writer, node)
+    reads = []
+
+    def refuse_ends(method, name):
+        if method == "GET" and name.endswith("/end"):
+            reads.append(name)
+            return error(403, "Denied")
+        return None
+
+    s3.fault = refuse_ends
+    writer.await_that(lambda: len(reads) > 6, "checks")
+    stop(writer)
+    assert writer.messages.count("the newest backups cannot be checked") == 1

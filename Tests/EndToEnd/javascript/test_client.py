@@ -8,8 +8,10 @@ from harness import SMALL, WAIT_SECONDS, Cluster, refusing_address
 
 TIMEOUT = min(WAIT_SECONDS, 600)
 TOPICS = ["values", "ranges", "documents", "failures", "transactions", "locks", "watches"]
-#: A page of another origin may not rotate tokens.
-CASES = [*itertools.product(TOPICS, ["in_node", "in_chromium"]), ("renewals", "in_node")]
+TOPICS += ["pages"]
+#: A page of another origin may neither rotate tokens nor change indexes.
+CASES = [*itertools.product(TOPICS, ["in_node", "in_chromium"])]
+CASES += [("renewals", "in_node"), ("indexes", "in_node")]
 
 
 @pytest.fixture(scope="module")

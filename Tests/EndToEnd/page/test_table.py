@@ -129,3 +129,21 @@ def test_large_rows_are_sorted_in_a_smaller_number(page, node):
     page.click("th button code", "n")
     page.wait("#table .note", "Sorting shows the first 100 rows")
     assert page.texts(KEYS)[0] == "large/899"
+
+
+def test_indexes_are_listed_and_a_table_names_its_own(page, new_cluster):
+    (node,) = cluster = new_cluster(1)
+    fill(node, "<b>/", [json.dumps({"n": n, "<i>": min(n, 48)}) for n in range(50)])
+    cluster.command("index", "create", "by-n", "<b>/", "-c", "n:int64", "--descending", "n")
+    cluster.command("index", "create", "one", "<b>/", "-c", "<i>:int64", "--unique", "--no-wait")
+    page.open(f"{node.url}/ui/#/indexes")
+    first = ["by-n", "<b>/", "n:int64 desc", "no", "Ready"]
+    page.wait("#indexes td", [*first, "one", "<b>/", "<i>:int64", "yes", "Violated"])
+    page.wait("#indexes .notice a", ["<b>/048", "<b>/049"])
+    page.click("#indexes td a")
+    page.click("button", "Table")
+    page.wait("#table .count", "50 keys read by a scan")
+    apply(page, "Filter…", column="n", op="lt", value="2")
+    apply(page, "Sum…", column="n", op="avg")
+    page.wait(CELLS, ["2", "0.5"])
+    page.wait("#table .count", "keys read with the index by-n")

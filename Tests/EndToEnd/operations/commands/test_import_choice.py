@@ -5,6 +5,7 @@ import json
 import re
 
 import pytest
+from harness.proxy import Proxy, problem
 
 FIRST = "0000000001"
 # Zeros would give the first and the last record the same key.
@@ -213,3 +214,14 @@ def test_the_advised_encoding_fits_the_script(word, encoding, node, shell, tmp_p
     (tmp_path / "f").write_text(f"id,word\n1,{word}\n", encoding)
     shell(advice(shell("martlet kv import f", 65)))
     assert [json.loads(row)["word"] for row in stored(node).values()] == [word]
+
+
+def test_a_failed_request_is_no_reason_to_delete_a_table(shell, node, tmp_path):
+    (tmp_path / "f").write_text(orders(7, 8))
+    shell("martlet kv import f")
+    with Proxy(node) as proxy:
+        proxy.is_write = lambda request: "reverse=true" in request.path
+        proxy.steps = [problem(502, "gateway")]
+        text = advice(shell(f"martlet kv import f --url {proxy.url}", 65))
+        proxy.shutdown()
+    assert "is unknown (not_martlet)" in text and "delete" not in text

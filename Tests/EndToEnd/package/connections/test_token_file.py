@@ -1,5 +1,6 @@
 """A running client whose token file gets another secret."""
 
+import os
 import pickle
 
 import martlet
@@ -35,6 +36,19 @@ def test_a_missing_secret_never_gets_that_of_the_process_silently(kind, name, fi
     with pytest.warns(UserWarning, match="token_file=False") as caught:
         assert kind(**{name: None}).authorization == "Bearer own"
     assert __file__ in [each.filename for each in caught]
+
+
+def test_a_pipe_is_read_once_and_a_jwt_is_no_file(secured):
+    output, entrance = os.pipe()
+    with open(output), open(entrance, "w") as writer:
+        writer.write("revoked")
+        writer.close()
+        db = martlet.Client(secured[0].url, token_file=f"/dev/fd/{output}")
+        with pytest.raises(martlet.AccessDenied) as refusal:
+            db.version()
+    assert "token file" not in str(refusal.value)
+    with pytest.raises(ValueError, match="in place of a file"):
+        martlet.Client(token_file="eyJhbGc.eyJzdWI.c2ln")
 
 
 def test_requests_and_watches_continue_after_a_rotation(secured, file, monkeypatch):
