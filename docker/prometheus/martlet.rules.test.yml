@@ -527,7 +527,7 @@ tests:
           - exp_labels: {severity: warning, job: martlet, index: email}
             exp_annotations:
               summary: "stored rows violate the unique index email"
-              runbook: "Correct the rows that martlet index list names, and declare the index again."
+              runbook: "Correct the rows that martlet index list --json names, and declare the index again."
       - {eval_time: 25m, alertname: MartletIndexViolated, exp_alerts: []}
 
   - interval: 1m

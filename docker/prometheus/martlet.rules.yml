@@ -335,7 +335,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "stored rows violate the unique index {{ $labels.index }}"
-          runbook: "Correct the rows that martlet index list names, and declare the index again."
+          runbook: "Correct the rows that martlet index list --json names, and declare the index again."
 
       - alert: MartletTokensLimited
         expr: sum by (job) (rate(martlet_errors_total{code="rate_limited"}[5m])) > 1

@@ -66,7 +66,7 @@ package struct ServerProblem {
             + response.body[(end + 1)...]
     }
 
-    private func member(_ name: String) -> String? {
+    package func member(_ name: String) -> String? {
         do throws(Problem) {
             return try AnswerObject(response.body).text(name)
         } catch {

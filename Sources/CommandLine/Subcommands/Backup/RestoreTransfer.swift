@@ -123,6 +123,7 @@ struct RestoreTransfer {
         case .clockBehind: "--ignore-clock   # if no client relies on rising versions"
         case .backupChain: "name the full backup first, and then each incremental one in order"
         case .backupInvalid: "martlet verify FILE   # for each copy of this backup"
+        case .restoreConflict where problem.member("index") != nil: server.indexesAdvice
         case .restoreConflict, .restoreNotFound, .outcomeUnknown: server.command("restore --list")
         default: nil
         }

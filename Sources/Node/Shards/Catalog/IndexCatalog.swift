@@ -85,7 +85,7 @@ extension DeclaredIndex {
         case .violated:
             PlacementNote(
                 "index_violated",
-                "stored rows violate the unique index \(name); martlet index list shows their keys",
+                "stored rows violate the unique index \(name); see martlet index list --json",
                 isWarning: true)
         case nil: PlacementNote("index_removed", "the index \(name) is gone from all regions")
         default: nil
