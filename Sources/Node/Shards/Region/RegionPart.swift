@@ -33,6 +33,7 @@ extension Region {
         if leads { visit(VersionReads.self) }
         if leads { visit(Cleanup.self) }
         if leads { visit(SectionBuilder.self) }
+        if leads { visit(PostponedWrites.self) }
         visit(Admission.self)
         visit(KeyLocks.self)
         if leads { visit(HandoverState.self) }

@@ -31,6 +31,7 @@ extension Region {
             shard.requests[handle]?.commands[index] = .writing(write)
             if request.lacksTickets { shard.work.writes[write]?.waitsWithoutTicket = true }
             if letsWait(write, command, at: now, on: &shard) { continue }
+            if admission.hasSections, postpones(write, of: request, at: now, on: shard) { continue }
             admit(write, command, at: now, on: &shard)
         }
     }

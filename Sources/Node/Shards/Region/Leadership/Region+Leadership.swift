@@ -132,6 +132,7 @@ extension Region {
         refuseVersionReads(.noLeader, on: &shard)
         let waiters = leadership?.oracle.cancel() ?? []
         shard.work.admitAgain(leadership?.finishes.takeAll() ?? [])
+        shard.work.admitAgain(leadership?.postponed.all ?? [])
         let frozenIn = status.isServing ? term : nil
         if let ended = replaceLeadership(by: nil) {
             succession.inherit(from: ended, frozenIn: frozenIn)

@@ -65,9 +65,10 @@ extension Region {
         guard !transaction.isUndo else {
             return restore(transaction, write, by: wall, at: now, on: &shard)
         }
-        // The keys of expired values are seldom in memory.
-        guard shard.conditionBytes < Limits.conditionBytesPerTurn, !transaction.isExpiry,
-            transaction.isDecidedInline
+        // The keys of expired values are seldom in memory. Blind writes share their latch, so on
+        // reader threads two puts of one key in a batch could change places.
+        guard shard.conditionBytes < Limits.conditionBytesPerTurn || admission.isBlind(transaction),
+            !transaction.isExpiry, transaction.isDecidedInline
         else {
             return readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
         }
@@ -82,6 +83,8 @@ extension Region {
                 shard.conditionBytes += decision.results.reduce(decision.writes.storedBytes) {
                     $0 + $1.byteCount
                 }
+            } else if admission.hasSections, case .decided(let decision) = ruling {
+                shard.conditionBytes += decision.writes.indexedBytes
             }
             settle(write, ruling, at: now, on: &shard)
         } catch {
