@@ -103,8 +103,9 @@ package struct IndexRun: Sendable {
     private mutating func follow(_ new: IndexTable, at now: Instant) {
         table = new
         jobs.removeAll { new[$0.index.name]?.since != $0.index.since }
+        let begun = Set(jobs.map(\.index.id))
         for index in new.indexes where index.stage != .ready && index.stage != .violated {
-            guard !jobs.contains(where: { $0.index.id == index.id }) else { continue }
+            guard !begun.contains(index.id) else { continue }
             jobCount += 1
             jobs.append(
                 Job(

@@ -55,7 +55,10 @@ package struct IndexTable: Hashable, Sendable {
 
     package init() {}
 
-    package subscript(name: String) -> DeclaredIndex? { indexes.first { $0.name == name } }
+    package subscript(name: String) -> DeclaredIndex? {
+        let place = indexes.partitionPoint { $0.name < name }
+        return place < indexes.count && indexes[place].name == name ? indexes[place] : nil
+    }
 
     /// A restore loads its blocks one by one, so two rows may have one value between two blocks.
     package func obstacle(to restore: Restore) -> DeclaredIndex? {
