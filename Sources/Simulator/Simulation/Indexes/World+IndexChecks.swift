@@ -11,7 +11,7 @@ extension World {
     private static let racerCount = 4
     private static let lastQueryCount = 8
     /// It includes a step whose reply was dropped, and builds of one version per step.
-    private static let settlingTime = Duration.seconds(120)
+    private static let settlingTime = Duration.seconds(60)
 
     /// Sees every committed entry once, when the first node has applied it.
     func noteSections(in batch: WriteBatch, of group: GroupID, on node: SimNode) {

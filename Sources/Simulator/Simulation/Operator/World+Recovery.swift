@@ -18,6 +18,7 @@ extension World {
         let stores = lost.map(\.store)
         for node in lost { retire(node) }
         report(checkVersions())
+        sections = SectionChanges()
         do {
             let (log, data) = (survivor.disk.log, survivor.disk.engine)
             let replicas = try RecoveredReplica.all(
@@ -62,6 +63,7 @@ extension World {
         for node in survivors where node.isUp { crash(node) }
         // The new id of the cluster keeps out the messages that are still on their way.
         waitFor("silence") { network.underWay == 0 }
+        sections = SectionChanges()
         do {
             let described = try survivors.map(description)
             var plans: [RecoveryPlan] = []
