@@ -2,7 +2,9 @@
 
 import json
 import math
+import operator
 import random
+from fractions import Fraction
 
 import pytest
 from harness import target
@@ -89,7 +91,105 @@ def test_rows_equal_sorted(cluster, values):
                 body.setdefault(name, []).append({"column": column, "op": op, "value": constant})
         page = cluster[seed % 3].succeed("POST", "/v1/query", body)
         assert page["rows"] == [{"_key": key, "_value": values[key]} for key in keys], seed
-        assert page["scanned"] == len(values) and "next_cursor" not in page
+        assert page["scanned"] == len(values) or order[0]["column"] == "_key"
+        assert "next_cursor" not in page
+
+
+def read_pages(cluster, body, draw):
+    """Each page has another limit and another node."""
+    rows, cursor = [], None
+    for number in range(1000):
+        fields = {"paged": True, "cursor": cursor, "limit": draw.choice([1, 9, 50])}
+        page = cluster[number % 3].succeed("POST", "/v1/query", body | fields)
+        rows += page["rows"]
+        if not (cursor := page.get("next_cursor")):
+            return rows
+    pytest.fail("the pages do not end")
+
+
+def test_pages_pass_ties_and_nulls_in_columns_that_are_not_selected(cluster, values):
+    rows = [{**value, "_key": key} for key, value in values.items()]
+    for seed in range(8):
+        draw = random.Random(seed)
+        order = draw_order(draw, ["n", "d", "x", "t", "b", "day", "_key"])
+        body = {"columns": COLUMNS, "select": ["_key"], "order_by": order}
+        expected = [{"_key": row["_key"]} for row in ordered(rows, order)]
+        assert read_pages(cluster, body, draw) == expected, seed
+
+
+def test_a_cursor_keeps_its_version_and_its_query(cluster, values):
+    body = {"prefix": "h", "columns": COLUMNS, "order_by": [{"column": "n"}], "paged": True}
+    whole = cluster.succeed("POST", "/v1/query", body | {"limit": 100})
+    first = cluster.succeed("POST", "/v1/query", body | {"limit": 5})
+    cluster.succeed("POST", "/v1/delete-range", {"prefix": "h"})
+    body |= {"cursor": first["next_cursor"], "limit": 100}
+    rest = cluster.succeed("POST", "/v1/query", body | {"index": "none"})
+    assert first["rows"] + rest["rows"] == whole["rows"]
+    assert rest["version"] == first["version"] and "next_cursor" not in rest
+    for change in [
+        {"prefix": "p"},
+        {"at": whole["version"]},
+        {"paged": False},
+        {"select": ["n"]},
+        {"order_by": None},
+        {"order_by": [{"column": "n", "descending": True}]},
+        {"where": [{"column": "n", "op": "is_null"}]},
+    ]:
+        assert cluster[0].send("POST", "/v1/query", body | change).code == "cursor_mismatch", change
+    damaged = body | {"cursor": body["cursor"][:-3]}
+    assert cluster[0].send("POST", "/v1/query", damaged).code == "cursor_invalid"
+
+
+def test_a_cursor_has_a_limit_of_bytes(cluster):
+    cluster.succeed("PUT", "/v1/kv/a", {"t": "x" * 7000})
+    body = {"columns": COLUMNS, "order_by": [{"column": "t"}], "limit": 1}
+    assert cluster.succeed("POST", "/v1/query", body)["rows"]
+    assert cluster[0].send("POST", "/v1/query", body | {"paged": True}).code == "answer_too_large"
+
+
+@pytest.mark.parametrize("descending", [False, True])
+def test_an_order_by_key_reads_only_its_rows(cluster, values, descending):
+    keys = sorted(values, reverse=descending)
+    order = [{"column": "_key", "descending": descending}]
+    body = {"columns": COLUMNS, "select": ["_key", "day"], "order_by": order, "limit": 50}
+    for start in range(0, len(keys), 50):
+        page = cluster.succeed("POST", "/v1/query", body | {"paged": True})
+        assert [row["_key"] for row in page["rows"]] == keys[start : start + 50]
+        assert page["scanned"] == len(page["rows"]) and "missing_columns" not in page
+        body["cursor"] = page.get("next_cursor")
+
+
+@pytest.mark.parametrize("descending", [False, True])
+def test_keys_that_are_no_text_come_last(cluster, descending):
+    for number, key in enumerate(["a", "i", "q", "0%FF", "h%FF", "z%FF"]):
+        cluster.succeed("PUT", f"/v1/kv/{key}", {"n": number})
+    order = [{"column": "_key", "descending": descending}]
+    body = {"columns": COLUMNS, "order_by": order, "invalid": "null", "paged": True, "limit": 1}
+    for number in [*sorted(range(3), reverse=descending), 3, 4, 5]:
+        page = cluster.succeed("POST", "/v1/query", body)
+        assert [row["n"] for row in page["rows"]] == [number]
+        body["cursor"] = page["next_cursor"]
+
+
+def test_a_condition_on_the_key_narrows_the_range(cluster, values):
+    tests = {name: getattr(operator, name) for name in ("eq", "lt", "le", "gt", "ge")}
+    for op, test in {**tests, "prefix": str.startswith}.items():
+        for constant in ["", "03", "h", "h3", "p69", "z", "h" * 9000]:
+            count = sum(test(key, constant) for key in values)
+            where = [{"column": "_key", "op": op, "value": constant}]
+            counts = [{"op": "count"}, {"op": "count", "column": "day"}]
+            body = {"columns": COLUMNS, "where": where, "aggregates": counts}
+            page = cluster.succeed("POST", "/v1/query", body)
+            assert page["rows"][0]["count"] == count and "missing_columns" not in page, where
+            assert page["scanned"] == count or len(constant) == 9000, where
+
+
+def test_an_average_is_that_of_all_regions(cluster, values):
+    for name in "nd":
+        numbers = [Fraction(row[name]) for row in values.values() if row.get(name) is not None]
+        body = {"columns": COLUMNS, "aggregates": [{"op": "avg", "column": name}]}
+        expected = pytest.approx(float(sum(numbers) / len(numbers)), rel=1e-15)
+        assert cluster.succeed("POST", "/v1/query", body)["rows"] == [{f"avg_{name}": expected}]
 
 
 def test_groups_are_sorted_after_all_regions_are_merged(cluster, values):
@@ -102,6 +202,7 @@ def test_groups_are_sorted_after_all_regions_are_merged(cluster, values):
         order, limit = draw_order(draw, list(groups[0])), draw.choice([1, 5, None])
         page = cluster.succeed("POST", "/v1/query", {**body, "order_by": order, "limit": limit})
         assert page["rows"] == ordered(groups, order)[:limit], seed
+    assert read_pages(cluster, body | {"order_by": order}, draw) == ordered(groups, order)
 
 
 def test_the_short_forms(cluster, values):
@@ -124,6 +225,9 @@ def test_refusals(cluster, values):
         ({**by_n, "order_by": [{"column": "tags"}]}, 400, "has no order"),
         ({**by_n, "order_by": [{"column": "n"}] * 17}, 400, "at most 16"),
         ({**by_n, "columns": [{"name": "n", "type": "text"}]}, 422, "type_mismatch"),
+        ({"index": ""}, 400, "the name of an index"),
+        ({"index": "absent"}, 409, "index_unusable"),
+        ({"aggregates": [{"op": "avg", "column": "t"}]}, 400, "has no sum"),
         ({"where_any": []}, 400, "An empty list"),
         ({"where_any": [{"column": "n", "op": "contains", "value": "1"}]}, 400, "/where_any/0"),
     ]:
