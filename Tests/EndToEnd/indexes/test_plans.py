@@ -1,0 +1,225 @@
+"""A query through an index has the rows of a scan, reads few rows, and costs at most two scans."""
+
+import json
+import os
+import random
+import re
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+
+import pytest
+from declared import declare
+from harness import Cluster
+
+ROWS = int(os.environ.get("INDEX_ROWS", "100000"))
+TYPES = {"email": "text_lower", "city": "text", "likes": "int64", "tags": "json"}
+COLUMNS = [{"name": name, "type": kind} for name, kind in TYPES.items()]
+#: The work that a region may spend on an index before it begins to scan.
+ALLOWANCE = 16
+
+
+@dataclass
+class Answer:
+    rows: list = field(default_factory=list)
+    indexes: list = field(default_factory=list)
+    scanned: int = 0
+    work: int = 0
+
+
+def body_of(terms):
+    """Turns the terms of a GET into a POST, because only a page reports its counts."""
+    body = {"prefix": "r/", "columns": COLUMNS, "where": []}
+    for name, value in (term.split("=") for term in terms.split("&")):
+        items = [item.partition(".") for item in value.split(",")]
+        if name == "where":
+            condition = dict(zip(("column", "op", "value"), value.split(".", 2), strict=False))
+            if condition["op"] == "in":
+                condition["values"] = condition.pop("value").split(",")
+            body[name].append(condition)
+        elif name == "order_by":
+            body[name] = [{"column": column, "descending": bool(way)} for column, _, way in items]
+        elif name == "aggregates":
+            body[name] = [{"op": op} | ({"column": of} if of else {}) for op, _, of in items]
+        else:
+            body[name] = [value] if name == "group_by" else value
+    return body if "aggregates" in body else body | {"select": ["_key", "_version", "email"]}
+
+
+def ask(node, terms, limit=None, index=None):
+    """Follows the cursors until it has `limit` rows."""
+    answer, body = Answer(), body_of(terms) | ({"index": index} if index else {})
+    for _ in range(100):
+        if limit:
+            body["limit"] = limit - len(answer.rows)
+        response = node.send("POST", "/v1/query", body, {"Martlet-Timing": "true"})
+        assert response.status == 200, (terms, response)
+        page = response.json()
+        answer.rows += page["rows"]
+        answer.indexes.append(page.get("index"))
+        answer.scanned += page["scanned"]
+        answer.work += int(re.search(r"work;desc=(\d+)", response.headers["Server-Timing"])[1])
+        if not page.get("next_cursor") or len(answer.rows) == limit:
+            return answer
+        body["cursor"] = page["next_cursor"]
+    pytest.fail(f"{terms} has no last page")
+
+
+def key(number):
+    return f"r/{number:06}"
+
+
+def write(node, values):
+    """Takes pairs of a number and a value. None deletes the key."""
+    ops = [
+        {"key": key(number)}
+        | ({"op": "delete"} if value is None else {"op": "put", "value": json.dumps(value)})
+        for number, value in values
+    ]
+    for first in range(0, len(ops), 2000):
+        version = node.succeed("POST", "/v1/txn", {"then": ops[first : first + 2000]})["version"]
+    return version
+
+
+def add_indexes(node, **indexes):
+    for name, members in indexes.items():
+        columns = [
+            {"name": each.strip("-"), "type": TYPES[each.strip("-")], "descending": "-" in each}
+            for each in members.split()
+        ]
+        declare(node, {"prefix": "r/", "columns": columns}, name)
+
+
+def require_bound(node, terms, limit=None, regions=1):
+    chosen = [ask(node, terms, limit) for _ in range(4)]
+    scans = [ask(node, terms, limit, "none") for _ in range(3)]
+    assert all(each.rows == scans[0].rows for each in chosen), terms
+    # The first reads find the runs of deleted keys, which later ones skip.
+    assert chosen[-1].work <= 2 * scans[-1].work + regions * ALLOWANCE, terms
+
+
+def person(number):
+    return {
+        "email": f"User{number}@example.org",
+        "city": f"c{number % 20}",
+        "likes": number * 7919 % ROWS,
+        "tags": ["all", f"t{number % (ROWS // 100)}"],
+    }
+
+
+@pytest.fixture(scope="module")
+def people(tmp_path_factory):
+    """Three regions, so that a test can make the fourth."""
+    with Cluster(1, folder=tmp_path_factory.mktemp("plans")) as cluster:
+        for quarter in (1, 2):
+            cluster.split(key(quarter * ROWS // 4), "kv")
+        write(cluster[0], ((number, person(number)) for number in range(ROWS)))
+        add_indexes(cluster[0], email="email", best="city -likes", tags="tags")
+        yield cluster
+
+
+def test_the_counts_hold_directly_after_a_split(people):
+    cases = [
+        (f"where=email.eq.USER{ROWS - 7}@example.org", None, "email", 1, 53),
+        ("where=city.eq.c3&order_by=likes.desc", 20, "best", 84, 302),
+        ("where=tags.contains.t7&aggregates=count", None, "tags", 100, 350),
+        ("order_by=_key", 50, None, 50, 20),
+        ("order_by=_key.desc", 50, None, 50, 20),
+    ]
+    expected = [ask(people[0], terms, limit, "none").rows for terms, limit, *_ in cases]
+    assert [len(rows) for rows in expected] == [1, 20, 1, 50, 50]
+    for quarter in (2, 3):
+        people.split(key(quarter * ROWS // 4), "kv")
+        for (terms, limit, index, scanned, work), rows in zip(cases, expected, strict=True):
+            answer = ask(people[0], terms, limit)
+            assert (answer.rows, answer.indexes) == (rows, [index]), terms
+            assert answer.scanned <= scanned and answer.work <= work, terms
+
+
+@pytest.mark.parametrize(
+    ("terms", "limit"),
+    [
+        ("where=email.prefix.user", 5),
+        ("where=tags.contains.all", 1000),
+        ("where=tags.contains.all&aggregates=count", None),
+        ("where=city.lt.c14&aggregates=count", None),
+        ("where=likes.lt.5&order_by=email", 10),
+    ],
+)
+def test_an_index_that_proposes_most_rows(people, terms, limit):
+    require_bound(people[0], terms, limit, regions=4)
+
+
+@pytest.mark.parametrize("finished", [None, {"city": "done"}])
+def test_a_queue(start, finished):
+    node, passed = start(), ROWS * 6 // 10
+    add_indexes(node, open="city", queue="city likes")
+    write(node, ((job, {"city": "open", "likes": job}) for job in range(passed + 100)))
+    write(node, ((job, finished) for job in range(passed)))
+    require_bound(node, "where=city.eq.open&order_by=likes", 10)
+    require_bound(node, "where=city.eq.open", 10)
+    require_bound(node, "where=city.eq.open&aggregates=count")
+    bounded = ask(node, f"where=city.eq.open&where=likes.ge.{passed}&order_by=likes", 10)
+    assert (bounded.indexes, bounded.scanned) == (["queue"], 10)
+
+
+def test_counters(start):
+    node = start()
+    add_indexes(node, email="email", top="-likes")
+    write(node, ((number, person(number) | {"likes": 0}) for number in range(1000)))
+    for likes in range(ROWS // 100):
+        write(node, ((number, person(number) | {"likes": likes}) for number in range(20)))
+    require_bound(node, "order_by=likes.desc", 30)
+    require_bound(node, "where=likes.gt.0&aggregates=count")
+    lookup = ask(node, "where=email.eq.user7@example.org")
+    assert lookup.scanned == 1 and lookup.work <= 16
+
+
+def random_value(draw):
+    members = {
+        "email": ["a", "A", "ab", "b" * 1100, None, 7],
+        "city": ["", "a", "a\0", "b", None],
+        "likes": [*range(-3, 4), 2.0, None, 0.5],
+        "tags": [[], [7, "7", 7.0], ["a", "7.0"], ["a", [7]], "a", list(range(300))],
+    }
+    value = {name: draw.choice(members[name]) for name in members if draw.random() < 0.9}
+    return draw.choice([None, [], *[value] * 8])
+
+
+def random_query(draw):
+    """Returns the terms and the limit of a query, and an index that fits it."""
+    comparison = draw.choice(["eq", "lt", "le", "gt", "ge", "in"])
+    likes = f"where=likes.{comparison}.{draw.choice([-1, 0.5, 2])}"
+    city = draw.choice(["eq.a", "eq.", "is_null", "prefix.a", "in.b,a,b"])
+    index, terms, order = draw.choice([
+        ("email", f"where=email.{comparison}.{draw.choice('aAb')}", "email"),
+        ("best", f"where=city.{city}", draw.choice(["likes.desc", "city,likes.desc"])),
+        ("tags", f"where=tags.contains.{draw.choice([7, 7.0, 'a'])}", "likes"),
+    ])  # fmt: skip
+    terms += draw.choice(["", f"&{likes}", f"&where=_key.ge.{key(40)}"]) + "&invalid=null"
+    if draw.random() < 0.2:
+        return f"{terms}&group_by=city&aggregates=count,sum.likes", None, index
+    terms += draw.choice(["", "&order_by=_key.desc", *[f"&order_by={order}"] * 2])
+    return terms, draw.choice([1, 7, 200]), index
+
+
+def test_random_queries_beside_commits_across_regions(new_cluster):
+    cluster, draw = new_cluster(3), random.Random(1)
+    cluster.split(key(50), "kv")
+    versions = [write(cluster[0], ((number, random_value(draw)) for number in range(150)))]
+    add_indexes(cluster[0], email="email", best="city -likes", tags="tags likes")
+    filled = 0
+    with ThreadPoolExecutor(1) as pool:
+        for turn in range(100):
+            changes = [(number, random_value(draw)) for number in draw.sample(range(150), 4)]
+            writing = pool.submit(write, cluster[1], changes)
+            if turn == 50:
+                cluster.split(key(100), "kv")
+            node, (terms, limit, index) = draw.choice(cluster.nodes), random_query(draw)
+            newest = node.get("/v1/count?prefix=other/")["version"]
+            terms += f"&at={draw.choice([newest, draw.choice(versions)])}"
+            named, chosen, scan = (ask(node, terms, limit, each) for each in (index, None, "none"))
+            assert named.rows == chosen.rows == scan.rows, terms
+            assert (named.indexes[0], scan.indexes[0]) == (index, None), terms
+            filled += bool(scan.rows)
+            versions.append(writing.result())
+    assert filled > 70
