@@ -10,7 +10,7 @@ export MONGOD ?= $(CONDA_MONGOD)
 # Only these parts need the large tools.
 BENCH_TOOLS := $(if $(filter queries,$(or $(PARTS),queries)),setup-tools) \
     $(if $(filter sql,$(or $(PARTS),sql)),postgres) \
-    $(if $(filter ycsb,$(or $(PARTS),ycsb)),setup-mongodb)
+    $(if $(filter ycsb indexes,$(or $(PARTS),ycsb)),setup-mongodb)
 
 setup-mongodb:
 	-@[ -x '$(MONGOD)' ] || [ '$(MONGOD)' != '$(CONDA_MONGOD)' ] || \

@@ -27,6 +27,7 @@ SUITES = ROOT / "Tests/EndToEnd"
 PARTS = {
     "node": ("bench/bench.py", 14),
     "ycsb": ("bench/ycsb.py", 40),
+    "indexes": ("bench/indexes.py", 40),
     "across": ("bench/across.py", 15),
     "idempotency": ("bench/idempotency.py", 6),
     "distance": ("bench/distance.py", 28),

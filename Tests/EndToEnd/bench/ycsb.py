@@ -15,7 +15,7 @@ import shutil
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import bench
@@ -41,9 +41,9 @@ GENERATOR = FOLDER / "ycsb_load"
 SOURCES = Path(__file__).parent / "generators"
 
 
-def generate(server: Database, mode: str, **options: int) -> dict[str, float]:
+def generate(server: Database, mode: str, rows: int = ROWS, **options: int) -> dict[str, float]:
     settings = (f"{name}={value}" for name, value in options.items())
-    words = [GENERATOR, server.name, mode, f"port={server.port}", f"rows={ROWS}", *settings]
+    words = [GENERATOR, server.name, mode, f"port={server.port}", f"rows={rows}", *settings]
     run = subprocess.run(words, stdout=subprocess.PIPE)
     require(run.returncode == 0, f"The load has failed. See the log in {server.folder}.")
     return json.loads(run.stdout)
@@ -105,6 +105,22 @@ def row(title: str, figures: dict[str, list], what: str = "rate") -> list:
     return [title, *(results.median(each, what) for each in both), results.ratio(*both, what)]
 
 
+def measure_rounds(
+    title: str, run_round: Callable[[Database], dict[str, float]], servers: dict[str, Database]
+) -> tuple[dict[str, list], dict[str, list]]:
+    """Returns the rounds of each server, and its CPU time per operation in microseconds."""
+    # The first round only warms the caches.
+    for server in servers.values():
+        run_round(server)
+    before = {name: server.cpu_seconds() for name, server in servers.items()}
+    rounds = results.alternate(title, run_round, servers)
+    # A median would leave out the rounds with a compaction or a checkpoint.
+    costs = {
+        name: [(each.cpu_seconds() - before[name]) * 1e6 / sum(r["count"] for r in rounds[name])]
+        for name, each in servers.items()}
+    return rounds, costs
+
+
 def measure_mix(mix: str, servers: dict[str, Database]) -> Iterator[list]:
     # Both servers get the same operations in a round, and no two rounds have the same.
     first = 1 + list(MIXES).index(mix) * (results.ROUNDS + 1)
@@ -116,15 +132,7 @@ def measure_mix(mix: str, servers: dict[str, Database]) -> Iterator[list]:
         settle(*servers.values())
         return figure
 
-    # The first round only warms the caches.
-    for server in servers.values():
-        run_round(server)
-    before = {name: server.cpu_seconds() for name, server in servers.items()}
-    rounds = results.alternate(f"mix {mix}", run_round, servers)
-    # A median would leave out the rounds with a compaction or a checkpoint.
-    costs = {
-        name: [(each.cpu_seconds() - before[name]) * 1e6 / sum(r["count"] for r in rounds[name])]
-        for name, each in servers.items()}
+    rounds, costs = measure_rounds(f"mix {mix}", run_round, servers)
     yield row(f"{mix}: operations/s", rounds)
     yield row(f"{mix}: p99, ms", rounds, "p99")
     yield row(f"{mix}: CPU time per operation, µs", costs)
@@ -146,9 +154,8 @@ def measure(filled: dict[type[Database], Path]) -> None:
         f"Each cache has {CACHE_MIB:,} MiB, and a round lasts {SECONDS} s."))
 
 
-def main() -> None:
-    if set(results.ONLY) - set(MIXES):
-        sys.exit(f"ONLY takes some of {', '.join(MIXES)}.")
+def prepare() -> list[type[Database]]:
+    """Builds the generator, and returns the servers that are installed."""
     require_program()
     kinds = [Martlet, MongoDB]
     if not peers.find(MongoDB.programs[0]):
@@ -157,7 +164,13 @@ def main() -> None:
     FOLDER.mkdir(parents=True, exist_ok=True)
     source = SOURCES / "ycsb_load.cpp"
     subprocess.run(["g++", "-std=c++17", "-O2", "-o", GENERATOR, source], check=True)
-    filled = {kind: fill(kind) for kind in kinds}
+    return kinds
+
+
+def main() -> None:
+    if set(results.ONLY) - set(MIXES):
+        sys.exit(f"ONLY takes some of {', '.join(MIXES)}.")
+    filled = {kind: fill(kind) for kind in prepare()}
     if sys.argv[1:] != ["fill"]:
         measure(filled)
 

@@ -3,6 +3,8 @@
 //
 //   ycsb_load SERVER fill port=N rows=N connections=N
 //   ycsb_load SERVER mix port=N rows=N connections=N seconds=N round=N [update|insert|scan=N]...
+//   ycsb_load SERVER index port=N rows=N connections=1
+//   ycsb_load SERVER lookup|page|update port=N rows=N connections=N seconds=N round=N
 //
 // The shares of a mix are percentages, and the rest are reads. Each run on the same data needs a
 // new round, from 1 on. The result is one line of JSON.
@@ -24,6 +26,7 @@ namespace {
 
 constexpr size_t rowsPerFill = 1000;
 constexpr int scanRowsMax = 100;
+constexpr int rowsPerPage = 50;
 // Only a server that hangs is silent for this long.
 constexpr int silenceMilliseconds = 120'000;
 
@@ -31,7 +34,8 @@ struct Operation {
     std::string request;
     int rowsWritten = 0;
     int rowsRead = 0;
-    uint64_t firstId = 0;
+    // Absent if the rows are not in the order of their ids.
+    std::optional<uint64_t> firstId = {};
 };
 
 // Returns the next operation, or nothing at the end of the run.
@@ -92,10 +96,12 @@ bool hasExpectedRows(const std::string &response, const Operation &operation) {
     while (const void *marker = memmem(at, end - at, idMarker.data(), idMarker.size())) {
         at = static_cast<const char *>(marker) + idMarker.size();
         uint64_t id = strtoull(at, nullptr, 10);
-        if (count++ == 0 ? id != operation.firstId : id <= previous) return false;
+        bool isInOrder = count++ == 0 ? id == operation.firstId : id > previous;
+        if (operation.firstId && !isInOrder) return false;
         previous = id;
     }
-    return count == operation.rowsRead || (count < operation.rowsRead && previous >= lastId);
+    bool isAtEnd = operation.firstId && previous >= lastId;
+    return count == operation.rowsRead || (count < operation.rowsRead && isAtEnd);
 }
 
 // Returns false if the source has no more operations.
@@ -196,6 +202,36 @@ std::string mix(const Protocol &protocol) {
     });
 }
 
+std::string createIndexes(const Protocol &protocol) {
+    auto requests = protocol.createIndexes();
+    auto next = requests.begin();
+    return run(protocol, [&]() -> std::optional<Operation> {
+        if (next == requests.end()) return {};
+        return Operation{*next++};
+    });
+}
+
+// Repeats one operation of indexes.py, on rows that are all equally likely.
+std::string repeat(const Protocol &protocol, const std::string &kind) {
+    Random random(options["round"]);
+    const uint64_t rows = options["rows"];
+    double end = now() + options["seconds"];
+    return run(protocol, [&]() -> std::optional<Operation> {
+        if (now() >= end) return {};
+        uint64_t id = scramble(random() % rows);
+        if (kind == "lookup") return Operation{protocol.lookup(id), 0, 1, id};
+        if (kind == "update") return Operation{protocol.update({id, random}), 1};
+        if (kind != "page") fail("give a mode from the top of ycsb_load.cpp instead of " + kind);
+        return Operation{protocol.page(drawWord(random, cityCount), rowsPerPage), 0, rowsPerPage};
+    });
+}
+
+std::string runMode(const Protocol &protocol, const std::string &mode) {
+    if (mode == "fill") return fill(protocol);
+    if (mode == "index") return createIndexes(protocol);
+    return mode == "mix" ? mix(protocol) : repeat(protocol, mode);
+}
+
 } // namespace
 
 int main(int count, char **words) {
@@ -214,5 +250,5 @@ int main(int count, char **words) {
         std::optional creation = Operation{MongoDB::createCollection()};
         run(protocol, [&] { return std::exchange(creation, std::nullopt); });
     }
-    puts((isFill ? fill(protocol) : mix(protocol)).c_str());
+    puts(runMode(protocol, words[2]).c_str());
 }

@@ -15,6 +15,12 @@ struct Protocol {
     virtual std::string scan(uint64_t id, int limit) const = 0;
     virtual std::string update(const Row &row) const = 0;
     virtual std::string insert(const std::vector<Row> &rows) const = 0;
+    // The requests that declare an index for `lookup` and one for `page`.
+    virtual std::vector<std::string> createIndexes() const = 0;
+    // Finds a row by its member `id`.
+    virtual std::string lookup(uint64_t id) const = 0;
+    // The rows of a city that have the most credit.
+    virtual std::string page(const std::string &city, int limit) const = 0;
     virtual bool isComplete(const std::string &response) const = 0;
     // `written` is the number of rows in the request, and 0 for a read.
     virtual bool isSuccess(const std::string &response, int written) const = 0;
@@ -55,6 +61,32 @@ class Martlet : public Protocol {
         }
         body.back() = ']';
         return request("POST /v1/txn", body + "}");
+    }
+
+    std::vector<std::string> createIndexes() const override {
+        std::string start = R"({"prefix":"user","columns":[)";
+        return {request("PUT /v1/indexes/id", start + R"({"name":"id","type":"text"}]})"),
+                request("PUT /v1/indexes/best",
+                        start + R"({"name":"city","type":"text"},)" +
+                            R"({"name":"credit","type":"int64","descending":true}]})")};
+    }
+
+    static std::string query(const std::string &column, const std::string &value, int limit,
+                             const std::string &members) {
+        return request("POST /v1/query",
+                       R"({"prefix":"user","select":["_key","_value"],"where":[{"column":")" +
+                           column + R"(","op":"eq","value":")" + value + R"("}],"limit":)" +
+                           std::to_string(limit) + "," + members + "}");
+    }
+
+    std::string lookup(uint64_t id) const override {
+        return query("id", idMarker + digits(id), 1, R"("columns":[{"name":"id","type":"text"}])");
+    }
+
+    std::string page(const std::string &city, int limit) const override {
+        return query("city", city, limit,
+                     R"("columns":[{"name":"city","type":"text"},{"name":"credit","type":"int64"}])"
+                     R"(,"order_by":[{"column":"credit","descending":true}])");
     }
 
     // A response without a length ends with its head, and so fails the check of its content.
@@ -156,6 +188,25 @@ class MongoDB : public Protocol {
         std::string documents;
         for (auto &row : rows) documents += bson::document(fields(row));
         return write("insert", "documents", documents);
+    }
+
+    std::vector<std::string> createIndexes() const override {
+        using namespace bson;
+        auto create = [](const char *name, const std::string &key) {
+            std::string index = object("0", text("name", name) + object("key", key));
+            return command("createIndexes", element(4, "indexes", document(index)));
+        };
+        return {create("id", integer("id", 1)),
+                create("best", integer("city", 1) + integer("credit", -1))};
+    }
+
+    std::string lookup(uint64_t id) const override {
+        return find(bson::text("id", idMarker + digits(id)), 1);
+    }
+
+    std::string page(const std::string &city, int limit) const override {
+        using namespace bson;
+        return find(text("city", city), limit, object("sort", integer("credit", -1)));
     }
 
     bool isComplete(const std::string &response) const override {

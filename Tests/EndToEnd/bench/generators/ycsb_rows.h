@@ -12,6 +12,7 @@ using Random = std::mt19937_64;
 // The size of each row as JSON. ycsb.py derives the size of the caches from it.
 constexpr size_t rowBytes = 280;
 constexpr size_t idDigits = 19;
+constexpr size_t cityCount = 256;
 // Each row ends with this text and its id, so that responses can be checked without a parser.
 inline const std::string idMarker = "account-";
 
@@ -71,7 +72,7 @@ struct Row {
 
     Row(uint64_t id, Random &random)
         : id(id), credit(random() % 100000), email(drawWord(random) + "@example.org"),
-          city(drawWord(random, 256)), token(drawText(random, "0123456789abcdef", 32)) {
+          city(drawWord(random, cityCount)), token(drawText(random, "0123456789abcdef", 32)) {
         size_t room = rowBytes - json().size();
         while (note.size() < room) note.append(drawWord(random)).push_back(' ');
         note.resize(room);
