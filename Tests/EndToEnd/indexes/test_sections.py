@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from declared import UNIQUE, add_users, built, declare, names, remove
-from harness import SMALL, guarantee, target, until, voters
+from harness import SMALL, guarantee, until, voters
 
 OPTIONS = (*SMALL, "--enable-failpoints")
 TAGS = {"prefix": "r/", "columns": [{"name": "tags", "type": "json"}]}
@@ -33,9 +33,10 @@ def is_indexed(node, at=None):
     at = at or node.get("/v1/version")["version"]
     is_used = True
     for tag in ("t0", "t1", "t7"):
-        query = {"prefix": "r/", "columns": "tags:json", "where": f"tags.contains.{tag}", "at": at}
-        query |= {"select": "_key", "order_by": "_key", "limit": ROWS}
-        found, scan = (node.get(target("/v1/query", **query, index=i)) for i in ("tags", "none"))
+        query = TAGS | {"where": [{"column": "tags", "op": "contains", "value": tag}], "at": at}
+        query |= {"select": ["_key"], "order_by": [{"column": "_key"}], "limit": ROWS}
+        found = node.succeed("POST", "/v1/query", query | {"index": "tags"})
+        scan = node.succeed("POST", "/v1/query", query | {"index": "none"})
         guarantee(found["rows"] == scan["rows"], f"the index differs from a scan: {found} {scan}")
         assert scan["rows"]
         is_used &= found["scanned"] == len(found["rows"])
