@@ -35,7 +35,7 @@ extension Shape {
         indexes.mailCount = indexes.keysPerPrefix * generator.pick([2, 4, 12])
         indexes.hasOddRows = generator.chance(1, in: 2)
         indexes.hasOpenWrites = generator.chance(1, in: 3)
-        indexes.pause = .milliseconds(generator.pick([15, 40, 80]))
+        indexes.pause = .milliseconds(generator.pick([20, 50, 80, 120]))
         indexes.lifetime = duration * generator.pick([1, 4, 8]) / 2
         indexes.pace.pageSize = generator.pick([2, 3, 100])
         indexes.pace.pause = .milliseconds(generator.pick([20, 100]))

@@ -87,7 +87,8 @@ package struct WorldOptions: Sendable {
     ) -> (shape: Shape, ofStops: SeededGenerator, ofSplits: SeededGenerator) {
         var drawn = shape ?? .drawn(nodes: nodes, from: &generator, duration: duration)
         drawn.failpoints = failpoints ?? drawn.failpoints
-        drawn.versionedClients = versionedClients ?? (hasIndexes ? 1 : drawn.versionedClients)
+        if hasIndexes { drawn.versionedClients = inheritedFiles.isEmpty && !readsReplicas ? 0 : 1 }
+        drawn.versionedClients = versionedClients ?? drawn.versionedClients
         if usesJSON { drawn.versionedClients = max(drawn.versionedClients, 4) }
         if shape == nil { drawn.commits = CommitShape(for: drawn, from: &generator) }
         drawn.commits.keysPerPart = keysPerPart ?? drawn.commits.keysPerPart

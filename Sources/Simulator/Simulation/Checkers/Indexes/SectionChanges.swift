@@ -32,14 +32,14 @@ struct SectionChanges {
         let before = current.updateValue(own, forKey: group) ?? IndexSections()
         if own.all.map(\.isComplete) != before.all.map(\.isComplete) { nextComparison[group] = nil }
         if before.all.contains(where: \.hasWork) { counts["steps", default: 0] += 1 }
-        guard own.revision >= before.revision else {
-            return "region \(group) returns to an earlier revision, with \(own.shown)"
-        }
         for region in regions where region.route.region != group {
             let id = region.route.region
             guard let child = try Self.record(of: id, in: batch) else { continue }
             (current[id], stages[id]) = (child, stages[group])
             return fault(inSplitOf: before, into: own.all + child.all)
+        }
+        guard own.revision >= before.revision else {
+            return "region \(group) returns to an earlier revision, with \(own.shown)"
         }
         return fault(inStagesOf: own, after: before, of: group)
     }
