@@ -17,9 +17,9 @@ extension IndexSections {
     /// - Parameter wanted: a new section over the region's keys for each index of the cluster.
     package mutating func follow(_ wanted: [IndexSection]) {
         let wanted = wanted.filter { $0.stage != .removing && !$0.keys.isEmpty }
+        let stages = Dictionary(wanted.map { ($0.definition.id, $0.stage) }) { first, _ in first }
         for place in all.indices where all[place].stage != .removing {
-            let id = all[place].definition.id
-            if let stage = wanted.first(where: { $0.definition.id == id })?.stage {
+            if let stage = stages[all[place].definition.id] {
                 all[place].stage = stage
             } else {
                 all[place].remove()
@@ -43,11 +43,11 @@ extension IndexSections {
     }
 
     private func missing(in other: IndexSections) -> [IndexSection] {
-        all.filter { own in
+        let byID = Dictionary(grouping: other.all, by: \.definition.id)
+        return all.filter { own in
             own.stage != .removing
-                && !other.all.contains {
-                    $0.definition.id == own.definition.id && $0.keys == own.keys
-                        && $0.stage == own.stage
+                && !byID[own.definition.id, default: []].contains {
+                    $0.keys == own.keys && $0.stage == own.stage
                 }
         }
     }
