@@ -30,7 +30,7 @@ package struct PendingRequest: Sendable {
     var ageMilliseconds: UInt32?
     /// The replica's role when it was read; nil to report its current role.
     var role: ServingRole?
-    /// nil until a lock stops one of several writes.
+    /// nil until a lock or a range stops one of several writes.
     var stopped: StoppedWrites?
     /// The keys of those of several writes that were returned for a commit in two phases.
     var blockedKeys: Set<Key>?

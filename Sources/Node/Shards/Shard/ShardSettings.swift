@@ -31,6 +31,7 @@ package struct ShardSettings: Sendable {
     package var sweepPause = Limits.regionSweepPause
     package var entryBytes = Limits.entryBytes
     package var looksInline = Limits.looksInline
+    package var conditionBytesPerTurn = Limits.conditionBytesPerTurn
     /// The host passes the same limits to the reads of its threads.
     package var rules = RuleLimits()
     package var feed = FeedLimits()

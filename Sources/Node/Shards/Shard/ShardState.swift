@@ -39,6 +39,7 @@ struct ShardState {
     var hasPassedCalls = false
     /// Bytes of values that this turn's conditions were compared with.
     var conditionBytes = 0
+    @inline(__always) var hasTimeInTurn: Bool { conditionBytes < settings.conditionBytesPerTurn }
     /// Bytes that were read on the loop in this turn.
     var readBytes = 0
     /// Reused by each step of a replica.

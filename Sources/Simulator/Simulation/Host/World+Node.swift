@@ -44,6 +44,9 @@ extension World {
             }
         }
         addZones(to: &settings, of: node)
+        if !shape.indexes.roles.isEmpty, options.script == nil, options.seed % 4 == 1 {
+            settings.conditionBytesPerTurn = 1
+        }
         // Five regions stand for thousands.
         if options.script == nil, options.seed.isMultiple(of: 3) {
             (settings.regionsUncrowded, settings.campaignsAtOnce) = (1, 1)

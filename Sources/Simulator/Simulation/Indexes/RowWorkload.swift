@@ -79,7 +79,7 @@ struct RowWorkload {
             // Each row takes the value of the next one.
             let mails = (keys.dropFirst() + [keys[0]]).map { history.mails[$0] }
             return (.transaction, zip(keys, mails).map { drawRow(.put, $0, mail: $1) })
-        case 11...14: return (.batch, drawChanges(of: keys, among: [.merge]))
+        case 11...14: return (.batch, drawChanges(of: keys + [keys[0]], among: [.merge]))
         case 15...17 where history.told > 0: return (.optimistic, drawChanges(of: keys, among: []))
         case 18...20 where shape.hasOpenWrites:
             return (.open, drawChanges(of: keys, among: [.merge]))

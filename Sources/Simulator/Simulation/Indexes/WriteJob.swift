@@ -121,11 +121,21 @@ struct WriteJob: IndexJob {
             for (change, result) in zip(changes, all) {
                 results.append(try record([change], result.objects["error"] ?? result, &history))
             }
+            try checkOrder(of: history.writes.suffix(results.count))
         } else {
             results = [try record(changes, reply.members, &history)]
         }
         let shown = changes.map { "\($0.kind) \($0.key)" }.joined(separator: ", ")
         return "\(shown): " + results.joined(separator: ", ")
+    }
+
+    private func checkOrder(of batch: ArraySlice<RowWrite>) throws(UnreadableResponse) {
+        let written = batch.compactMap { write -> (key: Key, result: BatchOrder.Result)? in
+            guard case .committed(let version) = write.outcome else { return nil }
+            return (Key(utf8: write.changes[0].key), .written(version: version))
+        }
+        guard let found = BatchOrder.violation(in: written) else { return }
+        throw UnreadableResponse(reason: found.message)
     }
 
     private func record(_ changes: [RowChange], _ reply: Members, _ history: inout IndexHistory)

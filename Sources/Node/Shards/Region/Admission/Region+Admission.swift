@@ -69,6 +69,7 @@ extension Region {
         if case .begins = turn, let group = admission.formGroup(after: write, on: &shard.work) {
             return beginRound(of: group, at: now, on: &shard)
         }
+        if case .waits(.turn) = turn { shard.noteStopped(write) }
         proceed(write, command, turn, at: now, on: &shard)
     }
 
@@ -110,7 +111,10 @@ extension Region {
         _ write: WriteTask.Handle, _ command: Command, _ turn: Admission.Turn, at now: Now,
         on shard: inout ShardState
     ) {
-        if case .waits = turn { shard.enter(.lock, write) }
+        if case .waits = turn {
+            shard.enter(.lock, write)
+            if admission.hasSections, command.kind == .transaction { shard.noteStopped(write) }
+        }
         switch turn {
         case .waits(.latch): shard.counters.latchWaits += 1
         case .waits(.lock):

@@ -81,7 +81,7 @@ extension Region {
         _ write: WriteTask.Handle, _ task: WriteTask, in round: inout Round, at now: Now,
         on shard: inout ShardState
     ) -> Bool {
-        guard shard.conditionBytes < Limits.conditionBytesPerTurn else { return false }
+        guard shard.hasTimeInTurn else { return false }
         do throws(StorageError) {
             guard case .raw(let raw) = task.command else {
                 return try decideVersioned(write, task, in: &round, at: now, on: &shard)

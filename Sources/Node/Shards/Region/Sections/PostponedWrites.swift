@@ -37,9 +37,8 @@ extension Region {
         _ write: WriteTask.Handle, of request: RegionRequest, at now: Now,
         on shard: borrowing ShardState
     ) -> Bool {
-        let isSpent = shard.conditionBytes >= Limits.conditionBytesPerTurn
         guard request.commands.count > 1, request.commands[0].kind == .transaction, hasLeadership,
-            isSpent || leadership?.postponed.deadline != nil
+            !shard.hasTimeInTurn || leadership?.postponed.deadline != nil
         else { return false }
         leadership?.postponed.add(write, at: now.instant)
         return true
@@ -57,7 +56,7 @@ extension PostponedWrites: RegionPart {
         while let write = region.leadership?.postponed.takeFirst(at: now.instant) {
             region.proposeIfFull(at: now, on: &shard)
             region.resume(write, isLatched: false, at: now, on: &shard)
-            guard shard.conditionBytes < Limits.conditionBytesPerTurn else { return }
+            guard shard.hasTimeInTurn else { return }
         }
     }
 }

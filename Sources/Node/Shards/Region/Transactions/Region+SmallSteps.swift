@@ -46,7 +46,7 @@ extension Region {
         guard prewrite.revisedAt == nil, admission.locks.isNarrow(prewrite.id),
             prewrite.work.valueBytes <= min(Limits.smallPartBytes, settings.rules.keptIntentBytes),
             min(prewrite.id.start, prewrite.work.readSet?.version ?? .newest) >= safePoint,
-            shard.conditionBytes < Limits.conditionBytesPerTurn
+            shard.hasTimeInTurn
         else { return nil }
         let state = shard.engine.latest
         // The first attempt of a named request is the common case. It finds no record.

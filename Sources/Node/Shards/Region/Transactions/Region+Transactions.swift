@@ -67,7 +67,7 @@ extension Region {
         }
         // The keys of expired values are seldom in memory. Blind writes share their latch, so on
         // reader threads two puts of one key in a batch could change places.
-        guard shard.conditionBytes < Limits.conditionBytesPerTurn || admission.isBlind(transaction),
+        guard shard.hasTimeInTurn || admission.isBlind(transaction),
             !transaction.isExpiry, transaction.isDecidedInline
         else {
             return readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)

@@ -26,7 +26,7 @@ extension Region {
         let time = timeOfCondition(at: now)
         // History: a batch of hundreds of conditions that fail, all on one large value, blocked the
         // loop for seconds: none of them waits for the disk, so each let the next one in.
-        guard shard.conditionBytes < Limits.conditionBytesPerTurn else {
+        guard shard.hasTimeInTurn else {
             return readElsewhere(read, .decide(write), at: now, on: &shard)
         }
         do {
@@ -70,6 +70,9 @@ extension Region {
         }
         if let refusal = refusalAfterWait(of: task, goesOnAlone: !rules.dropsExpiredWrites, shard) {
             return abandon(write, refusal, at: now, on: &shard)
+        }
+        if shard.overtakes(command, at: task.place) {
+            return abandon(write, .rangeChanging, at: now, on: &shard)
         }
         if case .touch = command, isTooMuch(task, on: shard) {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
