@@ -41,12 +41,13 @@ def test_sorted_pages_use_an_index_and_keep_their_version(db):
     assert [db.remove_index("best"), db.remove_index("best"), db.indexes()] == [True, False, []]
 
 
-def test_programs_that_start_together_declare_the_same_indexes(db):
-    def declare(name):
-        return db.create_index(name, "", columns={name: "text"}, unique=True).state
+def test_programs_that_start_together_declare_the_same_indexes(node):
+    async def main():
+        async with martlet.AsyncClient(node.url, timeout=WAIT_SECONDS) as db:
+            calls = [db.create_index(n, "", columns={n: "text"}, unique=True) for n in "abababab"]
+            assert {index.state for index in await asyncio.gather(*calls)} == {"ready"}
 
-    with ThreadPoolExecutor(8) as pool:
-        assert set(pool.map(declare, "abababab")) == {"ready"}
+    asyncio.run(asyncio.wait_for(main(), WAIT_SECONDS))
 
 
 def test_a_duplicate_is_no_conflict_and_no_unknown_outcome(db, proxy):
