@@ -148,9 +148,9 @@ def test_thousands_of_claims(spread, users, tmp_path):
     write(users, *ops)
     file = tmp_path / "users.csv"
     file.write_text("id,mail\n" + "".join(f"{'az'[n % 2]}-{n},m{n}\n" for n in range(1200)))
-    spread.command("import", file, "--prefix", "u/", "--key-column", "id")
+    spread.command("kv", "import", file, "--prefix", "u/", "--key-column", "id")
     file.write_text("id,mail\nlate,m7\n")
-    result = spread.run("import", file, "--prefix", "u/new/", "--key-column", "id")
+    result = spread.run("kv", "import", file, "--prefix", "u/new/", "--key-column", "id")
     assert result.returncode != 0 and "unique index email" in result.stderr
     assert len(mails(users)) == 3600
 
@@ -198,14 +198,15 @@ def test_log_entries_of_a_put(spread, users):
     def count():
         return spread[1].get("/v1/regions?space=kv&key=u/a")["regions"][0]["commit_index"]
 
-    def entries(mail):
+    def entries_per_put(values):
         before = count()
-        assert claim(users, "u/a", mail).status == 200
-        return count() - before
+        for mail in values:
+            assert claim(users, "u/a", mail).status == 200
+        return round((count() - before) / len(values))
 
-    # The cleanup adds an entry now and then.
-    assert min(map(entries, "abcde")) == 2
-    assert min(map(entries, "eeeee")) == 1
+    # The listing may lag, and the cleanup adds an entry now and then.
+    assert entries_per_put("ab" * 15) == 2
+    assert entries_per_put("b" * 30) == 1
 
 
 def test_existing_duplicates_violate_the_index(new_cluster):
@@ -222,7 +223,7 @@ def test_existing_duplicates_violate_the_index(new_cluster):
 
 
 def test_a_claim_of_a_killed_coordinator_is_rolled_back(new_cluster):
-    leader, _, coordinator = cluster = divide(new_cluster(3, options=(*SMALL, "--failpoints")))
+    leader, _, coordinator = cluster = divide(new_cluster(3, options=(*SMALL, "--enable-failpoints")))
     for region in cluster.regions():
         cluster.transfer_leader(region["region_id"], leader.id)
     declare(leader, INDEX)
