@@ -223,7 +223,8 @@ def test_existing_duplicates_violate_the_index(new_cluster):
 
 
 def test_a_claim_of_a_killed_coordinator_is_rolled_back(new_cluster):
-    leader, _, coordinator = cluster = divide(new_cluster(3, options=(*SMALL, "--enable-failpoints")))
+    cluster = new_cluster(3, options=(*SMALL, "--enable-failpoints"))
+    leader, _, coordinator = divide(cluster)
     for region in cluster.regions():
         cluster.transfer_leader(region["region_id"], leader.id)
     declare(leader, INDEX)
