@@ -156,10 +156,12 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         let ofRestores = [
             "replace", "with_tokens", "with_settings", "ignore_clock", "more", "restore_id",
         ]
+        // The worlds with indexes send these.
+        let ofIndexes = ["index", "unique", "paged"]
         // These make ordinary transactions.
         let ofTerraform = ["state_lock", "ID"]
         let unused = Set(AnyRequests.unused(in: 3_000)).subtracting(
-            ofTokens + ofRestores + ofTerraform)
+            ofTokens + ofRestores + ofIndexes + ofTerraform)
         #expect(unused == others.union(["cursor", "stream", "ranges"]).union(ofWatches + ofOpen))
     }
 }
