@@ -70,7 +70,7 @@ def test_stored_and_imported_duplicates_are_named(db, shell, tmp_path):
     db.delete("u/\x1b[2J")
     shell(UNIQUE)
     (tmp_path / "f").write_text("id,email\n2,b\n3,A\n")
-    said = shell("martlet kv import f --prefix u/ --key id", 65).messages
+    said = shell("martlet kv import f --prefix u/ --key-column id", 65).messages
     assert "error[unique_violation]: line 3" in said and "correct that line" in said
     assert db.get("u/3") is None
 
