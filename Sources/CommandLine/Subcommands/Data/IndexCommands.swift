@@ -55,7 +55,7 @@ struct CreateIndexCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        try IndexRequest.check(name)
+        try IndexCall.check(name)
         do { _ = try definition(of: []) } catch let error as MartletError {
             throw ValidationError(error.detail)
         }
@@ -68,7 +68,7 @@ struct CreateIndexCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let request = try IndexRequest(name, connection)
+        let request = try IndexCall(name, connection)
         let server = request.server
         var response = try await server.call(
             "PUT", request.target, headers: [ClientHeader("content-type", "application/json")],
@@ -139,17 +139,17 @@ struct RemoveIndexCommand: AsyncParsableCommand {
     @Flag(help: "Do not wait until the name is free again.") var noWait = false
     @OptionGroup var connection: ConnectionOptions
 
-    func validate() throws { try IndexRequest.check(name) }
+    func validate() throws { try IndexCall.check(name) }
 
     func run() async throws {
-        let request = try IndexRequest(name, connection)
+        let request = try IndexCall(name, connection)
         let response = try await request.server.call("DELETE", request.target, changes: .indexes)
         if !noWait { _ = try await request.wait(after: response, while: "removing") }
     }
 }
 
 /// The route of one index, and the wait for its next state.
-private struct IndexRequest {
+private struct IndexCall {
     let server: NodeClient
     let target: Bytes
     private let name: String
