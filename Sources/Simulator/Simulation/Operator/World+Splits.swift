@@ -27,7 +27,9 @@ extension World {
         // A release that can split stays long enough to lead regions during commits.
         // Indexes can only begin after the upgrade.
         let isLate = events.now + shape.duration * (options.hasIndexes ? 3 : 1) / 4 >= healsAt
-        let outdated = nodes.firstIndex { $0.level < (isLate ? .current : .release2) }
+        // An upgrade is a crash, which would take locks away.
+        let upgrades = isLate && (!shape.open.isFaultless || options.hasIndexes)
+        let outdated = nodes.firstIndex { $0.level < (upgrades ? .current : .release2) }
         perform(splits.drawRound(missing: missing, outdated: outdated, groups: groups.ids))
     }
 
