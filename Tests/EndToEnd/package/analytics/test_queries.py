@@ -167,7 +167,7 @@ def test_large_rows_end_a_page_and_many_groups_are_refused(node, db):
     assert post(node.url, 422, prefix="many/", group_by=["_key"])["code"] == "too_many_groups"
 
 
-def test_slow_queries_are_limited_and_leave_threads_to_other_reads(start):
+def test_slow_queries_wait_and_leave_threads_to_other_reads(start):
     node = start("--enable-failpoints")
     node.finish_first_searches()
     db, point = martlet.Client(node.url), "/v1/debug/failpoints/read.end"
@@ -179,12 +179,12 @@ def test_slow_queries_are_limited_and_leave_threads_to_other_reads(start):
             earlier = node.succeed("PUT", point, {"actions": "2*pause->off"})["hits"]
             queries = [pool.submit(node.send, "POST", "/v1/query", body) for _ in range(33)]
             until(lambda: node.get(point)["hits"] == earlier + 2, "two steps have stopped")
-            until(lambda: any(each.done() for each in queries), "a query is refused")
+            until(lambda: len(node.get("/v1/requests")["requests"]) >= 33, "all have arrived")
             assert db.count("k") == 1
-            assert [each.result().status for each in queries if each.done()] == [429]
+            assert [each.result().status for each in queries if each.done()] == []
         finally:
             node.send("DELETE", point)
-    assert sorted(each.result().status for each in queries) == [200] * 32 + [429]
+    assert [each.result().status for each in queries] == [200] * 33
     post(node.url, **body)
 
 
