@@ -57,7 +57,7 @@ package enum Limits {
     /// Size of a response that may be compressed. A smaller one saves less than its header fields
     /// and its packet cost. A larger one would delay all other connections of the event loop: 128
     /// KiB take 0.9 ms for text, at most 2.5 ms. The bound leaves room for `/openapi.yaml`.
-    package static let gzipBytes = 1 << 10...256 << 10
+    package static let gzipBytes = 1 << 10...320 << 10
 
     /// Maximum ratio of decompressed to compressed size. JSON rarely exceeds it.
     /// `gunzipBytesAlways` is allowed in any case and takes 5 ms of the event loop. Without these
