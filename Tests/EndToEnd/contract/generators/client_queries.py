@@ -33,4 +33,11 @@ same((parts[0].start, parts[0].end, parts[1].end), ("orders/", parts[1].start, "
 for digits in ("9007199254740993", "12345678901234567890.1"):
     kv.put_entry(models.KvWrite(key="orders/0", value=f'{{"n":{digits}}}'))
     same(query("decimal").rows[0]["n"], Decimal(digits))
+declared = models.IndexDefinition(
+    prefix="orders/", columns=[models.IndexColumn(name="c", type="text")]
+)
+same(kv.create_index("carrier", declared).name, "carrier")
+same(kv.get_index("carrier").prefix, "orders/")
+same([each.name for each in kv.list_indexes().indexes], ["carrier"])
+same(kv.remove_index("carrier").state, "removing")
 print("queries")
