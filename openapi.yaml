@@ -64,7 +64,7 @@ info:
 
     A JSON body may be compressed (`Content-Encoding: gzip`, one member). The limits apply to the
     decompressed body, which may have 1 MiB, or 64 times the compressed size. A body that is a value
-    may not be compressed, and a Content-Range is refused. Responses of 1 KiB to 256 KiB are
+    may not be compressed, and a Content-Range is refused. Responses of 1 KiB to 320 KiB are
     compressed if `Accept-Encoding` allows gzip, except values and responses with an `ETag`. There
     is no response 406.
 
