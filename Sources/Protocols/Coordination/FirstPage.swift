@@ -24,7 +24,9 @@ struct FirstPage: StepJoiner {
     }
 
     var stepsAtOnce: Int {
-        result.index == nil ? 1 : max(1, Limits.indexedStepsAtOnce - early.count)
+        guard result.index != nil else { return 1 }
+        let wanted = Self.steps(for: rowsLeft, after: stepCount, with: result.page.rowCount)
+        return max(1, wanted - early.count)
     }
 
     private var rowsLeft: Int? { limit.map { $0 - result.page.rowCount } }

@@ -22,6 +22,7 @@ struct MergedSteps: StepJoiner {
     /// With a `keyOrder`: the unread keys in ascending order, and the rows that precede them all.
     private var unread: [KeyRange]
     private var settledCount = 0
+    private var stepCount = 0
     /// Whether all that was merged is discarded, after the steps in flight have ended.
     private var beginsAgain = false
 
@@ -34,7 +35,10 @@ struct MergedSteps: StepJoiner {
 
     /// The first keys usually have the rows of a `keyOrder`, so other steps would be wasted.
     var stepsAtOnce: Int {
-        if total.index != nil { return Limits.indexedStepsAtOnce }
+        if total.index != nil {
+            let rowsLeft = query.keyOrder == nil ? nil : limit.map { $0 - settledCount }
+            return Self.steps(for: rowsLeft, after: stepCount, with: best.all.count)
+        }
         let mayEndSoon = query.keyOrder != nil && total.scannedCount < Limits.versionsPerQueryStep
         return mayEndSoon ? 1 : Limits.regionsCountedAtOnce
     }
@@ -71,6 +75,7 @@ struct MergedSteps: StepJoiner {
             return []
         }
         total.count(step)
+        stepCount += 1
         do throws(QueryFailure) {
             if query.isGrouped { try groups.merge(step) } else { try best.merge(step) }
         } catch {

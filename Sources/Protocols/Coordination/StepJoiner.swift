@@ -22,6 +22,13 @@ extension StepJoiner {
     var stepsAtOnce: Int { Limits.regionsCountedAtOnce }
     mutating func nextRound() -> [KeyRange] { [] }
     mutating func meetOutdatedStore() {}
+
+    /// The indexed steps to run at once for more rows in the order of the keys, judging by those so
+    /// far. A step beyond the last row is work that a scan would not have.
+    static func steps(for rowsLeft: Int?, after stepCount: Int, with rowCount: Int) -> Int {
+        let rows = min(rowsLeft ?? .max, Int(Int32.max))
+        return min(max(1, rows * stepCount / (rowCount + 1)), Limits.indexedStepsAtOnce)
+    }
 }
 
 extension QueryResult {

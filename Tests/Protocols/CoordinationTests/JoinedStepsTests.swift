@@ -115,8 +115,14 @@ private func rows(_ numbers: Int...) -> Bytes {
     @Test(arguments: [(RowFormat.elements, 3), (.arrow, 9)])
     func aPageEndsBeforeRowsThatDoNotFit(format: RowFormat, limit: Int) throws {
         var run = try Run(limit: limit, as: format)
-        let result = run.result { $0.evaluate([31, 32, 75, 76]) }
-        #expect(result?.page.rowCount == 2 && result?.next == Key([7]))
+        let result = run.result { $0.evaluate([21, 22, 35, 36]) }
+        #expect(result?.page.rowCount == 2 && result?.next == Key([3]))
+    }
+
+    @Test func fewStepsRunAheadOfAPageThatIsNearlyFull() throws {
+        var run = try Run(limit: 3)
+        #expect(run.result { $0.evaluate([1, 2, 11, 12]) }?.page.rowCount == 3)
+        #expect(run.steps.count == 2)
     }
 
     @Test(arguments: [false, true]) func aLostPositionCountsNoRowTwice(splits: Bool) throws {
