@@ -49,14 +49,19 @@ package struct QueryEvaluation {
     package var excludedCount: Int { progress.scannedCount - matchedCount }
     package var hasFailed: Bool { progress.failure != nil }
 
+    /// Whether the step ends before the next row.
+    @inline(__always)
+    package var isFull: Bool {
+        writer.rowCount >= rowLimit || writer.byteCount >= outputLimit
+            || inputBytes >= Limits.inputBytesPerQueryStep
+    }
+
     /// - Returns: false if the step has ended before this key, has failed at it, or needs no other.
     // Hot path: every row of a query.
     package mutating func add(
         key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, version: UInt64
     ) -> Bool {
-        guard writer.rowCount < rowLimit, writer.byteCount < outputLimit,
-            inputBytes < Limits.inputBytesPerQueryStep
-        else {
+        guard !isFull else {
             progress.next = Key(Bytes(key))
             return false
         }

@@ -24,6 +24,8 @@ package struct QueryScope: Hashable, Sendable {
     /// The `QueryResult.position` of the previous step over the same keys.
     package var position: Bytes?
     package var share = Share()
+    /// The `QueryResult.paused` that this step continues. It never leaves its store.
+    package var paused: PausedScan?
 
     package init() {}
 

@@ -158,6 +158,8 @@ package struct QueryResult: Hashable, Sendable {
     package var isPositionLost = false
     /// The `SortedRow.order` that ends a full sorted page. Only a gateway sets it.
     package var lastOrder: Bytes?
+    /// Only a short read returns this, and then nothing else.
+    package var paused: PausedScan?
     package var failure: QueryFailure?
 
     package init() {}

@@ -65,6 +65,7 @@ package struct DeletedRuns: Sendable {
     /// Sorted and disjoint.
     private var pieces: [Piece] = []
     private var useCount: UInt64 = 0
+    private var floors = RowFloors()
 
     package init(recordsPerRun: Int = Limits.recordsPerDeletedRun) {
         self.recordsPerRun = recordsPerRun
@@ -92,6 +93,7 @@ package struct DeletedRuns: Sendable {
     package mutating func beginWrite(_ batch: WriteBatch?) {
         invariant(state.isMultiple(of: 2), "an engine makes one write at a time")
         state += 1
+        if !floors.isEmpty { floors.lower(by: batch) }
         guard !pieces.isEmpty else { return }
         guard let batch else { return pieces.removeAll() }
         batch.arena.withUnsafeBytes { arena in
@@ -119,6 +121,20 @@ package struct DeletedRuns: Sendable {
         let index = pieces.partitionPoint { isReached($0.run.end) }
         guard index < pieces.count, isReached(pieces[index].run.start) else { return }
         pieces[index].written.insert(group, through: group)
+    }
+
+    // MARK: Floors
+
+    /// The rows that a scan of these stored keys is known to pass.
+    package func leastRows(in stored: KeyRange) -> Int {
+        guard let floor = floors[stored] else { return 0 }
+        let first = pieces.partitionPoint { $0.run.end <= stored.start }
+        let inside = pieces[first...].prefix { stored.contains(max($0.run.start, stored.start)) }
+        return inside.contains { $0.run.version > floor.version } ? 0 : floor.rowCount
+    }
+
+    package mutating func report(_ floor: RowFloor, of stored: KeyRange) {
+        floors.set(floor, of: stored)
     }
 
     // MARK: Scans

@@ -9,13 +9,11 @@ from dataclasses import dataclass, field
 
 import pytest
 from declared import declare
-from harness import Cluster
+from harness import Cluster, patience, until
 
 ROWS = int(os.environ.get("INDEX_ROWS", "100000"))
 TYPES = {"email": "text_lower", "city": "text", "likes": "int64", "tags": "json"}
 COLUMNS = [{"name": name, "type": kind} for name, kind in TYPES.items()]
-#: The work that a region may spend on an index before it begins to scan.
-ALLOWANCE = 16
 
 
 @dataclass
@@ -89,12 +87,12 @@ def add_indexes(node, **indexes):
         declare(node, {"prefix": "r/", "columns": columns}, name)
 
 
-def require_bound(node, terms, limit=None, regions=1):
+def require_bound(node, terms, limit=None):
     chosen = [ask(node, terms, limit) for _ in range(4)]
     scans = [ask(node, terms, limit, "none") for _ in range(3)]
     assert all(each.rows == scans[0].rows for each in chosen), terms
     # The first reads find the runs of deleted keys, which later ones skip.
-    assert chosen[-1].work <= 2 * scans[-1].work + regions * ALLOWANCE, terms
+    assert chosen[-1].work <= 2 * scans[-1].work, terms
 
 
 def person(number):
@@ -146,7 +144,7 @@ def test_the_counts_hold_directly_after_a_split(people):
     ],
 )
 def test_an_index_that_proposes_most_rows(people, terms, limit):
-    require_bound(people[0], terms, limit, regions=4)
+    require_bound(people[0], terms, limit)
 
 
 @pytest.mark.parametrize("finished", [None, {"city": "done"}])
@@ -160,6 +158,36 @@ def test_a_queue(start, finished):
     require_bound(node, "where=city.eq.open&aggregates=count")
     bounded = ask(node, f"where=city.eq.open&where=likes.ge.{passed}&order_by=likes", 10)
     assert (bounded.indexes, bounded.scanned) == (["queue"], 10)
+
+
+@pytest.mark.long
+def test_a_queue_after_the_cleanup(start):
+    node, passed = start(), ROWS // 10
+    node.succeed("PATCH", "/v1/settings", {"history_seconds": 60})
+    add_indexes(node, queue="city likes")
+    write(node, ((job, {"city": "open", "likes": job}) for job in range(passed + 100)))
+    oldest = "where=city.eq.open&order_by=likes"
+    require_bound(node, oldest, 100)
+    write(node, ((job, None) for job in range(passed)))
+    until(lambda: ask(node, oldest, 1, "queue").work < 16, "the cleanup", patience(300), 1)
+    rows = ask(node, oldest, 200, "queue").rows
+    assert [row["_key"] for row in rows] == [key(passed + job) for job in range(100)]
+    for terms in (oldest, "where=city.eq.open", f"{oldest}&where=likes.ge.{passed}"):
+        require_bound(node, terms, 100)
+
+
+def test_a_small_table_is_sorted_by_its_index(start):
+    node = start()
+    add_indexes(node, top="-likes")
+    write(node, ((number, person(number)) for number in range(150)))
+    require_bound(node, "order_by=likes.desc", 100)
+    answer = ask(node, "order_by=likes.desc", 100)
+    assert (answer.indexes, answer.scanned) == (["top"], 100)
+
+
+def test_a_repeated_sorted_page_passes_no_other_rows(people):
+    answers = [ask(people[0], f"where=city.eq.c{n}&order_by=likes.desc", 20) for n in range(3)]
+    assert answers[-1].work <= answers[-1].scanned + 25
 
 
 def test_counters(start):

@@ -18,7 +18,7 @@ internal import Transactions
 
 final class ReaderPool: Sendable {
     private struct Job: Sendable {
-        let read: EngineRead
+        var read: EngineRead
         let view: (any EngineView)?
         let time: ReadTime
         let ticket: ReadTicket
@@ -125,7 +125,7 @@ final class ReaderPool: Sendable {
     private func submit(_ job: Job, isLong: Bool, isResumed: Bool = false) {
         let yields = job.yields && (isLong || !job.read.isQueryStep)
         (yields ? queries : readers).submit { [self] state in
-            var isLong = isLong
+            var (job, isLong) = (job, isLong)
             if isResumed {
                 job.untaken.beginResumed()
             } else if state == .active, holdBack(job, isLong: isLong) {
@@ -135,7 +135,7 @@ final class ReaderPool: Sendable {
             if yields, state == .active { _ = BackgroundPriority.lowerThisThread() }
             let stopping = Result<Outcome, StorageError>.failure(
                 .unreadable("the node is stopping"))
-            guard let result = state == .active ? attempt(job, isLong: &isLong) : stopping else {
+            guard let result = state == .active ? attempt(&job, isLong: &isLong) : stopping else {
                 if let job = wait(job) { return submit(job, isLong: true) }
                 // A cancellation during the attempt has not found the job in the queue.
                 if job.ticket.isStopped { cancel(job.ticket) }
@@ -151,7 +151,7 @@ final class ReaderPool: Sendable {
     }
 
     /// Returns nil if the read has become long and has found no place, or is on the wrong thread.
-    private func attempt(_ job: Job, isLong: inout Bool) -> Result<Outcome, StorageError>? {
+    private func attempt(_ job: inout Job, isLong: inout Bool) -> Result<Outcome, StorageError>? {
         var looks = 0
         var hasYielded = false
         var limits = RuleLimits()
@@ -165,9 +165,7 @@ final class ReaderPool: Sendable {
                 on: engine, job.view, at: job.time, tier: .disk, limits: limits
             ) {
                 looks += 1
-                if limits.isShortRead {
-                    hasYielded = looks > Limits.looksOfShortQueryStep
-                } else if looks == Limits.looksOfShortRead, !isLong {
+                if looks == Limits.looksOfShortRead, !isLong, !limits.isShortRead {
                     isLong = long.withLock { $0[job].begin() }
                     hasYielded = !isLong
                 }
@@ -177,6 +175,10 @@ final class ReaderPool: Sendable {
             guard !hasYielded else { return nil }
             guard let outcome else {
                 return .failure(.unreadable("the engine returned no result for a read from disk"))
+            }
+            if limits.isShortRead, let rest = job.read.continued(after: outcome) {
+                job.read = rest
+                return nil
             }
             try failpoints.check(.readEnd)
             looks += outcome.byteCount / Limits.bytesPerLook

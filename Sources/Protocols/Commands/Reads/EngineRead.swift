@@ -49,8 +49,21 @@ package enum EngineRead: Hashable, Sendable {
         return query.mayUseIndex
     }
 
+    /// The read that continues a step of a query; nil unless it has paused with this outcome.
+    package func continued(after outcome: Outcome) -> EngineRead? {
+        guard case .transaction(let found) = outcome,
+            case .queried(let result)? = found.results.first, let paused = result.paused,
+            case .atVersion(var transaction, let version) = self, let step = transaction.query,
+            case .evaluate(var query, let format, let limit) = step.work
+        else { return nil }
+        query.scope.paused = paused
+        let rest = QueryStep(.evaluate(query, format, limit: limit), over: step.range)
+        transaction.then = [.query(rest)]
+        return .atVersion(transaction, version)
+    }
+
     /// Reads as of `time`. The result is nil with `.cached` if the data is not completely in
-    /// memory, and with `RuleLimits.isShortRead` if a query has to scan.
+    /// memory, and with `RuleLimits.isShortRead` if a query is long from its start.
     ///
     /// - Parameters:
     ///   - view: the state to read; nil for the newest state of the engine.

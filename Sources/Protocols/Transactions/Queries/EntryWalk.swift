@@ -1,19 +1,16 @@
-/// Passes the entries of a section, while a scan of the same rows keeps pace.
-///
-/// No estimate can tell what an index will cost: its entries may all be replaced, or another
-/// condition may exclude their rows. So beyond an allowance, each unit of cost lets the scan
-/// advance by two, and the walk ends as soon as that scan has the answer.
+/// Passes the entries of a section, and pays for them with the credit of a `QueryScan`.
 internal import Base
 internal import Storage
 
 struct EntryWalk {
-    /// Returns the cost of dealing with a candidate, or nil to pause before it.
-    typealias Visitor = (Candidate) throws(Interruption) -> Int?
+    /// Returns false to pause before a candidate.
+    typealias Visitor = (Candidate, inout QueryScan) throws(Interruption) -> Bool
 
     enum Ending {
         case complete
         /// The walk has not dealt with this entry.
         case paused(entry: Key, row: Key)
+        /// The scan has to finish the step.
         case overtaken
     }
 
@@ -24,8 +21,6 @@ struct EntryWalk {
     private let isNamed: Bool
     private var entriesMax: Int
     private(set) var entryCount = 0
-    /// The cost so far, less the allowance.
-    private var excess: Int
     /// The last entry, the earlier ones with its cells and its row, and whether one was old enough.
     private var last = Bytes()
     private var adjacentCount = 0
@@ -34,13 +29,13 @@ struct EntryWalk {
     /// Where the walk continues with a seek.
     private var target: Key?
 
-    /// The deleted entries that the engine passes for one unit of cost.
-    private static let deletionsPerCost = 4
+    /// The deleted entries that the engine passes in the time of a look, and in a first seek.
+    private static let deletionsPerLook = 4 * Limits.costPerSeek
+    private static let deletionsAtFirst = 1_024
 
     init(_ section: IndexSection, isNamed: Bool, beside scan: QueryScan, by reader: VersionReader) {
         (self.section, self.isNamed, self.scan, self.reader) = (section, isNamed, scan, reader)
         entriesMax = reader.limits.versionsPerQueryStep
-        excess = -min(Limits.indexAllowance, entriesMax)
     }
 
     /// Lets a walk that has paused pass as many entries again.
@@ -51,12 +46,10 @@ struct EntryWalk {
         _ entries: KeyRange, of rows: KeyRange, _ visit: Visitor
     ) throws(Interruption) -> Ending {
         var rest = entries
-        var deletionsMax = isNamed ? nil : Self.deletionsPerCost * Limits.indexAllowance
+        var deletionsMax = isNamed ? nil : Self.deletionsAtFirst
         (last, ending) = ([], nil)
         while !rest.isEmpty {
-            guard reader.isWanted() else { throw .ruling(.unwanted) }
-            try spend(Limits.costPerSeek)
-            if let ending { return ending }
+            guard try look() else { return .overtaken }
             let outcome = try seek(rest, of: rows, deletionsMax: deletionsMax, visit)
             if let ending { return ending }
             guard outcome != .complete else { break }
@@ -64,11 +57,12 @@ struct EntryWalk {
             // History: (1) the cleanup deletes the entries of a queue's finished jobs, (2) until a
             // compaction, each seek passes all those deletions, (3) the scan never gets its turn.
             if outcome == .notCached, let passed = deletionsMax {
-                try spend(passed / Self.deletionsPerCost)
+                let looks = passed / Self.deletionsPerLook
+                guard try scan.pay(looks: looks) else { return .overtaken }
                 deletionsMax = 2 * passed
             }
         }
-        return ending ?? .complete
+        return .complete
     }
 
     private mutating func seek(
@@ -99,8 +93,8 @@ struct EntryWalk {
         _ visit: Visitor
     ) throws(Interruption) {
         entryCount += 1
-        if entryCount.isMultiple(of: Limits.visitsPerLook), !reader.isWanted() {
-            throw .ruling(.unwanted)
+        if entryCount.isMultiple(of: Limits.visitsPerLook), try !look() {
+            return ending = .overtaken
         }
         let entry: IndexEntry
         do throws(DecodeError) {
@@ -120,23 +114,21 @@ struct EntryWalk {
         // The entry of an intent is above every version, like the intent itself.
         if !isDecided, entry.version <= reader.version {
             isDecided = true
-            guard let cost = try visit(Candidate(row: entry.row, version: entry.version)) else {
+            guard try visit(Candidate(row: entry.row, version: entry.version), &scan) else {
                 return ending = .paused(entry: Key(last), row: entry.row)
             }
-            excess += cost
         } else if adjacentCount >= Limits.costPerSeek {
             target =
                 isDecided
                 ? Key(Bytes(shared)).prefixSuccessor
                 : VersionedSpace.key(Bytes(shared), at: reader.version)
         }
-        try spend(1)
     }
 
-    private mutating func spend(_ cost: Int) throws(Interruption) {
-        excess += cost
-        guard !isNamed, excess > 0 else { return }
-        try scan.keepPace(with: excess * Limits.scanPerIndexCost)
-        if scan.hasEnded { ending = .overtaken }
+    /// Accounts for a unit of work. Returns false if the walk is overtaken.
+    private mutating func look() throws(Interruption) -> Bool {
+        guard try scan.pay(looks: 1) else { return false }
+        guard reader.isWanted() else { throw .ruling(.unwanted) }
+        return true
     }
 }

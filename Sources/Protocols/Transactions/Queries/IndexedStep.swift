@@ -13,10 +13,13 @@ struct IndexedStep {
     private var walk: EntryWalk
 
     /// The candidates of an exact plan that are read together, and how fast their number grows.
-    private static let batches = 16...4_096
+    private static let batches = 8...4_096
     private static let batchFactor = 8
     /// The memory of a remembered row, besides the bytes of its key.
     private static let bytesPerRow = 48
+    /// The entries for which point reads leave credit. Otherwise they would use up that of a small
+    /// table, whose rows are soon held anyway.
+    private static let reservedEntries = 128
 
     init(
         _ query: Query, _ blank: QueryEvaluation, over range: KeyRange, through choice: IndexChoice,
@@ -27,11 +30,19 @@ struct IndexedStep {
         let steps = query.isGrouped || query.isSorted ? Limits.stepsBesideIndex : 1
         walk = EntryWalk(
             choice.section, isNamed: query.text.index != nil,
-            beside: QueryScan(blank, over: range, by: reader, steps: steps), by: reader)
+            beside: QueryScan(query, blank, over: range, by: reader, steps: steps), by: reader)
     }
 
+    /// Whether a scan may end before its range does.
+    private var stopsEarly: Bool { !query.isGrouped && (!query.isSorted || query.keyOrder != nil) }
+
     mutating func run() throws(Interruption) -> QueryResult {
-        guard query.isGrouped || query.isSorted, query.keyOrder == nil,
+        if query.text.index == nil {
+            walk.scan.limitCredit(isFirst: range.start == query.scope.origin?.start)
+        }
+        if !stopsEarly { walk.scan.recallRows() }
+        defer { walk.scan.reportRows() }
+        guard !stopsEarly,
             choice.plan.givesOrder || query.text.index != nil && !choice.plan.isExact
         else { return query.scope.position == nil ? try readInKeyOrder() : .lostPosition }
         return try readInIndexOrder()
@@ -41,25 +52,20 @@ struct IndexedStep {
 
     /// Collects candidates, and lets the scan skip to them. So no row is read twice.
     private mutating func readInKeyOrder() throws(Interruption) -> QueryResult {
-        let stopsEarly = !query.isGrouped && (!query.isSorted || query.keyOrder != nil)
         // One more row shows whether there is a next page.
         let wanted = min(stopsEarly ? blank.rowLimit : .max, Self.batches.upperBound - 1) + 1
         var batch = max(wanted, Self.batches.lowerBound)
-        var index: String?
         repeat {
             guard let (candidates, keys) = try collect(batch: batch) else {
-                var result = try walk.scan.finish()
-                result.index = index
-                return result
+                return try walk.scan.finish()
             }
-            if keys.overlaps(walk.scan.rest) { index = choice.section.definition.name }
+            if keys.overlaps(walk.scan.rest) {
+                walk.scan.progress.index = choice.section.definition.name
+            }
             try walk.scan.read(candidates, of: keys)
             batch = min(batch * Self.batchFactor, Self.batches.upperBound)
         } while !walk.scan.hasEnded && walk.entryCount < reader.limits.versionsPerQueryStep
-        var result = walk.scan.result
-        result.index = index
-        if index != nil { result.scannedCount -= walk.scan.excludedCount }
-        return result
+        return walk.scan.isOverdue ? try walk.scan.finish() : walk.scan.result
     }
 
     /// Returns some next keys of the scan with all their candidates; nil if the scan has to answer.
@@ -74,12 +80,12 @@ struct IndexedStep {
             for bound in bounds {
                 let entries =
                     isOdd ? choice.oddEntries(of: keys) : choice.entries(within: bound, of: keys)
-                let ending = try walk.pass(entries, of: keys) { candidate in
-                    guard count < countMax, byteCount < Limits.candidateBytes else { return nil }
+                let ending = try walk.pass(entries, of: keys) { candidate, _ in
+                    guard count < countMax, byteCount < Limits.candidateBytes else { return false }
                     count += 1
                     byteCount += candidate.row.bytes.count + Self.bytesPerRow
                     candidates.append(candidate)
-                    return 0
+                    return true
                 }
                 switch ending {
                 case .complete: break
@@ -98,12 +104,20 @@ struct IndexedStep {
         guard let start = IndexPosition(query.scope.position, in: choice.section) else {
             return .lostPosition
         }
-        var rows = ProposedRows(reader: reader, evaluation: blank, foundCount: start.foundCount)
         let limit = choice.plan.givesOrder ? blank.rowLimit : .max
+        // A pause would lose the rows found so far.
+        if reader.limits.isShortRead, limit > Limits.looksOfShortQueryStep {
+            throw .ruling(.notCached)
+        }
+        var rows = ProposedRows(
+            evaluation: blank, foundCount: start.foundCount,
+            reserve: 2 * min(limit, Self.reservedEntries / 2) / Limits.visitsPerLook)
+        walk.scan.holdRows()
         var unread = KeyRange(start: start.entry)
         // Odd rows may stand anywhere in the order, so they do not count towards the limit.
         var ending = try walk.pass(choice.oddEntries(of: range).intersection(unread), of: range) {
-            (candidate) throws(Interruption) in try rows.add(candidate, isCounted: false)
+            (candidate, scan) throws(Interruption) in
+            try rows.add(candidate, isCounted: false, by: &scan)
         }
         if let (cells, row) = choice.plan.after {
             unread.start = max(unread.start, choice.section.key(cells: cells, row: row, at: .zero))
@@ -111,17 +125,16 @@ struct IndexedStep {
         for bound in choice.plan.bounds {
             guard case .complete = ending else { break }
             let entries = choice.entries(within: bound, of: range).intersection(unread)
-            ending = try walk.pass(entries, of: range) { (candidate) throws(Interruption) in
-                let cost = try rows.add(candidate, isCounted: true)
-                return rows.foundCount < limit ? cost : nil
+            ending = try walk.pass(entries, of: range) { (candidate, scan) throws(Interruption) in
+                try rows.add(candidate, isCounted: true, by: &scan) && rows.foundCount < limit
             }
         }
         var position: IndexPosition?
         switch ending {
-        case .overtaken: return walk.scan.result
+        case .overtaken: return try walk.scan.finish()
         case .paused(let entry, _) where rows.foundCount < limit && !rows.evaluation.hasFailed:
             // A later scan could not tell which rows the index has already given.
-            guard query.text.index != nil else { return try walk.scan.finish() }
+            if query.text.index == nil || walk.scan.isOverdue { return try walk.scan.finish() }
             position = IndexPosition(entry: entry, foundCount: rows.foundCount)
         case .paused, .complete: break
         }
@@ -132,27 +145,28 @@ struct IndexedStep {
     }
 
     private struct ProposedRows {
-        let reader: VersionReader
         var evaluation: QueryEvaluation
         /// The counted rows that have met the conditions.
         var foundCount: Int
+        let reserve: Int
         /// The visible versions of rows with replaced entries, of which a counter has thousands.
         var versions: [Key: Timestamp] = [:]
         var byteCount = 0
 
         /// An `EntryWalk.Visitor`.
-        mutating func add(_ candidate: Candidate, isCounted: Bool) throws(Interruption) -> Int? {
-            if let visible = versions[candidate.row], visible != candidate.version { return 0 }
+        mutating func add(
+            _ candidate: Candidate, isCounted: Bool, by scan: inout QueryScan
+        ) throws(Interruption) -> Bool {
+            if let visible = versions[candidate.row], visible != candidate.version { return true }
             let before = evaluation.matchedCount
-            let read = try reader.evaluate(candidate, in: &evaluation)
-            guard read.goesOn else { return nil }
+            let read = try scan.evaluate(candidate, in: &evaluation, leaving: reserve)
+            guard let read, read.goesOn else { return false }
             if read.visible != candidate.version, byteCount < Limits.candidateBytes {
                 versions[candidate.row] = read.visible
                 byteCount += candidate.row.bytes.count + IndexedStep.bytesPerRow
             }
-            guard isCounted, evaluation.matchedCount > before else { return read.cost }
-            foundCount += 1
-            return foundCount <= Limits.allowedSortedRows ? 0 : read.cost
+            if isCounted { foundCount += evaluation.matchedCount - before }
+            return true
         }
     }
 }

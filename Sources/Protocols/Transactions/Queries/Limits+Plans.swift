@@ -1,26 +1,23 @@
 /// What an index may cost a query. The unit of *cost* is one record that an iterator passes.
-package import Base
+internal import Base
 
 extension Limits {
-    /// The cost of a seek or a point read.
+    /// The cost of a look: a seek or a point read.
     static let costPerSeek = visitsPerLook
     /// Bytes of a value that add one unit to its cost.
     static let bytesPerCost = 4 << 10
-    /// The cost that a step may spend on an index before its scan begins: that of a request.
-    static let indexAllowance = looksUncharged * visitsPerLook
-    /// Rows of a sorted result whose point reads are allowed besides: those of a usual page.
-    static let allowedSortedRows = 100
-    /// How far the scan advances for each further unit. Both together cost at most one and a half
-    /// scans, which leaves room for seeks that are slower than assumed.
-    static let scanPerIndexCost = 2
+    /// The work of a scan of no rows: a read, its operation and a seek. An index may always add as
+    /// much, which is enough for a lookup.
+    static let looksOfEmptyScan = 3
+    /// An index may double so many further looks of a scan, and add three quarters of the rest.
+    static let looksDoubled = 64
     /// How many ordinary steps the scan of sorted rows or groups may last beside an index. The
     /// index loses its progress when that scan pauses.
     static let stepsBesideIndex = 4
     /// Bytes of the keys that a step remembers from an index.
     static let candidateBytes = 4 << 20
-
-    /// The work of a step among the short reads, and the cost of its scan. A longer one begins
-    /// again on a thread for queries, so both are small.
-    package static let looksOfShortQueryStep = 512
-    static let scanOfShortQueryStep = 512
+    /// Bytes of `HeldRows` from which on a scan evaluates them. One slice may add to them.
+    static let heldBytes = 1 << 20
+    /// The work after which a step leaves the short reads: that of a sorted page of 100 rows.
+    static let looksOfShortQueryStep = 256
 }

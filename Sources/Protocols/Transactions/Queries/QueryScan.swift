@@ -1,48 +1,60 @@
-/// Evaluates the rows of one step in the order of their keys, forwards or backwards.
+/// Evaluates the rows of one step in the order of their keys, and skips to those of an index.
 ///
-/// It can pause and continue, and it can skip to the rows that an index proposes.
+/// No estimate can tell what an index will cost: its entries may all be replaced, or another
+/// condition may exclude their rows. So an index spends only *credit*: the work that a plain scan
+/// is known to need. Without credit, this scan advances and so earns more. It never passes a row
+/// twice, so both together cost at most two scans, whichever ends first.
 internal import Base
 internal import QueryEngine
+internal import QuerySyntax
 internal import Storage
-
-/// A row that an index proposes. It counts only if the query sees exactly this version.
-struct Candidate {
-    let row: Key
-    /// `newest` for a key that the query lists, which counts with any version.
-    let version: Timestamp
-
-    func counts(at visible: Timestamp) -> Bool { version == visible || version == .newest }
-}
 
 struct QueryScan {
     private let reader: VersionReader
-    let isReverse: Bool
+    private let range: KeyRange
     private var evaluation: QueryEvaluation
-    /// The keys that have been neither passed nor skipped.
-    private(set) var rest: KeyRange
+    var progress: ScanProgress
+    /// While there are such, the scan adds its rows to them instead of evaluating them.
+    private var held: HeldRows?
     private var isStopped = false
-    /// The cost of `keepPace` so far, and the cost at which the step ends.
-    private var cost = 0
-    private let costMax: Int
-    /// The rows that `keepPace` has evaluated in vain.
-    private(set) var excludedCount = 0
+    /// The cost that the scan may still pass without skipping, before the step ends.
+    private var costLeft: Int
+    /// The credit at the start; nil if the query names its index or its keys, and needs none.
+    private var freeLooks: Int?
+    /// The `RowFloor` of earlier steps, once it applies.
+    private var knownRows: Int?
 
-    /// The records that one seek passes in search of further candidates.
+    /// The rows that one seek passes in search of further candidates.
     private static let windows = 2 * Limits.costPerSeek...64 * Limits.costPerSeek
     /// So few candidates are not worth a window.
     private static let pointReadsMin = 4
+    /// The rows of a slice that earns credit, if they are evaluated or only held.
+    private static let sliceMin = 4 * Limits.costPerSeek
+    private static let heldSlices = 16 * Limits.costPerSeek...128 * Limits.costPerSeek
+    /// The credit that the windows between point reads usually take.
+    private static let looksOfWindows = 6
+    /// The records that a slice may pass for its rows. With fewer it would never report a run.
+    private static let sliceRecordsMin = 2 * Limits.recordsPerDeletedRun
 
-    init(_ evaluation: QueryEvaluation, over range: KeyRange, by reader: VersionReader, steps: Int)
-    {
-        (self.evaluation, self.reader, rest) = (evaluation, reader, range)
-        isReverse = evaluation.isReverse
-        costMax = steps * reader.limits.versionsPerQueryStep
+    init(
+        _ query: Query, _ blank: QueryEvaluation, over range: KeyRange, by reader: VersionReader,
+        steps: Int = 1
+    ) {
+        (self.reader, self.range) = (reader, range)
+        evaluation = query.scope.paused?.evaluation ?? blank
+        progress = query.scope.paused?.progress ?? ScanProgress(rest: range)
+        costLeft = steps * reader.limits.versionsPerQueryStep
     }
 
-    var hasEnded: Bool { isStopped || cost >= costMax || rest.isEmpty }
+    var rest: KeyRange { progress.rest }
+    var isReverse: Bool { evaluation.isReverse }
+    var hasEnded: Bool { held == nil && !canAdvance }
+    private var canAdvance: Bool { !isStopped && costLeft > 0 && !rest.isEmpty }
 
     var result: QueryResult {
         var result = evaluation.result
+        result.index = progress.index
+        if progress.index != nil { result.scannedCount -= progress.excludedCount }
         let unread = isStopped ? result.next.take().map(keys(from:)) : rest
         guard let unread, !unread.isEmpty else { return result }
         if isReverse { result.unreadEnd = unread.end } else { result.next = unread.start }
@@ -51,64 +63,168 @@ struct QueryScan {
 
     /// Scans to the end of the step.
     mutating func finish() throws(Interruption) -> QueryResult {
-        if !hasEnded { try advance(by: costMax - cost) }
+        release()
+        guard !hasEnded else { return result }
+        guard !reader.limits.isShortRead else { return pause() }
+        costLeft -= try pass(rest, rows: .max, records: costLeft) { _, _ in true }
         return result
     }
 
-    /// Scans until it has cost at least so much. Each slice needs a seek, so the slices grow.
-    mutating func keepPace(with target: Int) throws(Interruption) {
-        while cost < target, !hasEnded {
-            let before = evaluation.excludedCount
-            try advance(by: min(max(Limits.indexAllowance, cost / 4), costMax - cost))
-            excludedCount += evaluation.excludedCount - before
-        }
+    // MARK: Short reads
+
+    /// Whether the step has to `pause`.
+    var isOverdue: Bool {
+        let looks = progress.sharedCost / Limits.costPerSeek + progress.extraLooks
+        return reader.limits.isShortRead && looks > Limits.looksOfShortQueryStep
     }
 
-    private mutating func advance(by slice: Int) throws(Interruption) {
-        cost += slice
-        guard !reader.limits.isShortRead || cost <= Limits.scanOfShortQueryStep else {
-            throw .ruling(.notCached)
-        }
-        try pass(rest, within: slice) { _, _ in true }
+    private mutating func pause() -> QueryResult {
+        // The fixed work of a read is charged again.
+        progress.extraLooks += Limits.looksOfEmptyScan - 1
+        var result = QueryResult()
+        result.paused = PausedScan(evaluation, progress)
+        return result
     }
 
-    // MARK: Candidates
+    // MARK: Credit
+
+    /// Makes the index pay. One step of a request may also spend the work of the request itself.
+    mutating func limitCredit(isFirst: Bool) {
+        freeLooks = Limits.looksOfEmptyScan + (isFirst ? Limits.workPerRequest : 0)
+    }
+
+    /// The looks that may be spent. The one seek of a plain scan is kept in reserve besides.
+    private var credit: Int {
+        guard let freeLooks else { return Int(Int32.max) }
+        // A scan earns nothing below the floor, so one more seek has to be left for it.
+        let floor = (knownRows ?? 0) - Limits.costPerSeek
+        let known = max(progress.sharedCost, floor) / Limits.costPerSeek
+        return freeLooks + known - max(0, known - Limits.looksDoubled) / 4 - progress.extraLooks
+    }
+
+    /// Adds the credit of earlier steps. Only for a query whose scan would pass the whole range.
+    mutating func recallRows() {
+        guard freeLooks != nil, knownRows == nil else { return }
+        let stored = VersionedSpace.range(range)
+        knownRows = reader.view.deletedRuns?.shared.use { $0.leastRows(in: stored) }
+    }
+
+    /// Spares later steps the scan with which this one has earned its credit.
+    func reportRows() {
+        guard let knownRows, progress.passedRows > knownRows else { return }
+        let floor = RowFloor(rowCount: progress.passedRows, version: reader.version.rawValue)
+        let stored = VersionedSpace.range(range)
+        reader.view.deletedRuns?.shared.use { $0.report(floor, of: stored) }
+    }
+
+    /// Pays for work in an index. Returns false if the step has to `finish` instead.
+    mutating func pay(looks: Int) throws(Interruption) -> Bool {
+        while credit < looks, !hasEnded, !isOverdue { try earn() }
+        guard !hasEnded, !isOverdue else { return false }
+        progress.extraLooks += looks
+        return true
+    }
+
+    /// Scans a slice. Each one needs a seek, so they grow.
+    private mutating func earn() throws(Interruption) {
+        let least = held == nil ? Self.sliceMin : Self.heldSlices.lowerBound
+        let belowFloor = max(0, (knownRows ?? 0) - progress.sharedCost)
+        let rows = belowFloor + max(least, progress.sharedCost / 8)
+        if !canAdvance || held?.isFull == true || rows > Self.heldSlices.upperBound { release() }
+        guard canAdvance else { return }
+        let records = min(max(rows, Self.sliceRecordsMin), costLeft)
+        let before = evaluation.excludedCount
+        var kept = held.take()
+        costLeft -= try pass(rest, rows: rows, records: records) { key, entry in
+            kept?.append(key, entry) == nil
+        }
+        held = kept
+        progress.excludedCount += evaluation.excludedCount - before
+        // The reserve has paid for the last seek.
+        if !canAdvance { progress.extraLooks -= 1 }
+    }
+
+    // MARK: Candidates in the order of an index
+
+    /// Only for a forward scan that would pass the whole range.
+    mutating func holdRows() { if rest == range { held = HeldRows() } }
+
+    private mutating func release() {
+        if let rows = held.take() { isStopped = !rows.evaluateAll(in: &evaluation) }
+    }
+
+    /// Adds a row to another evaluation. Returns nil if the step has to `finish` instead.
+    ///
+    /// - Parameter reserve: the credit that a point read must leave for further entries.
+    mutating func evaluate(
+        _ candidate: Candidate, in other: inout QueryEvaluation, leaving reserve: Int
+    ) throws(Interruption) -> Candidate.Reading? {
+        while !hasEnded, !isOverdue {
+            if candidate.row < rest.start || rest.isEmpty, let held {
+                return held.evaluate(candidate, in: &other)
+            }
+            if credit > reserve {
+                let reading = try reader.evaluate(candidate, in: &other)
+                progress.extraLooks += reading.looks
+                return reading
+            }
+            try earn()
+        }
+        return nil
+    }
+
+    // MARK: Candidates in the order of the keys
 
     /// Evaluates the candidates among the next keys, and skips the other rows there.
     ///
     /// Neighbours share a seek, so that many candidates cost no more than a scan. After a window
-    /// with too few of them come point reads, twice as many each time.
+    /// with too few of them come point reads, twice as many each time, while there is credit.
     mutating func read(_ candidates: [Candidate], of next: KeyRange) throws(Interruption) {
-        var left = inOrder(candidates, within: next.intersection(rest))[...]
-        var (window, pointReads) = (Self.windows.lowerBound, Self.pointReadsMin)
-        while !left.isEmpty, !isStopped {
-            let count = left.count
-            if count > Self.pointReadsMin { try pass(&left, within: window) }
-            if (count - left.count) * Limits.costPerSeek > window {
-                window = min(2 * window, Self.windows.upperBound)
-                pointReads = Self.pointReadsMin
-                continue
-            }
-            for candidate in left.prefix(pointReads) where !isStopped {
-                isStopped = try !reader.evaluate(candidate, in: &evaluation).goesOn
-            }
-            left = left.dropFirst(pointReads)
-            (window, pointReads) = (Self.windows.lowerBound, 2 * pointReads)
+        var left = Candidate.ascending(candidates, within: next.intersection(rest))[...]
+        if isReverse { left.reverse() }
+        // No scan follows the last candidates of a step, so they may use its seek.
+        let reserve = next.intersection(rest) == rest ? 1 : 0
+        if reserve > 0, left.count > credit,
+            evaluation.matchedCount + left.count < evaluation.rowLimit
+        {
+            recallRows()
         }
-        if !isStopped { skip(next) }
+        // The credit for all candidates is earned first, so that its floor suffices next time.
+        let needsFloor = knownRows != nil && left.count > credit + reserve
+        var goal = needsFloor ? left.count + Self.looksOfWindows : 0
+        var (window, pointReads, nextPointReads) = (Self.windows.lowerBound, 0, Self.pointReadsMin)
+        while let first = left.first, !hasEnded, !isOverdue {
+            let (count, spare) = (left.count, credit + reserve)
+            if spare >= goal { goal = 0 }
+            let isSparse = goal == 0 && pointReads > 0
+            if spare < 1 {
+                try earn()
+            } else if count <= min(spare, Self.pointReadsMin) || isSparse && spare > 1 {
+                try read(first)
+                pointReads -= 1
+            } else {
+                let lacking = (max(count, goal) - spare + 2) * Limits.costPerSeek
+                window = max(window, min(lacking, Self.windows.upperBound))
+                try pass(&left, within: window)
+                if (count - left.count) * Limits.costPerSeek > window {
+                    window = min(2 * window, Self.windows.upperBound)
+                    (pointReads, nextPointReads) = (0, Self.pointReadsMin)
+                } else {
+                    pointReads = max(nextPointReads, window / Limits.costPerSeek)
+                    (window, nextPointReads) = (Self.windows.lowerBound, min(2 * pointReads, count))
+                }
+            }
+            left = left.drop { !rest.contains($0.row) }
+        }
+        if left.isEmpty, !isStopped { skip(next) }
     }
 
-    /// Keeps the newest candidate of each row, because no other one can be visible.
-    private func inOrder(_ candidates: [Candidate], within keys: KeyRange) -> [Candidate] {
-        var distinct: [Candidate] = []
-        for next in candidates.filter({ keys.contains($0.row) }).sorted(by: { $0.row < $1.row }) {
-            if let last = distinct.last, last.row == next.row {
-                if last.version < next.version { distinct[distinct.count - 1] = next }
-            } else {
-                distinct.append(next)
-            }
-        }
-        return isReverse ? distinct.reversed() : distinct
+    private mutating func read(_ candidate: Candidate) throws(Interruption) {
+        let reading = try reader.evaluate(candidate, in: &evaluation)
+        // A scan would read the value too.
+        progress.extraLooks += 1
+        progress.sharedCost += (reading.looks - 1) * Limits.costPerSeek
+        if reading.goesOn { skip(KeyRange(only: candidate.row)) } else { isStopped = true }
     }
 
     /// Scans from the first candidate on, and removes those that it passes.
@@ -118,12 +234,12 @@ struct QueryScan {
         guard let first = left.first?.row, let last = left.last?.row else { return }
         let span = KeyRange(start: min(first, last), end: max(first, last).successor)
         let direction = isReverse ? -1 : 1
-        try pass(span, within: window) { key, version in
+        _ = try pass(span, rows: window, records: window) { key, entry in
             while let next = left.first {
                 let order = direction * next.row.bytes.withUnsafeBytes { compareBytes($0, key) }
                 guard order <= 0 else { break }
                 left.removeFirst()
-                if order == 0 { return next.counts(at: version) }
+                if order == 0 { return next.counts(at: entry.version) }
             }
             return false
         }
@@ -132,25 +248,27 @@ struct QueryScan {
 
     // MARK: Passing keys
 
+    /// Returns the cost. A large row counts as several.
     // Hot path: every row of a query without an index.
     @inline(__always)
     private mutating func pass(
-        _ span: KeyRange, within cost: Int,
-        evaluating isChosen: (UnsafeRawBufferPointer, Timestamp) -> Bool
-    ) throws(Interruption) {
+        _ span: KeyRange, rows: Int, records: Int,
+        evaluating isChosen: (UnsafeRawBufferPointer, VersionReader.Entry) -> Bool
+    ) throws(Interruption) -> Int {
         let (reader, isReverse) = (reader, isReverse)
-        var budget = VersionReader.Budget(versionCount: cost)
-        var costOfBytes = 0
+        var budget = VersionReader.Budget(versionCount: records)
+        var rowCount = 0
         var unread: Key?
         let ending: VersionReader.Ending
         do throws(StorageError) {
             ending = try reader.scan(span, reverse: isReverse, within: &budget) { key, entry in
-                guard costOfBytes <= cost else {
+                guard rowCount < rows else {
                     unread = Key(Bytes(key))
                     return .stop
                 }
-                costOfBytes &+= entry.value.count / Limits.bytesPerCost
-                guard isChosen(key, entry.version),
+                rowCount &+= 1 &+ entry.value.count / Limits.bytesPerCost
+                // A full page ends at the next row, like that of a plain scan.
+                guard isChosen(key, entry) || evaluation.isFull,
                     !evaluation.add(key: key, value: entry.value, version: entry.version.rawValue)
                 else { return .more }
                 isStopped = true
@@ -160,8 +278,14 @@ struct QueryScan {
             throw .storage(error)
         }
         guard ending != .unwanted else { throw .ruling(.unwanted) }
-        guard !isStopped else { return }
-        if let next = unread ?? budget.next { rest = keys(from: next) } else { skip(span) }
+        let next = unread ?? budget.next
+        let cost = max(records - budget.versionCount - (next == nil ? 0 : 1), rowCount)
+        progress.passedRows += rowCount
+        progress.sharedCost += cost
+        progress.extraLooks += 1
+        guard !isStopped else { return cost }
+        if let next { progress.rest = keys(from: next) } else { skip(span) }
+        return cost
     }
 
     /// The rest from this key on, in the direction of the scan.
@@ -172,31 +296,6 @@ struct QueryScan {
     /// Continues behind these keys.
     private mutating func skip(_ keys: KeyRange) {
         let behind = isReverse ? KeyRange(end: keys.start) : keys.end.map { KeyRange(start: $0) }
-        rest = rest.intersection(behind ?? KeyRange(end: .least))
-    }
-}
-
-extension VersionReader {
-    /// Reads the row of a candidate without a copy, and evaluates it if it has that version.
-    ///
-    /// - Returns: the visible version or zero, the cost, and the result of `QueryEvaluation.add`.
-    func evaluate(
-        _ candidate: Candidate, in evaluation: inout QueryEvaluation
-    ) throws(Interruption) -> (visible: Timestamp, cost: Int, goesOn: Bool) {
-        guard isWanted() else { throw .ruling(.unwanted) }
-        var found = (visible: Timestamp.zero, cost: Limits.costPerSeek, goesOn: true)
-        do throws(StorageError) {
-            try show(candidate.row) { key, entry in
-                found.visible = entry.version
-                found.cost += entry.value.count / Limits.bytesPerCost
-                found.goesOn =
-                    !candidate.counts(at: entry.version)
-                    || evaluation.add(key: key, value: entry.value, version: entry.version.rawValue)
-                return .stop
-            }
-        } catch {
-            throw .storage(error)
-        }
-        return found
+        progress.rest = rest.intersection(behind ?? KeyRange(end: .least))
     }
 }

@@ -34,9 +34,9 @@ extension VersionReader {
         let evaluation = QueryEvaluation(
             query, as: format, limit: limit, outputLimit: limits.bytesPerPage)
         if let keys = query.listedKeys {
-            var scan = QueryScan(evaluation, over: range, by: self, steps: 1)
+            var scan = QueryScan(query, evaluation, over: range, by: self)
             try scan.read(keys.map { Candidate(row: $0, version: .newest) }, of: range)
-            return scan.result
+            return try scan.finish()
         }
         let sections = try wanted { () throws(StorageError) -> [IndexSection]? in
             guard query.mayUseIndex else { return [] }
@@ -56,7 +56,8 @@ extension VersionReader {
             return try step.run()
         }
         guard query.scope.position == nil else { return .lostPosition }
-        var scan = QueryScan(evaluation, over: range, by: self, steps: 1)
+        guard !limits.isShortRead else { throw .ruling(.notCached) }
+        var scan = QueryScan(query, evaluation, over: range, by: self)
         return try scan.finish()
     }
 

@@ -1,6 +1,7 @@
 // Which index a step chooses, and what that costs compared with a scan.
 import Base
 import QueryEngine
+import Storage
 import Testing
 import Transactions
 
@@ -20,9 +21,12 @@ struct IndexCostTests {
         // The first scan finds the runs of deleted keys, which make later ones cheap.
         _ = try table.answer(terms, limit: limit, index: "none")
         let scan = try table.answer(terms, limit: limit, index: "none")
-        let chosen = try table.answer(terms, limit: limit)
-        #expect(chosen.failure == nil && chosen.rows == scan.rows, "\(terms)")
-        #expect(chosen.work <= 2 * scan.work + Limits.looksUncharged, "\(terms)")
+        // The second query has the credit of the first.
+        for _ in 0..<2 {
+            let chosen = try table.answer(terms, limit: limit)
+            #expect(chosen.failure == nil && chosen.rows == scan.rows, "\(terms)")
+            #expect(chosen.work <= 2 * scan.work, "\(terms) \(limit ?? 0)")
+        }
     }
 
     @Test func aFittingIndexReadsOnlyTheRowsOfTheResult() throws {
@@ -38,7 +42,7 @@ struct IndexCostTests {
         for (terms, limit, index, rows) in cases {
             let answer = try table.answer(terms, limit: limit)
             #expect(answer.index == index && answer.scannedCount == rows, "\(terms)")
-            #expect(answer.work <= rows + 20, "\(terms)")
+            #expect(answer.work <= 2 * rows + 30, "\(terms)")
         }
         #expect(try table.answer("t.eq.7 order_by=n.desc", limit: 10, pages: 3).scannedCount == 30)
     }
@@ -64,13 +68,49 @@ struct IndexCostTests {
         try expectBound("order_by=n.desc", limit: 60, in: &table)
         try expectBound("n.gt.600 aggregates=count", in: &table)
         // The versions of a row whose cells stay the same take one seek.
-        let lookup = try table.answer("t.eq.0")
+        let lookup = try table.answer("t.eq.0", index: "t")
         #expect(lookup.index == "t" && lookup.scannedCount == 5 && lookup.work <= 20)
     }
 
-    @Test func aBadIndexCostsAtMostTwoScans() throws {
-        var table = try Self.table("a", "n")
-        for limit in [1, 10, 1_000] {
+    @Test func aLookupAndALaterSortedPagePassNoOtherRows() throws {
+        var table = try Self.table("n")
+        #expect(try table.answer("n.eq.7").work == 8)
+        _ = try table.answer("order_by=n", limit: 100)
+        #expect(try table.answer("order_by=n", limit: 50).work == 60)
+        _ = try table.answer("n.lt.40")
+        #expect(try table.answer("n.lt.40").work <= 60)
+        #expect(table.pauseCount == 0)
+    }
+
+    @Test(arguments: [3, 20, 100, 300]) func aSmallTableUsesItsIndex(count: Int) throws {
+        var table = try Self.table("a", "n", count: count)
+        for limit in [1, 10, 100] {
+            for (terms, index) in [("order_by=n", "n"), ("a.eq.1", "a"), ("n.lt.9", "n")] {
+                let answer = try table.answer(terms, limit: limit)
+                #expect(answer.index == index, "\(terms) \(limit)")
+                #expect(answer.scannedCount == answer.rows.count, "\(terms) \(limit)")
+                try expectBound(terms, limit: limit, in: &table)
+            }
+        }
+    }
+
+    @Test(arguments: [false, true]) func creditLeavesWithTheRows(isRemoved: Bool) throws {
+        var table = try Self.table("n", count: 2_000)
+        try expectBound("order_by=n", limit: 100, in: &table)
+        var cleanup = WriteBatch()
+        for row in 0..<1_950 {
+            let version = Timestamp(rawValue: UInt64(row + 1))
+            cleanup.delete(.raw, VersionedSpace.key(IndexedTable.key(row), at: version))
+            if !isRemoved { table.write(row, nil) }
+        }
+        if isRemoved { try table.engine.write(cleanup, sync: false) }
+        try expectBound("order_by=n", limit: 100, in: &table)
+    }
+
+    @Test(arguments: [0, 15, 70, 300, 1_100, 2_500])
+    func aBadIndexCostsAtMostTwoScans(count: Int) throws {
+        var table = try Self.table("a", "n", count: count)
+        for limit in [1, 5, 200, 1_000] {
             for terms in ["n.ge.0", "a.eq.1", "t.eq.7 order_by=n", "order_by=n"] {
                 try expectBound(terms, limit: limit, in: &table)
             }
@@ -112,13 +152,18 @@ struct IndexCostTests {
         #expect(try table.answer("n.eq.7", index: "n").scannedCount == 100)
     }
 
-    @Test func aShortReadGivesUpInsteadOfScanning() throws {
-        var table = try Self.table("n", count: 1_000)
-        table.limits.isShortRead = true
-        for (terms, isShort) in [("n.eq.7", true), ("n.ge.0", false), ("a.eq.1", false)] {
-            var query = try IndexedTable.query(terms)
-            query.scope.origin = IndexedTable.keys
-            #expect((try table.step(query) != nil) == isShort)
+    @Test func aLongStepContinuesWhereTheShortReadHasPaused() throws {
+        var table = try Self.table("a", "n", count: 5_000)
+        let listed = (0..<500).map { "r/\(100_000 + 10 * $0)" }.joined(separator: ",")
+        let all = ["a.eq.1 order_by=t", "t.eq.7 order_by=n", "n.ge.0 t.eq.7", "_key.in." + listed]
+        for (terms, index) in zip(all, ["a", "n", "n", nil]) {
+            let limit = index == nil ? nil : 50
+            let (scan, before) = (
+                try table.answer(terms, limit: limit, index: "none"), table.pauseCount
+            )
+            #expect(try table.answer(terms, limit: limit, index: index).rows == scan.rows)
+            #expect(table.pauseCount == before + 1, "\(terms.prefix(20))")
+            try expectBound(terms, limit: limit, in: &table)
         }
     }
 

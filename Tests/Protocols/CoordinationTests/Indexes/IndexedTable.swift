@@ -29,6 +29,7 @@ struct IndexedTable {
     var limits = RuleLimits()
     /// The version of the last write, at which queries read.
     var version: UInt64 = 0
+    private(set) var pauseCount = 0
     private var map = RegionMap()
     private var batch = WriteBatch()
 
@@ -133,6 +134,7 @@ struct IndexedTable {
     }
 
     private mutating func page(of whole: QueryStep, work: inout Int) throws -> QueryResult {
+        work += Limits.workPerRequest
         var run = CrossRegionRun([.transaction(Transaction(then: [.query(whole)]))])
         for _ in 0..<1_000 {
             guard let part = run.nextPart(by: map), case .transaction(let read) = part.commands[0]
@@ -143,7 +145,7 @@ struct IndexedTable {
         return try #require(Self.result(in: run.outcomes?.first))
     }
 
-    /// One step over all keys; nil if it needs another thread.
+    /// One step over all keys.
     mutating func step(_ query: Query, limit: Int? = nil) throws -> QueryResult? {
         var work = 0
         let step = QueryStep(.evaluate(query, .lines, limit: limit), over: Self.keys)
@@ -153,12 +155,25 @@ struct IndexedTable {
     private mutating func outcome(of read: Transaction, work: inout Int) throws -> Outcome? {
         sections.store(in: .first, into: &batch)
         try engine.write(exchange(&batch, with: WriteBatch()), sync: false)
-        return try EngineRead.atVersion(read, Timestamp(rawValue: version)).run(
-            on: engine, at: .never, tier: .disk, limits: limits
-        ) {
-            work += 1
-            return true
+        var step = EngineRead.atVersion(read, Timestamp(rawValue: version))
+        var limits = limits
+        // As in a node, a step begins among the short reads.
+        for isShortRead in [step.mayUseIndex, false] {
+            limits.isShortRead = isShortRead
+            var looks = 0
+            let outcome = try step.run(on: engine, at: .never, tier: .disk, limits: limits) {
+                looks += 1
+                return true
+            }
+            guard let outcome else {
+                #expect(looks == 2, "an attempt that is not charged reads no row")
+                continue
+            }
+            work += looks
+            guard let rest = step.continued(after: outcome) else { return outcome }
+            (step, pauseCount) = (rest, pauseCount + 1)
         }
+        return nil
     }
 
     private static func result(in outcome: Outcome?) -> QueryResult? {

@@ -117,12 +117,16 @@ struct RandomQueryTests {
                 query.isGrouped
                 ? try table.answer(text, index: "none").rows : IndexedTable.rows(of: scan) + sorted
             table.limits.versionsPerQueryStep = random.one(of: [70, 300, 50_000])
+            var work: [String?: Int] = [:]
             for index in [nil, name, "none"] {
                 let answer = try table.answer(text, limit: limit, pages: 3, index: index)
                 if index == name, case .indexUnusable? = answer.failure { continue }
                 #expect(answer.failure == nil && answer.rows == expected, "\(text) \(index ?? "")")
                 if answer.index != nil, !expected.isEmpty { indexedCount += 1 }
+                work[index] = answer.work
             }
+            guard table.limits == RuleLimits() else { continue }
+            #expect(work[nil, default: 0] <= 2 * work["none", default: 0], "\(text) \(limit ?? 0)")
         }
         #expect(indexedCount > 100)
     }
