@@ -66,7 +66,7 @@ package struct RuleLimits: Hashable, Sendable {
     package var keysPerUndo = Limits.keysPerUndo
     package var visitsPerSectionStep = Limits.visitsPerSectionStep
     package var indexEntryBytesPerPart = Limits.indexEntryBytesPerPart
-    /// Whether the step of a query ends with `notCached` instead of scanning many rows.
+    /// Whether the step of a query pauses, or ends with `notCached`, instead of becoming long.
     package var isShortRead = false
 
     package init() {}
