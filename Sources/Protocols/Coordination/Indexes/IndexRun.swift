@@ -161,8 +161,8 @@ package struct IndexRun: Sendable {
             return next != job.index
         case .search(var search):
             search.receive(outcome)
-            job.work = search.hasFailed ? beginning(of: job.index) : .search(search)
-            guard !search.hasFailed, let found = search.violations else { return !search.hasFailed }
+            job.work = .search(search)
+            guard let found = search.violations else { return !search.hasFailed }
             var next = job.index
             (next.stage, next.violations) = (found.isEmpty ? .ready : .violated, found)
             job.work = .record(next)

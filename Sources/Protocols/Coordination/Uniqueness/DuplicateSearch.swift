@@ -18,6 +18,11 @@ package struct DuplicateSearch: Sendable {
         var next: CellListing?
     }
 
+    /// Each region has a page in memory, so the pages shrink if there are more regions than this.
+    private static let fullPages = 64
+    /// The entries below which a page does not shrink.
+    private static let leastEntries = 16
+
     private let definition: IndexDefinition
     /// Those that need a page before the merge can go on.
     private var drained: [CellListing]
@@ -29,7 +34,7 @@ package struct DuplicateSearch: Sendable {
     private var suspect: (claim: Claim, version: Timestamp?)?
     private var found: [Key] = []
     private var isWaiting = false
-    /// Whether a step was refused. The search has then ended without a result.
+    /// Whether the last step was refused. `next` repeats it, because a search may take hours.
     package private(set) var hasFailed = false
 
     /// All regions must enforce the index already.
@@ -47,9 +52,11 @@ package struct DuplicateSearch: Sendable {
 
     /// Returns nil while a command is in flight, and after the end.
     package mutating func next() -> Command? {
-        guard !isWaiting, !hasFailed, violations == nil else { return nil }
+        guard !isWaiting, violations == nil else { return nil }
         isWaiting = true
-        guard let suspect else { return drained.last.map { .commitStep(.listCells($0)) } }
+        guard let suspect else {
+            return drained.last.map { .commitStep(.listCells(shortened($0))) }
+        }
         if let version = suspect.version, let previous {
             return .transaction(Transaction(then: [.get(previous.row)], asOf: .version(version)))
         }
@@ -59,13 +66,15 @@ package struct DuplicateSearch: Sendable {
     }
 
     package mutating func receive(_ outcome: Outcome) {
-        isWaiting = false
+        (isWaiting, hasFailed) = (false, false)
         if case .commitStep(.listed(let page)) = outcome, let listing = drained.popLast() {
             add(page, of: listing)
         } else if case .transaction(let read) = outcome, let (claim, version) = suspect.take() {
             confirm(claim, by: read, isOfPrevious: version != nil)
         } else {
             hasFailed = true
+            // The version may leave the history meanwhile.
+            suspect?.version = nil
         }
         while drained.isEmpty, suspect == nil, var source = sources.popLast() {
             let claim = source.rows.removeFirst()
@@ -76,6 +85,13 @@ package struct DuplicateSearch: Sendable {
             }
             add(source)
         }
+    }
+
+    private func shortened(_ listing: CellListing) -> CellListing {
+        let share = max(listing.limit * Self.fullPages / (sources.count + 1), Self.leastEntries)
+        return CellListing(
+            index: listing.index, keys: listing.keys, after: listing.after,
+            limit: min(listing.limit, share))
     }
 
     private mutating func add(_ page: CellPage, of listing: CellListing) {

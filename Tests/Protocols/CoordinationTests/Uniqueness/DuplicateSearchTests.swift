@@ -40,6 +40,16 @@ import Transactions
         #expect(found == [])
     }
 
+    @Test func goesOnAfterRefusals() throws {
+        try regions.store(.row("a", "v"), .row("b", "w"), .row("c", "x"), .row("z", "x"))
+        var search = DuplicateSearch(regions.index, pageSize: 1)
+        for step in 0..<30 {
+            guard let command = search.next() else { break }
+            search.receive(try step % 3 == 0 ? .refused(.noLeader) : regions.answer(command))
+        }
+        #expect(search.violations == ["c", "z"].map { Key(utf8: $0) })
+    }
+
     @Test func endsAfterTenKeys() throws {
         for number in 0..<150 { try regions.store(.row("a\(number)", "x")) }
         #expect(try search()?.count == Limits.violationsListed)
