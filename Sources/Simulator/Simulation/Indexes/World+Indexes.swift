@@ -71,7 +71,9 @@ extension World {
             let reply = try IndexReply(response)
             let text = String(decoding: reply.body.prefix(400), as: UTF8.self)
             note(-1, .named("indexes"), "\(exchange.shown) gets \(text)")
-            let hasDiskFaults = shape.faults.contains { $0.fault == .diskFailure }
+            let hasDiskFaults = shape.faults.contains {
+                $0.fault == .diskFailure || $0.fault == .diskFull
+            }
             if reply.members.text("code") == "internal", shape.failpoints.isEmpty, !hasDiskFaults {
                 throw UnreadableResponse(reason: text)
             }
