@@ -57,6 +57,8 @@ package struct Parcel: Sendable {
             case (.job, .overloaded), (.job, .outcomeUnknown): true
             // A store that has just joined is a member before its node has started.
             case (.newJob, .notUnderstood(.unreachable)), (.job, .notUnderstood(.unreachable)): true
+            case (.client, .notUnderstood(.unreachable)):
+                if case .index = command { true } else { false }
             default: refusal.letsSendAgain
             }
         }

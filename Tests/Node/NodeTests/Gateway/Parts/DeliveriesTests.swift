@@ -112,6 +112,16 @@ private final class Host {
         #expect(host.now == Fixture.start + (.seconds(1) + Limits.leaderWait))
     }
 
+    @Test func aRequestAboutAnIndexWaitsForAStoreThatHasJustJoined() throws {
+        let refusal = Refusal.notUnderstood(.unreachable(StoreID(4)))
+        for (command, wait) in [(Command.index(.table(.list)), Limits.leaderWait), (get, .zero)] {
+            let host = Host()
+            host.send(command, .client)
+            try host.keepRefusing(refusal)
+            #expect(host.outcomes == [.refused(refusal)] && host.now == Fixture.start + wait)
+        }
+    }
+
     @Test func aFollowerReadHasAlreadyWaitedAtItsReplica() throws {
         let host = Host()
         host.send(get, .client, rule: ReadRule(replica: .follower, ageMillisecondsMax: nil))
