@@ -134,6 +134,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
 
     /// The scenario files that may find the bug.
     package var scenarioNames: [String] {
+        if steadyLoad == .sharedRates { return ["sharing"] }
         if case .shortcut = self, !isOfOpen { return ["distance", "names"] }
         if isOfIndexes { return ["indexes"] }
         if isOfTokens { return ["tokens"] }

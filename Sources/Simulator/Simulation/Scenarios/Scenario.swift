@@ -81,7 +81,7 @@ package struct Scenario {
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
         "costs", "shortcuts", "quotas", "names",
         "regions", "distributed", "async", "placement", "merges", "watches", "backups", "tokens",
-        "followers", "open", "distance", "zones", "indexes",
+        "followers", "open", "distance", "zones", "indexes", "sharing",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
