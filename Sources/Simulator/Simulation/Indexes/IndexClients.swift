@@ -21,6 +21,8 @@ struct IndexClients {
         var connection: (exchange: ExchangeID, node: Int)?
         /// The place of a keeper's index in the history.
         var kept: Int?
+        /// Whether a scenario shows its result.
+        var isRecorded = true
     }
 
     var workload: RowWorkload

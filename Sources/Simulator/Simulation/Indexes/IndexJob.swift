@@ -74,7 +74,10 @@ struct IndexHistory {
     private(set) var versions: [UInt64] = []
     /// The highest version in any log.
     var committed: UInt64 = 0
+    /// Whether a wall clock has jumped, so that outcomes may be forgotten early.
+    var hasClockJumped = false
     private(set) var counts: [String: Int] = [:]
+    private var totals: [String: Int] = [:]
 
     /// No request that is sent from now on gets a lower version.
     var told: UInt64 { versions.last ?? 0 }
@@ -85,4 +88,12 @@ struct IndexHistory {
     }
 
     mutating func count(_ name: String) { counts[name, default: 0] += 1 }
+
+    /// Counts the events of the world that happen while an index is ready.
+    mutating func countGrowth(of name: String, to total: Int) {
+        guard let before = totals.updateValue(total, forKey: name), before < total,
+            indexes.contains(where: { $0.readyFrom != nil && $0.removedAfter == nil })
+        else { return }
+        counts[name, default: 0] += total - before
+    }
 }

@@ -8,6 +8,8 @@ struct IndexShape: Sendable {
     var keysPerPrefix = 4
     /// How many values the rows compete for under a unique index.
     var mailCount = 8
+    /// How many writers race for one value after all faults.
+    var rivalCount = 4
     var hasOddRows = false
     var hasOpenWrites = false
     /// The longest pause of a writer or a reader.
@@ -49,6 +51,9 @@ extension Shape {
         // `checkBounds` knows the size of the largest write only without its entries.
         if nodeCount == 1 { unsyncedBytesLimit = Shape().unsyncedBytesLimit }
         if !splits.keys.isEmpty { drawIndexBorders(from: &generator) }
+        // The first index needs the upgrade, which is a crash.
+        if open.isFaultless { (splits.outdatedNode, distances.outdatedLevel) = (nil, .release1) }
+        indexes.rivalCount = generator.pick([4, 4, 4, 12])
     }
 
     private mutating func drawIndexBorders(from generator: inout SeededGenerator) {

@@ -8,7 +8,6 @@ internal import Storage
 internal import Transactions
 
 extension World {
-    private static let racerCount = 4
     private static let lastQueryCount = 8
     /// It includes a step whose reply was dropped, and builds of one version per step.
     private static let settlingTime = Duration.seconds(60)
@@ -16,6 +15,7 @@ extension World {
     /// Sees every committed entry once, when the first node has applied it.
     func noteSections(in batch: WriteBatch, of group: GroupID, on node: SimNode) {
         guard !indexes.history.indexes.isEmpty else { return }
+        countDisturbances()
         do throws(StorageError) {
             let found = try sections.apply(batch, of: group, among: regions.current)
             report(Violation(.indexSections, found))
@@ -29,6 +29,14 @@ extension World {
             violate(.programLevels, "an index exists, which node \(old.id) would not maintain")
         }
         if sections.takeTurn(of: group, at: events.now) { checkSections(of: group, on: node) }
+    }
+
+    private func countDisturbances() {
+        indexes.history.countGrowth(of: "crashes", to: tally.crashes)
+        indexes.history.countGrowth(of: "merges", to: tally.changes["merged"] ?? 0)
+        indexes.history.countGrowth(of: "moves", to: tally.changes["promoted"] ?? 0)
+        let restores = backups.restores.count { $0.version != nil }
+        indexes.history.countGrowth(of: "restores", to: restores)
     }
 
     /// The previous release cannot read the commands of indexes.
@@ -71,7 +79,10 @@ extension World {
         }
         awaitIndexClients()
         settle { unfinishedSection }
-        raceForOneValue()
+        if liveIndexes.contains(where: \.isUnique), violations.isEmpty {
+            let limit = Limits.commitStepTimeout * 2 + .seconds(5)
+            race(of: shape.indexes.rivalCount, for: "last", within: limit)
+        }
         for _ in 0..<Self.lastQueryCount {
             submit(indexes.workload.drawQuery(after: indexes.history))
         }
@@ -85,16 +96,22 @@ extension World {
     }
 
     /// Exactly one writer wins. `UniqueRows` would report a second one, or a needless refusal.
-    private func raceForOneValue() {
-        guard liveIndexes.contains(where: \.isUnique), violations.isEmpty else { return }
-        for racer in 1...Self.racerCount {
-            let row = indexes.workload.row(.put, "x/b\(racer)", ["city": "a"], mail: "last")
+    func race(of count: Int, for mail: String, within limit: Duration) {
+        for rival in 0..<count {
+            let row = indexes.workload.row(.put, "x/b\(rival + 1)", ["city": "a"], mail: mail)
             submit(WriteJob(.transaction, [row], after: indexes.history.told))
+            indexes.clients[indexes.clients.count - 1].isRecorded = false
         }
         let start = events.now
         awaitIndexClients()
-        if events.now.since(start) > Limits.commitStepTimeout * 2 + .seconds(5) {
-            violate(.progress, "a race for one value has taken \(events.now.since(start))")
+        let outcomes = indexes.history.writes.suffix(count).map(\.outcome)
+        let winners = outcomes.count { if case .committed = $0 { true } else { false } }
+        let losers = outcomes.count { if case .duplicate = $0 { true } else { false } }
+        let result = "\(count) rivals: \(winners) written, \(losers) unique_violation"
+        record(result)
+        if winners > 0 { indexes.history.count("races won") }
+        if events.now.since(start) > limit || outcomes.allSatisfy({ $0 == .refused }) {
+            violate(.progress, "\(result), after \(events.now.since(start))")
         }
     }
 

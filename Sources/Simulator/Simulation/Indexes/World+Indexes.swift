@@ -67,6 +67,7 @@ extension World {
         else { return }
         indexes.clients[client].connection = nil
         indexes.history.committed = versions.newest
+        indexes.history.hasClockJumped = tally.faults.contains { $0.fault == .wallJump }
         do throws(UnreadableResponse) {
             let reply = try IndexReply(response)
             let text = String(decoding: reply.body.prefix(400), as: UTF8.self)
@@ -81,7 +82,7 @@ extension World {
                 indexes.clients[client].job = job
                 return schedule(indexClient: client, after: job.request.pause)
             }
-            record(result)
+            if indexes.clients[client].isRecorded { record(result) }
             schedule(indexClient: client, after: indexes.drawPause(of: client))
         } catch {
             violate(.answers, "\(error.reason); after \(exchange.shown), \(job.request.shown)")

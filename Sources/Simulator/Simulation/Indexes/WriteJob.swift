@@ -146,12 +146,13 @@ struct WriteJob: IndexJob {
         case .optimistic, .open: expected += Self.conflicts + (attempt > 1 ? ["txn_ended"] : [])
         case .transaction, .batch, .undo: break
         }
+        if history.hasClockJumped, name != nil || openID != nil { expected += ["outcome_expired"] }
         let code = try reply.code(among: expected)
         let outcome: RowWrite.Outcome =
             switch code {
             case nil: .committed(try reply.version())
             case "unique_violation": .duplicate(index: reply.word("index"))
-            case IndexReply.unknown: .unknown
+            case IndexReply.unknown, "outcome_expired": .unknown
             // A refusal says nothing about an earlier attempt.
             default: attempt > 1 ? .unknown : .refused
             }
@@ -161,6 +162,7 @@ struct WriteJob: IndexJob {
             for change in changes { history.mails[change.key] = change.mail }
         }
         if case .duplicate = outcome { history.count("duplicates refused") }
+        if code == "disk_full" { history.count("writes on a full disk") }
         let versions = floor...max(floor, history.committed)
         history.writes.append(RowWrite(changes: changes, outcome: outcome, versions: versions))
         return code ?? "written"

@@ -28,7 +28,7 @@ extension World {
         // Indexes can only begin after the upgrade.
         let isLate = events.now + shape.duration * (options.hasIndexes ? 3 : 1) / 4 >= healsAt
         // An upgrade is a crash, which would take locks away.
-        let upgrades = isLate && (!shape.open.isFaultless || options.hasIndexes)
+        let upgrades = isLate && !shape.open.isFaultless
         let outdated = nodes.firstIndex { $0.level < (upgrades ? .current : .release2) }
         perform(splits.drawRound(missing: missing, outdated: outdated, groups: groups.ids))
     }

@@ -113,6 +113,7 @@ package struct Report: Sendable {
         (report.violations, report.lastLines) = (restored.violations, restored.lastLines)
         report.restores = restored.restores
         report.watches.add(restored.watches)
+        report.indexes.merge(restored.indexes, uniquingKeysWith: +)
         return report
     }
 

@@ -6,6 +6,7 @@
 ///     rows put x/a1 mail=m n=1 for 1, delete x/b1, touch x/c1 at 2     sends one transaction
 ///     query city.eq.a n.desc at 2       sends a query for x/; `past V` may precede `at`
 ///     await rows                until all these requests have ended
+///     rivals 64 for ada in 900  so many rows claim one `mail`, and all know the result in time
 ///     await sections            until the sections of all regions are finished
 ///     sections                  a line for each region that has some
 internal import Base
@@ -29,6 +30,9 @@ extension World {
             guard let job else { return false }
             submit(job, at: node.id)
             if verb == "index" { waitFor("answer") { indexes.clients.last?.job == nil } }
+        case ("rivals", _) where words.count == 5:
+            guard let count = UInt8(words[0]), let limit = Int(words[4]) else { return false }
+            race(of: Int(count), for: words[2], within: .milliseconds(limit))
         case ("await", _) where words == ["rows"]: waitFor("answers") { indexes.areIdle }
         case ("await", _) where words == ["sections"]:
             waitFor("sections") { unfinishedSection == nil }
