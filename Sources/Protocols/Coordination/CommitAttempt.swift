@@ -11,6 +11,8 @@ struct CommitAttempt: Sendable {
     var start = Timestamp.zero
     /// Whether `start` was issued before the request arrived (`SpareTimestamps`).
     var hasOldStart = false
+    /// When its first prewrite was sent.
+    var beganAt = Instant.origin
     var nextPart = 0
     /// The parts that may have a lock and were sent no verdict.
     var locked: [Int] = []

@@ -149,7 +149,7 @@ package struct TwoPhaseCommit: Sendable {
     private mutating func beginPrewrites(
         _ start: Timestamp, at now: Instant, _ effects: inout [Effect]
     ) {
-        attempt.start = start
+        (attempt.start, attempt.beganAt) = (start, now)
         phase = .prewriting
         due = now + Limits.lockHeartbeat
         sendPrewrites(&effects)

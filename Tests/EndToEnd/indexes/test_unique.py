@@ -3,6 +3,8 @@
 import contextlib
 import http.client
 import json
+import threading
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -165,6 +167,16 @@ def test_an_undo_claims_what_it_restores(spread, users):
     assert "unique index email" in result.stderr and "u/a" not in mails(users)
 
 
+def test_an_undo_says_how_to_reverse_a_swap_across_regions(spread, users):
+    version = write(users, put("u/a", "ada"), put("u/z", "bob"))
+    write(users, put("u/a", "bob"), put("u/z", "ada"))
+    undo = "kv", "undo", "--prefix", "u/", "--to", version
+    assert "delete both" in spread.run(*undo).stderr
+    write(users, delete("u/a"), delete("u/z"))
+    spread.command(*undo)
+    assert mails(users) == {"u/a": "ada", "u/z": "bob"}
+
+
 def test_an_expiry_frees_the_value(users):
     users.succeed("PUT", "/v1/kv/u/i?ttl_seconds=600", {"mail": "ada"})
     assert refused_key(claim(users, "u/a", "ada"))
@@ -180,6 +192,28 @@ def test_one_of_twelve_writers_wins(spread, users):
             responses = list(pool.map(claim, spread.nodes * 4, RACERS, mail * 12))
             assert sorted(each.status for each in responses) == [200] + [409] * 11
             assert list(mails(users).values()).count(mail) == 1
+
+
+@pytest.mark.parametrize("way", ["put", "named", "batch", "open"])
+def test_one_of_hundreds_wins(spread, users, way):
+    count = 240
+    together = threading.Barrier(count, timeout=60)
+
+    def race(number):
+        node, key = spread[number % 3], f"{RACERS[number % 12]}{number}"
+        if way == "open":
+            txn = node.succeed("POST", "/v1/txns", {"ops": [put(key, way)]})["txn_id"]
+        together.wait()
+        if way == "open":
+            return node.send("POST", f"/v1/txns/{txn}/commit?timeout_ms=60000").code
+        if way == "batch":
+            return batch(node, put(key, way), put(f"{key}/other", None))[0]
+        headers = {"Idempotency-Key": f"racer-{number}"} if way == "named" else None
+        return claim(node, f"{key}?timeout_ms=60000", way, headers).code
+
+    with ThreadPoolExecutor(count) as pool:
+        assert Counter(pool.map(race, range(count))) == {None: 1, "unique_violation": count - 1}
+    assert list(mails(users).values()).count(way) == 1
 
 
 def test_hot_keys_have_no_duplicate_at_any_version(spread, users):

@@ -47,8 +47,10 @@ import Transactions
         let (claim, keys) = (Claim([1, 0], by: Key([7])), KeyRange(prefix: Key([7])))
         var part = PreparedPart()
         part.claims = [IndexClaims([claim], index: Self.version, name: "mail", keys: keys)]
+        part.claims[0].isHidden = true
         var probe = Probe(part.claims[0], of: Self.version)
         probe.doubts = Probe.Doubts(locks: [Self.lock], expired: [Key([8])])
+        probe.doubts?.willEnd = true
         let listing = CellListing(index: Self.version, keys: keys, after: claim, limit: 3)
         for step in [CommitStep.probe(probe), .listCells(listing)] {
             let sent = RegionRequest(

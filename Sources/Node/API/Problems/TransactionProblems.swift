@@ -62,11 +62,16 @@ extension Problem {
 
 extension Problem {
     /// It does not name the other key, which the client may have no right to know.
-    fileprivate static func notUnique(_ key: Key, in index: String) -> Problem {
+    fileprivate static func notUnique(_ key: Key, in index: String, isUndo: Bool) -> Problem {
+        let advice =
+            isUndo
+            ? "The undo has stopped there. Undo or change the other key first, which a query "
+                + "finds. If the two have swapped their values, delete both, and repeat the undo."
+            : "Nothing was written. Choose other values, or change the other key first. "
+                + "A query finds it."
         var problem = Problem(
             .uniqueViolation,
-            "Another key has the same values in the unique index \(index). Nothing was written. "
-                + "Choose other values, or change the other key first. A query finds it.")
+            "Another key has the same values in the unique index \(index). \(advice)")
         (problem.index, problem.key) = (index, key.bytes)
         return problem
     }
@@ -156,7 +161,8 @@ extension Problem {
         case .notPatched where isQuestion, .keyMissing where isQuestion: return nil
         case .notUnique where isQuestion, .notIndexable where isQuestion: return nil
         case .entriesTooLarge where isQuestion: return nil
-        case .notUnique(let index, let key): self = .notUnique(key, in: index)
+        case .notUnique(let index, let key):
+            self = .notUnique(key, in: index, isUndo: transaction?.isUndo == true)
         case .notIndexable(let index, let key): self = .notIndexable(key, in: index)
         case .entriesTooLarge: self = .entriesTooLarge
         case .notPatched(let cause, let key): self.init(cause, key: key)

@@ -14,9 +14,11 @@ struct ClaimRecord {
     private var refused: Key?
     private var last: Claim?
     private var limit = 0
+    private var isHidden = false
 
     init(_ claims: IndexClaims) {
         (index, name, keys, rows) = (claims.index, claims.name, claims.keys, claims.all)
+        isHidden = claims.isHidden
     }
 
     init(_ probe: Probe) {
@@ -34,7 +36,12 @@ struct ClaimRecord {
 
     init(_ page: CellPage) { (rows, last, keys) = (page.rows, page.last, page.rest) }
 
-    var claims: IndexClaims { IndexClaims(rows, index: index, name: name, keys: keys ?? .all) }
+    var claims: IndexClaims {
+        var claims = IndexClaims(rows, index: index, name: name, keys: keys ?? .all)
+        claims.isHidden = isHidden
+        return claims
+    }
+
     var report: ProbeReport { ProbeReport(refused: refused, doubts: doubts, rest: keys) }
     var page: CellPage { CellPage(rows: rows, last: last, rest: keys) }
     var listing: CellListing {
@@ -60,6 +67,8 @@ struct ClaimRecord {
             bytes.appendField(9, optionalBytes: refused?.bytes)
             if let last { Self.append(last, 10, to: &bytes) }
             bytes.appendField(11, varint: UInt64(limit))
+            bytes.appendField(12, bool: isHidden)
+            bytes.appendField(13, bool: doubts?.willEnd == true)
         }
     }
 
@@ -79,6 +88,8 @@ struct ClaimRecord {
             case 9: refused = Key(try reader.copied(field))
             case 10: last = try Self.claim(reader.message(field))
             case 11: limit = try reader.count(field)
+            case 12: isHidden = try reader.bool(field)
+            case 13: found.willEnd = try reader.bool(field)
             default: try reader.skip(field)
             }
         }

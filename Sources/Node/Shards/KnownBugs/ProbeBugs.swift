@@ -4,6 +4,9 @@ internal import Transactions
 
 extension RegionRules {
     @inline(__always)
+    var hidesYoungerClaims: Bool { !mutations.has(.probeMissesClaims) }
+
+    @inline(__always)
     func injectBug(in found: inout ProbeReport, of probe: Probe, among locks: LockTable) {
         func isOwn(_ rival: ProbeReport.Rival) -> Bool {
             locks.writer(of: rival.row)?.start == probe.start

@@ -1,7 +1,8 @@
 /// The probes of one attempt whose parts are all locked: each claim in each region of its index.
 ///
 /// Probes with doubts are repeated in rounds. An attempt waits only for younger transactions, and
-/// gives way to older ones, so the oldest of any rivals wins (wait-die).
+/// gives way to older ones, so the oldest of any rivals wins (wait-die). It waits until its
+/// deadline for rivals that have all their locks, because those cannot be waiting for it.
 internal import Base
 internal import Commands
 internal import Replication
@@ -26,9 +27,17 @@ struct ClaimProbes: Sendable {
     private var doubtful: [Probe] = []
     private var inFlight = 0
     private var roundCount = 0
+    /// What is left for pauses that may be part of a deadlock.
+    private var patience: Duration
+    /// The round is still completed. History otherwise: (1) a value is taken, (2) each of many
+    /// claims hears of an older one before it hears of the holder, (3) they fail one at a time.
+    private var mustGiveWay: Bool
 
-    init(_ claimed: [IndexClaims], of start: Timestamp, by map: RegionMap) {
+    /// - Parameter lockTime: how long the prewrites took. Those of rivals may be as slow.
+    init(_ claimed: [IndexClaims], of start: Timestamp, by map: RegionMap, lockTime: Duration) {
         self.map = map
+        patience = lockTime + Limits.probePatience
+        mustGiveWay = claimed.contains(where: \.isHidden)
         var byteCount = 0
         for var claims in claimed.sorted(by: { $0.index < $1.index }) {
             for claim in exchange(&claims.all, with: []) {
@@ -46,7 +55,7 @@ struct ClaimProbes: Sendable {
     /// The pause of a transaction that has given way so often. It differs between rivals.
     static func pause(after restartCount: Int, of start: Timestamp) -> Duration {
         var generator = SeededGenerator(seed: start.rawValue)
-        let least = 1 << min(restartCount + 1, Limits.probeRounds - 1)
+        let least = 1 << min(restartCount + 1, Limits.probePauseDoublings)
         return Limits.firstProbePause * Int.random(in: least...2 * least, using: &generator)
     }
 
@@ -65,9 +74,14 @@ struct ClaimProbes: Sendable {
             var probe = sent
             if let rest = report.rest { cut(&probe, at: rest.start) }
             guard let doubts = report.doubts else { return next() }
-            guard doubts.locks.allSatisfy({ $0.start > sent.start }) else { return .giveWay }
+            if doubts.locks.contains(where: { $0.start < sent.start }) { mustGiveWay = true }
             probe.doubts = doubts
             doubtful.append(probe)
+            return next()
+        // The probes of its rivals must not make the oldest claim fail.
+        case .refused(.overloaded(resource: .readerQueue)),
+            .refused(.overloaded(resource: .peerRequests)):
+            doubtful.append(sent)
             return next()
         // The section may be waiting for a lock of this attempt.
         case .commitStep(.undecided): return .giveWay
@@ -84,10 +98,15 @@ struct ClaimProbes: Sendable {
             inFlight += 1
         }
         guard inFlight == 0 else { return .send(probes) }
+        guard !mustGiveWay else { return .giveWay }
         guard !doubtful.isEmpty else { return .commit }
-        guard roundCount < Limits.probeRounds else { return .giveWay }
-        defer { roundCount += 1 }
-        return .pause(Limits.firstProbePause * (1 << roundCount))
+        let pause = Limits.firstProbePause * (1 << min(roundCount, Limits.probePauseDoublings))
+        roundCount += 1
+        if doubtful.contains(where: { $0.doubts?.willEnd != true }) {
+            guard patience > .zero else { return .giveWay }
+            patience -= pause
+        }
+        return .pause(pause)
     }
 
     /// Leaves the keys from the border on to another probe.

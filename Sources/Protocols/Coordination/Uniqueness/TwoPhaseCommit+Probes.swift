@@ -11,7 +11,8 @@ extension TwoPhaseCommit {
     mutating func beginProbes(by map: RegionMap, at now: Instant, _ effects: inout [Effect]) {
         guard case .probing = phase else { return }
         let claims = attempt.prepared.flatMap { $0?.claims ?? [] }
-        attempt.probes = ClaimProbes(claims, of: attempt.start, by: map)
+        attempt.probes = ClaimProbes(
+            claims, of: attempt.start, by: map, lockTime: now.since(attempt.beganAt))
         follow(attempt.probes?.nextRound(), at: now, &effects)
     }
 

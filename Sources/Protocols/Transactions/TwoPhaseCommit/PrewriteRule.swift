@@ -144,7 +144,9 @@ package struct Prewrite: Hashable, Sendable {
             lock.commitBytes += stored.bytes.count
             decision.batch.put(.raw, stored, Intent.encode(write))
         }
+        let firstEntry = decision.batch.count
         lock.commitBytes += writes.storeIntentEntries(into: &decision.batch)
+        decision.intentEntries = firstEntry..<decision.batch.count
         if isAsync, part.isUnconditional {
             lock.secondaries = secondaries
             decision.pendingLock = lock
@@ -164,6 +166,8 @@ package struct Prewrite: Hashable, Sendable {
 package struct StepDecision: Hashable, Sendable {
     package var outcome: StepOutcome
     package var batch = WriteBatch()
+    /// The operations of a prewrite's batch that store index entries.
+    package fileprivate(set) var intentEntries = 0..<0
     /// The space that a prewrite reserves for its commit.
     package var reservedBytes = 0
     /// Whether a prewrite only deletes, so that a full disk accepts it.

@@ -22,6 +22,8 @@ package struct IndexClaims: Hashable, Sendable {
     /// The rows among which the claims must be unique.
     package var keys: KeyRange
     package var all: [Claim]
+    /// Whether no probe can find them, so that their attempt must not commit (`ClaimTable`).
+    package var isHidden = false
 
     package init(_ all: [Claim], index: Timestamp, name: String, keys: KeyRange) {
         (self.all, self.index, self.name, self.keys) = (all, index, name, keys)

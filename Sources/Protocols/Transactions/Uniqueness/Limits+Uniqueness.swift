@@ -9,9 +9,11 @@ extension Limits {
     package static let probesInFlight = 32
     /// The pause before a probe is repeated. It doubles, and begins near the time of one sync.
     package static let firstProbePause = Duration.milliseconds(1)
-    /// The repetitions of one attempt, whose pauses add up to half a second. A younger rival may
-    /// itself wait for a lock of that attempt, and only this limit ends such a cycle.
-    package static let probeRounds = 9
+    /// How often that pause doubles: up to a quarter of a second.
+    package static let probePauseDoublings = 8
+    /// How much longer than its own prewrites took an attempt waits for a rival that still
+    /// prewrites. That may wait for a lock of the attempt, and only this limit ends such a cycle.
+    package static let probePatience = Duration.milliseconds(500)
     /// A large transaction claims cells anew if they expire within this time, which is longer
     /// than its commit.
     package static let earlyClaimSeconds: UInt64 = 60

@@ -13,6 +13,8 @@ package struct Probe: Hashable, Sendable {
         package var locks: [LockID] = []
         /// Rows that have expired. A touch from before the expiry may still be on its way.
         package var expired: [Key] = []
+        /// Whether the leader knows that none of them waits for a lock of the probing transaction.
+        package var willEnd = false
 
         package init(locks: [LockID] = [], expired: [Key] = []) {
             (self.locks, self.expired) = (locks, expired)

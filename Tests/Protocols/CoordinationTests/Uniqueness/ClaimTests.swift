@@ -75,6 +75,54 @@ import Transactions
         #expect(older.answer == .refused(.deadlineExceeded) && older.coordinator.isDone)
     }
 
+    @Test func rivalsCostLinearWork() throws {
+        let commits = try (0..<60).map {
+            try regions.lock(.row("\($0 % 2 == 0 ? "a" : "z")\($0)", "x"))
+        }
+        for _ in 0..<60 { for commit in commits { try commit.advance() } }
+        #expect(commits[0].outcome?.isCommitted == true)
+        #expect(commits.dropFirst().allSatisfy { $0.outcome?.failure != nil })
+        #expect(commits.allSatisfy { $0.coordinator.restartCount <= 2 })
+        #expect(regions.rivalCount <= 8 * commits.count)
+    }
+
+    @Test func aHiddenClaimHoldsNobodyUpAndNeverCommits() throws {
+        let (older, hidden) = try (regions.lock(.row("a", "x")), regions.lock(.row("b", "x")))
+        older.step(.abandoned)
+        try older.run()
+        let late = try regions.lock(.row("z", "x"))
+        #expect(try late.run()?.isCommitted == true)
+        try regions.store(.noRow("z"))
+        #expect(try hidden.run()?.isCommitted == true)
+        #expect(hidden.coordinator.restartCount == 1)
+    }
+
+    @Test func aHolderCountsBeforeAnOlderRival() throws {
+        try regions.store(.row("z", "x"))
+        _ = try regions.lock(.row("a", "x"))
+        let younger = try regions.lock(.row("y", "x"))
+        #expect(try younger.run()?.failure == violation("y"))
+        #expect(younger.coordinator.restartCount == 0)
+    }
+
+    @Test func theOldestOutwaitsASlowRollback() throws {
+        let (older, slow) = try (regions.lock(.row("a", "x")), regions.lock(.row("z", "x")))
+        try slow.run { if case .finish? = $0 { true } else { false } }
+        for _ in 0..<200 { try older.advance() }
+        try slow.advance()
+        #expect(try older.run()?.isCommitted == true)
+        #expect(older.coordinator.restartCount == 0)
+    }
+
+    @Test func aProbeWithoutRoomIsRepeated() throws {
+        try regions.store(.row("z", "x"))
+        let claim = try regions.lock(.row("a", "x"))
+        regions.hasFullReaderQueue = true
+        try claim.runToPause()
+        regions.hasFullReaderQueue = false
+        #expect(try claim.run()?.failure == violation("a"))
+    }
+
     @Test func ownIntentsCountAsCommitted() throws {
         try regions.store(.row("a", "x"), .row("z", "y"))
         #expect(try regions.lock(.row("a", "y"), .row("z", "x")).run()?.isCommitted == true)

@@ -14,6 +14,10 @@ final class UniqueRegions {
     let engine = MemoryEngine()
     let index: IndexDefinition
     var clock = Timestamp(WallTime(milliseconds: 1_000))
+    private var tables = [ClaimTable(), ClaimTable()]
+    /// The other rows that all probes have read.
+    private(set) var rivalCount = 0
+    var hasFullReaderQueue = false
 
     init(stage: IndexStage = .enforced) throws {
         index = try IndexDefinition(
@@ -72,6 +76,9 @@ final class UniqueRegions {
     func locks() throws -> [PartLock] { try PartLock.all(in: engine.view(), tier: .disk) ?? [] }
 
     func answer(_ command: Command) throws -> Outcome {
+        if hasFullReaderQueue, case .commitStep(.probe) = command {
+            return .refused(.overloaded(resource: .readerQueue))
+        }
         if case .commitStep(let step) = command { return .commitStep(try answer(step)) }
         guard case .transaction(let read) = command else { return .refused(.noLeader) }
         let version = if case .version(let named) = read.asOf { named } else { tick() }
@@ -86,18 +93,27 @@ final class UniqueRegions {
         guard let anchor = step.anchor else { return .timestamp(tick()) }
         if case .heartbeat = step { return .undecided }
         let locks = try locks()
-        if case .probe(let probe) = step, let doubts = probe.doubts,
-            locks.contains(where: { doubts.locks.contains($0.id) })
-        {
-            return .probed(ProbeReport(doubts: doubts))
+        let side = anchor < Self.border ? 0 : 1
+        if case .probe(let probe) = step {
+            tables[side].noteProbe(of: probe.start)
+            let open = locks.filter { probe.doubts?.locks.contains($0.id) == true }
+            if var doubts = probe.doubts, !open.isEmpty {
+                doubts.willEnd = open.allSatisfy { tables[side].isProbing($0.id.start) }
+                return .probed(ProbeReport(doubts: doubts))
+            }
         }
         let ruling = try EngineRead.ruling(
             of: step, engine.view(), wall: clock.wall, records: records(at: anchor))
         guard case .stepped(var decision) = ruling else { return .blocked }
         if case .probe(let probe) = step, case .probed(let found) = decision.outcome {
+            rivalCount += found.rivals.count
             return .probed(
                 probe.judge(found) { row in locks.first { $0.written.contains(row) }?.id })
         }
+        if case .prewrite(let part) = step, part.revisedAt == nil {
+            tables[side].admit(&decision, of: part.id.start)
+        }
+        if case .finish(let id, _, _) = step.atOnce { tables[side].remove(id.start) }
         if decision.needsMinCommit { decision.setMinCommit(tick()) }
         if !decision.batch.isEmpty { try engine.write(decision.batch, sync: false) }
         return decision.outcome

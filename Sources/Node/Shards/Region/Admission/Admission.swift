@@ -173,8 +173,8 @@ package struct Admission: Sendable {
         case .status(let id) where locks.isAlive(id, at: now):
             return .answered(.commitStep(.undecided))
         case .finish(let id, _, _), .finishLater(let id, _, _): noteEnding(id)
-        case .timestamp, .commitTimestamp, .grant, .status, .check, .prewrite, .probe, .listCells:
-            break
+        case .probe(let probe): locks.uniqueClaims.noteProbe(of: probe.start)
+        case .timestamp, .commitTimestamp, .grant, .status, .check, .prewrite, .listCells: break
         }
         return takeLatch(of: step.lock, for: write, on: &work)
     }
@@ -359,6 +359,13 @@ package struct Admission: Sendable {
 
     mutating func noteDecided(_ id: LockID, by decision: StepDecision, intents: KeptIntents?) {
         locks.noteDecided(id, by: decision, intents: intents)
+    }
+
+    mutating func admitClaims(of prewrite: Prewrite, _ decision: inout StepDecision) {
+        guard !decision.intentEntries.isEmpty, prewrite.revisedAt == nil,
+            locks.contains(prewrite.id), rules.hidesYoungerClaims
+        else { return }
+        locks.uniqueClaims.admit(&decision, of: prewrite.id.start)
     }
 
     mutating func noteEnding(_ id: LockID) { locks.noteEnding(id) }

@@ -64,6 +64,7 @@ package struct LockTable: Sendable {
     private var rangeCount = 0
     /// The size of the `intents` of all entries.
     private var keptBytes = 0
+    var uniqueClaims = ClaimTable()
     /// Changes with the leadership. A write that was admitted earlier may have missed locks.
     private(set) var generation: UInt64 = 0
     /// No lock has to be checked before this time.
@@ -170,6 +171,11 @@ package struct LockTable: Sendable {
     func results(of id: LockID) -> Bytes { byID[id].flatMap { entries[$0]?.lock.results } ?? [] }
 
     func isEnding(_ handle: Handle) -> Bool { entries[handle]?.isEnding == true }
+
+    /// Whether the lock exists, and its transaction may still wait for another one.
+    func mayWait(_ id: LockID) -> Bool {
+        byID[id].map(isEnding) == false && !uniqueClaims.isProbing(id.start)
+    }
 
     /// The intents that the data has for this lock, if they are in memory.
     func intents(of id: LockID) -> KeptIntents? {
@@ -308,6 +314,7 @@ package struct LockTable: Sendable {
     private mutating func remove(_ handle: Handle) -> [WriteTask.Handle] {
         guard let entry = entries.remove(handle) else { return [] }
         byID[entry.lock.id] = nil
+        if !uniqueClaims.isEmpty { uniqueClaims.remove(entry.lock.id.start) }
         byKey.remove(handle, entry.access)
         if let name = entry.lock.name { byName[name] = nil }
         if !entry.keys.ranges.isEmpty { ranged.removeAll { $0 == handle } }

@@ -19,12 +19,16 @@ extension Region {
     mutating func begin(
         _ probe: Probe, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
-        if let doubts = probe.doubts,
-            doubts.locks.contains(where: admission.locks.contains)
-                || doubts.expired.contains(where: { admission.isBeingWritten($0, on: shard.work) })
-        {
-            let report = ProbeReport(doubts: doubts)
-            return answer(write, .commitStep(.probed(report)), at: now, on: &shard)
+        if var doubts = probe.doubts {
+            let mayBeTouched = doubts.expired.contains {
+                admission.isBeingWritten($0, on: shard.work)
+            }
+            if mayBeTouched || doubts.locks.contains(where: admission.locks.contains) {
+                doubts.willEnd =
+                    !mayBeTouched && !doubts.locks.contains(where: admission.locks.mayWait)
+                let report = ProbeReport(doubts: doubts)
+                return answer(write, .commitStep(.probed(report)), at: now, on: &shard)
+            }
         }
         readElsewhere(.commitStep(.probe(probe), now.wall), .decide(write), at: now, on: &shard)
     }

@@ -58,6 +58,7 @@ extension Region {
             guard complete(prewrite, &decision, of: write, task.attempt, at: now, on: &shard) else {
                 return
             }
+            admission.admitClaims(of: prewrite, &decision)
         }
         var reported = decision.outcome
         rules.injectBug(in: &reported, of: step)
