@@ -101,6 +101,8 @@ package struct Groups: Sendable {
     package private(set) var all: [Group] = []
     private var places: [GroupKey: Int] = [:]
     private var byteCount = 0
+    /// Whether a step has to end. A gateway merges its groups in one turn of its event loop.
+    private(set) var fillsStep = false
     /// The key of the current row. Its memory is reused.
     private var key = GroupKey()
 
@@ -134,9 +136,18 @@ package struct Groups: Sendable {
 
     package mutating func merge(_ step: QueryResult) throws(QueryFailure) {
         let types = aggregates.map(inputType)
+        places.reserveCapacity(step.groups.count)
         for group in step.groups {
             key.bytes = group.key
-            let place = try placeOfKey()
+            let known = places[key]
+            // A new group keeps the memory of its step. Only a merge checks a `FloatSum`.
+            if known == nil, group.accumulators.count == aggregates.count,
+                group.accumulators.allSatisfy(\.bytes.isEmpty)
+            {
+                _ = try insert(group)
+                continue
+            }
+            let place = if let known { known } else { try placeOfKey() }
             for (index, other) in zip(aggregates.indices, group.accumulators) {
                 let operation = aggregates[index].operation
                 try update(index, of: place) { $0.merge(other, by: operation, of: types[index]) }
@@ -156,12 +167,17 @@ package struct Groups: Sendable {
         let bytes = key.bytes.withUnsafeBytes { Bytes($0) }
         let group = Group(
             key: bytes, accumulators: Array(repeating: Accumulator(), count: aggregates.count))
+        return try insert(group)
+    }
+
+    private mutating func insert(_ group: Group) throws(QueryFailure) -> Int {
         byteCount += group.byteCount
         guard all.count < countMax, byteCount <= Limits.groupBytesPerQuery else {
             throw .tooManyGroups
         }
-        places[GroupKey(bytes: bytes)] = all.count
+        places[GroupKey(bytes: group.key)] = all.count
         all.append(group)
+        fillsStep = all.count > Limits.groupsPerQuery
         return all.count - 1
     }
 

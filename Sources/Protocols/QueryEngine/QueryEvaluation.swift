@@ -53,7 +53,7 @@ package struct QueryEvaluation {
     @inline(__always)
     package var isFull: Bool {
         writer.rowCount >= rowLimit || writer.byteCount >= outputLimit
-            || inputBytes >= Limits.inputBytesPerQueryStep
+            || inputBytes >= Limits.inputBytesPerQueryStep || groups.fillsStep
     }
 
     /// - Returns: false if the step has ended before this key, has failed at it, or needs no other.

@@ -1,6 +1,7 @@
 // Which index a step chooses, and what that costs compared with a scan.
 import Base
 import QueryEngine
+import QuerySyntax
 import Storage
 import Testing
 import Transactions
@@ -118,6 +119,15 @@ struct IndexCostTests {
         for terms in ["a.eq.1", "n.lt.250", "n.lt.500", "n.lt.1500", "n.ge.0"] {
             try expectBound(terms + " aggregates=count", in: &table)
         }
+    }
+
+    @Test func aRankingHandsItsGroupsOverInSteps() throws {
+        var table = try Self.table(count: Limits.groupsPerQuery + 2)
+        var text = try IndexedTable.query("aggregates=count order_by=count").text
+        text.groupColumns = [Bytes("_key".utf8)]
+        let step = try table.step(try Query(text), limit: 10)
+        #expect(step?.groups.count == Limits.groupsPerQuery + 1)
+        #expect(step?.next == IndexedTable.key(Limits.groupsPerQuery + 1))
     }
 
     @Test func anOddRowFailsTheQueryUntilItIsReplaced() throws {
