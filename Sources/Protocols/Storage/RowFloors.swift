@@ -5,7 +5,7 @@
 internal import Base
 
 package struct RowFloor: Hashable, Sendable {
-    /// A large row counts as several.
+    /// A large row counts once, because any write may make it small.
     package let rowCount: Int
     /// The version at which the rows had values.
     package let version: UInt64

@@ -23,6 +23,11 @@ struct QueryScan {
     private var freeLooks: Int?
     /// The `RowFloor` of earlier steps, once it applies.
     private var knownRows: Int?
+    /// A step that ranks groups may end before the floor, whose rows would then earn credit twice.
+    private let mayRecall: Bool
+    /// Whether large values count as work, as they do for credit. A query that has nothing to do
+    /// with indexes keeps its released price, for which the limits of tokens were chosen.
+    private var chargesSizes: Bool
 
     /// The rows that one seek passes in search of further candidates.
     private static let windows = 2 * Limits.costPerSeek...64 * Limits.costPerSeek
@@ -43,6 +48,8 @@ struct QueryScan {
         (self.reader, self.range) = (reader, range)
         evaluation = query.scope.paused?.evaluation ?? blank
         progress = query.scope.paused?.progress ?? ScanProgress(rest: range)
+        mayRecall = !query.isGrouped || !query.isSorted
+        chargesSizes = query.text.index != nil
         costLeft = steps * reader.limits.versionsPerQueryStep
     }
 
@@ -91,6 +98,7 @@ struct QueryScan {
     /// Makes the index pay. One step of a request may also spend the work of the request itself.
     mutating func limitCredit(isFirst: Bool) {
         freeLooks = Limits.looksOfEmptyScan + (isFirst ? Limits.workPerRequest : 0)
+        chargesSizes = true
     }
 
     /// The looks that may be spent. The one seek of a plain scan is kept in reserve besides.
@@ -104,7 +112,7 @@ struct QueryScan {
 
     /// Adds the credit of earlier steps. Only for a query whose scan would pass the whole range.
     mutating func recallRows() {
-        guard freeLooks != nil, knownRows == nil else { return }
+        guard mayRecall, freeLooks != nil, knownRows == nil else { return }
         let stored = VersionedSpace.range(range)
         knownRows = reader.view.deletedRuns?.shared.use { $0.leastRows(in: stored) }
     }
@@ -123,6 +131,10 @@ struct QueryScan {
         guard !hasEnded, !isOverdue else { return false }
         progress.extraLooks += looks
         return true
+    }
+
+    private func charge(looksOfSizes looks: Int) throws(Interruption) {
+        for _ in 0..<looks where chargesSizes && !reader.isWanted() { throw .ruling(.unwanted) }
     }
 
     /// Scans a slice. Each one needs a seek, so they grow.
@@ -166,6 +178,7 @@ struct QueryScan {
             if credit > reserve {
                 let reading = try reader.evaluate(candidate, in: &other)
                 progress.extraLooks += reading.looks
+                try charge(looksOfSizes: reading.looks - 1)
                 return reading
             }
             try earn()
@@ -224,6 +237,7 @@ struct QueryScan {
         // A scan would read the value too.
         progress.extraLooks += 1
         progress.sharedCost += (reading.looks - 1) * Limits.costPerSeek
+        try charge(looksOfSizes: reading.looks - 1)
         if reading.goesOn { skip(KeyRange(only: candidate.row)) } else { isStopped = true }
     }
 
@@ -257,16 +271,20 @@ struct QueryScan {
     ) throws(Interruption) -> Int {
         let (reader, isReverse) = (reader, isReverse)
         var budget = VersionReader.Budget(versionCount: records)
-        var rowCount = 0
+        var (rowCost, sizeCost) = (0, 0)
         var unread: Key?
         let ending: VersionReader.Ending
         do throws(StorageError) {
             ending = try reader.scan(span, reverse: isReverse, within: &budget) { key, entry in
-                guard rowCount < rows else {
+                guard rowCost < rows else {
                     unread = Key(Bytes(key))
                     return .stop
                 }
-                rowCount &+= 1 &+ entry.value.count / Limits.bytesPerCost
+                rowCost &+= 1
+                if entry.value.count >= Limits.bytesPerCost {
+                    rowCost += entry.value.count / Limits.bytesPerCost
+                    sizeCost += entry.value.count / Limits.bytesPerCost
+                }
                 // A full page ends at the next row, like that of a plain scan.
                 guard isChosen(key, entry) || evaluation.isFull,
                     !evaluation.add(key: key, value: entry.value, version: entry.version.rawValue)
@@ -279,8 +297,10 @@ struct QueryScan {
         }
         guard ending != .unwanted else { throw .ruling(.unwanted) }
         let next = unread ?? budget.next
-        let cost = max(records - budget.versionCount - (next == nil ? 0 : 1), rowCount)
-        progress.passedRows += rowCount
+        let passed = max(records - budget.versionCount - (next == nil ? 0 : 1), rowCost - sizeCost)
+        let cost = passed + sizeCost
+        try charge(looksOfSizes: cost / Limits.costPerSeek - passed / Limits.costPerSeek)
+        progress.passedRows += rowCost - sizeCost
         progress.sharedCost += cost
         progress.extraLooks += 1
         guard !isStopped else { return cost }
