@@ -1,8 +1,10 @@
 /// A page of unsorted rows, in the order of their keys.
 ///
 /// A scan ends the page with the first step that finds a key. Through an index, most regions have
-/// few rows or none. So they are asked at the same time, and the page takes their rows while they
-/// fit. A lookup then has one page and no cursor.
+/// few rows or none. So the page goes on to the next ones, and a lookup has one page and no cursor.
+///
+/// With a named index they are asked at the same time, and the page takes their rows while they
+/// fit. An index that the regions choose may cost only two scans, so none of its steps is wasted.
 internal import Base
 internal import QueryEngine
 internal import QuerySyntax
@@ -19,16 +21,20 @@ struct FirstPage: StepJoiner {
     private(set) var result = QueryResult()
     private(set) var isComplete = false
 
+    /// The bytes by which a page may exceed those of one step.
+    private static let bytesBeforeFullStep = Limits.bytesPerPage / 16
+
     init(_ query: Query, as format: RowFormat, limit: Int?, over range: KeyRange) {
         (self.query, self.format, self.limit, rest) = (query, format, limit, range)
     }
 
     var stepsAtOnce: Int {
-        guard result.index != nil else { return 1 }
+        guard result.index != nil, isNamed else { return 1 }
         let wanted = Self.steps(for: rowsLeft, after: stepCount, with: result.page.rowCount)
         return max(1, wanted - early.count)
     }
 
+    private var isNamed: Bool { query.text.index != nil }
     private var rowsLeft: Int? { limit.map { $0 - result.page.rowCount } }
 
     func work(for piece: KeyRange) -> QueryStep.Work {
@@ -48,9 +54,14 @@ struct FirstPage: StepJoiner {
     private func fits(_ step: QueryResult) -> Bool {
         guard result.page.rowCount > 0 else { return true }
         guard step.failure == nil else { return false }
-        return step.page.rowCount == 0
+        return step.page.rowCount == 0 || !isNamed
             || format != .arrow && step.page.rowCount <= rowsLeft ?? .max
                 && result.page.bytes.count + step.page.bytes.count <= Limits.bytesPerPage
+    }
+
+    private var takesAnyStep: Bool {
+        result.page.rowCount == 0
+            || format != .arrow && result.page.bytes.count <= Self.bytesBeforeFullStep
     }
 
     private mutating func append(_ step: QueryResult, endingAt end: Key?) {
@@ -68,6 +79,6 @@ struct FirstPage: StepJoiner {
         let stepsMax = result.index == nil ? Limits.stepsPerPage : Limits.indexedStepsPerPage
         isComplete =
             step.failure != nil || step.next != nil || rowsLeft == 0 || stepCount >= stepsMax
-            || step.index == nil && step.scannedCount > 0
+            || step.index == nil && step.scannedCount > 0 || !isNamed && !takesAnyStep
     }
 }

@@ -14,9 +14,7 @@ struct MergedSteps: StepJoiner {
     private var groups: Groups
     private var best: SortedRows
     private var total = QueryResult()
-    /// The rests of pieces that need several steps, which are divided to be read in parallel.
-    private var undivided: Set<KeyRange> = []
-    private var divided: [KeyRange] = []
+    private var division = RestDivision()
     /// The pieces that continue in the middle of an index.
     private var positions: [(piece: KeyRange, position: Bytes)] = []
     /// With a `keyOrder`: the unread keys in ascending order, and the rows that precede them all.
@@ -35,7 +33,7 @@ struct MergedSteps: StepJoiner {
 
     /// The first keys usually have the rows of a `keyOrder`, so other steps would be wasted.
     var stepsAtOnce: Int {
-        if total.index != nil {
+        if total.index != nil, query.keyOrder == nil || query.text.index != nil {
             let rowsLeft = query.keyOrder == nil ? nil : limit.map { $0 - settledCount }
             return Self.steps(for: rowsLeft, after: stepCount, with: best.all.count)
         }
@@ -48,7 +46,6 @@ struct MergedSteps: StepJoiner {
     var result: QueryResult {
         var result = total
         guard total.failure == nil else { return result }
-        if settledCount == limit { result.missingColumns = [] }
         do throws(QueryFailure) {
             (result.page, result.lastOrder) =
                 query.isGrouped ? try groups.page(as: format) : best.page(as: format)
@@ -59,14 +56,14 @@ struct MergedSteps: StepJoiner {
     }
 
     func work(for piece: KeyRange) -> QueryStep.Work {
-        guard !undivided.contains(piece) else { return .divide(count: Limits.regionsCountedAtOnce) }
+        if let work = division.work(for: piece) { return work }
         var query = query
         query.scope.position = positions.first { $0.piece == piece }?.position
         return .evaluate(query, format, limit: limit.map { $0 - settledCount })
     }
 
     mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
-        if undivided.remove(piece) != nil { return step.ranges.map(\.keys) }
+        if let parts = division.parts(of: piece, in: step) { return parts }
         // History: (1) a step counts half of an index, (2) the index is removed, or the region
         // splits, (3) the next step begins at the start, and counts those rows again.
         positions.removeAll { $0.piece == piece }
@@ -106,7 +103,7 @@ struct MergedSteps: StepJoiner {
             return []
         }
         query.scope.share.number += 1
-        (divided, undivided) = ([], [])
+        division = RestDivision()
         return [whole]
     }
 
@@ -127,12 +124,7 @@ struct MergedSteps: StepJoiner {
         if let next = step.next { rests.append(KeyRange(start: next, end: piece.end)) }
         rests.removeAll(where: \.isEmpty)
         // Each part would walk through the whole index.
-        if step.index == nil, stepsAtOnce > 1, let rest = rests.first,
-            !divided.contains(where: rest.overlaps)
-        {
-            divided.append(rest)
-            undivided.insert(rest)
-        }
+        if step.index == nil, stepsAtOnce > 1, let rest = rests.first { division.plan(rest) }
         return rests
     }
 

@@ -16,8 +16,8 @@ struct QueryRun: Sendable {
     private var joiner: any StepJoiner
     private var pieces: RangePieces
     private var isReverse = false
-    /// Whether conditions on `_key` or a cursor have excluded some keys of the request.
-    private var isNarrowed = false
+    /// Whether the page may skip some keys of the request, without a `MemberSearch` among them.
+    private var skipsKeys = false
     private var isAskingForVersion = false
     /// See `Transaction.isIssued`.
     private var isIssued = false
@@ -34,17 +34,31 @@ struct QueryRun: Sendable {
         case .listColumns(let limit): joiner = JoinedColumns(keyLimit: limit)
         case .evaluate(var query, let format, let limit):
             query.scope.origin = query.scope.origin ?? whole.range
+            let searches = exchange(&query.scope.searchesMembers, with: false)
             let keys = whole.range.intersection(query.keyBounds)
-            (isNarrowed, isReverse) = (keys != whole.range, query.keyOrder == .descending)
+            isReverse = query.keyOrder == .descending
+            skipsKeys = query.keyOrder != nil || keys != whole.range || query.listedKeys != nil
+            if skipsKeys, searches {
+                skipsKeys = false
+                joiner = MemberSearch(query, over: whole.range) { [query] in
+                    Self.page(of: query, as: format, limit: limit, over: $0)
+                }
+            } else {
+                joiner = Self.page(of: query, as: format, limit: limit, over: keys)
+            }
             whole.range = keys
-            joiner =
-                query.isGrouped || query.isSorted
-                ? MergedSteps(query, as: format, limit: limit, over: keys)
-                : FirstPage(query, as: format, limit: limit, over: keys)
         }
         pieces = RangePieces(whole.isEmpty ? [] : [whole.range], in: .versioned)
         // A step checks the version itself.
         if case .version(let named) = asOf, !whole.isEmpty { version = named }
+    }
+
+    private static func page(
+        of query: Query, as format: RowFormat, limit: Int?, over keys: KeyRange
+    ) -> any StepJoiner {
+        query.isGrouped || query.isSorted
+            ? MergedSteps(query, as: format, limit: limit, over: keys)
+            : FirstPage(query, as: format, limit: limit, over: keys)
     }
 
     /// Nil until the query has ended.
@@ -54,7 +68,7 @@ struct QueryRun: Sendable {
         var result = joiner.result
         // History: (1) the few rows that are read lack an optional member, (2) the client reports
         // a misspelt name.
-        if isNarrowed || result.index != nil { result.missingColumns = [] }
+        if skipsKeys || result.index != nil { result.missingColumns = [] }
         return .transaction(TransactionOutcome(version: version, results: [.queried(result)]))
     }
 

@@ -23,11 +23,32 @@ extension StepJoiner {
     mutating func nextRound() -> [KeyRange] { [] }
     mutating func meetOutdatedStore() {}
 
-    /// The indexed steps to run at once for more rows in the order of the keys, judging by those so
-    /// far. A step beyond the last row is work that a scan would not have.
+    /// The steps to run at once for more rows in the order of the keys, judging by those so far.
+    /// Only for a named index: a step beyond the last row may cost any multiple of a scan.
     static func steps(for rowsLeft: Int?, after stepCount: Int, with rowCount: Int) -> Int {
         let rows = min(rowsLeft ?? .max, Int(Int32.max))
         return min(max(1, rows * stepCount / (rowCount + 1)), Limits.indexedStepsAtOnce)
+    }
+}
+
+/// Divides the rest of a piece that needs several steps once, so that it is read in parallel.
+struct RestDivision: Sendable {
+    private var undivided: Set<KeyRange> = []
+    private var divided: [KeyRange] = []
+
+    mutating func plan(_ rest: KeyRange) {
+        guard !divided.contains(where: rest.overlaps) else { return }
+        divided.append(rest)
+        undivided.insert(rest)
+    }
+
+    /// Both return nil unless the step of this piece divides it.
+    func work(for piece: KeyRange) -> QueryStep.Work? {
+        undivided.contains(piece) ? .divide(count: Limits.regionsCountedAtOnce) : nil
+    }
+
+    mutating func parts(of piece: KeyRange, in step: QueryResult) -> [KeyRange]? {
+        undivided.remove(piece) == nil ? nil : step.ranges.map(\.keys)
     }
 }
 

@@ -101,6 +101,22 @@ package struct Query: Hashable, Sendable {
         return Set(named + aggregates.compactMap(\.column)).sorted()
     }
 
+    package var usedMembers: [Int] { usedColumns.filter { columns[$0].source == .member } }
+
+    /// A query that looks for some used members in every row. As `bool`, none makes a page large.
+    package func probe(forMembers members: [Int]) -> Query {
+        var probe = QueryText()
+        (probe.columns, probe.isInvalidNull) = (text.columns, true)
+        let places = usedMembers.filter(Set(members).contains)
+        for place in places { probe.columns[place].type = "bool" }
+        probe.selection = places.map { columns[$0].name }
+        do throws(QueryMistake) {
+            return try Query(probe)
+        } catch {
+            fatalError("the members of a checked query can be selected: \(error.detail)")
+        }
+    }
+
     /// Whether it has a path, a time without a zone, or the order or the sum of a `float64`.
     var needsRelease4: Bool {
         var ordered = groupColumns + conditions.filter(\.isComparison).map(\.column)

@@ -26,6 +26,8 @@ package struct QueryScope: Hashable, Sendable {
     package var share = Share()
     /// The `QueryResult.paused` that this step continues. It never leaves its store.
     package var paused: PausedScan?
+    /// Whether the missing columns must be those of a full scan. It never leaves its gateway.
+    package var searchesMembers = false
 
     package init() {}
 

@@ -88,11 +88,11 @@ def add_indexes(node, **indexes):
 
 
 def require_bound(node, terms, limit=None):
-    chosen = [ask(node, terms, limit) for _ in range(4)]
-    scans = [ask(node, terms, limit, "none") for _ in range(3)]
-    assert all(each.rows == scans[0].rows for each in chosen), terms
-    # The first reads find the runs of deleted keys, which later ones skip.
-    assert chosen[-1].work <= 2 * scans[-1].work, terms
+    """Reads find runs of deleted keys, which later ones skip. So the scan comes first each time."""
+    for _ in range(4):
+        scan, chosen = ask(node, terms, limit, "none"), ask(node, terms, limit)
+        assert chosen.rows == scan.rows, terms
+        assert chosen.work <= 2 * scan.work, terms
 
 
 def person(number):
@@ -200,6 +200,30 @@ def test_counters(start):
     require_bound(node, "where=likes.gt.0&aggregates=count")
     lookup = ask(node, "where=email.eq.user7@example.org")
     assert lookup.scanned == 1 and lookup.work <= 16
+
+
+@pytest.mark.parametrize("size", [5_000, 70_000])
+def test_large_values(start, size):
+    node = start()
+    add_indexes(node, top="-likes", city="city")
+    # The small values must not inherit the credit of the large ones.
+    for text in ("x" * size, ""):
+        write(node, ((number, person(number) | {"text": text}) for number in range(100)))
+        require_bound(node, "order_by=likes.desc", 10)
+        require_bound(node, "where=email.eq.nobody&order_by=likes.desc", 10)
+        require_bound(node, "where=city.eq.c3")
+        require_bound(node, "where=likes.ge.0&aggregates=count")
+        assert ask(node, "order_by=likes.desc", 10).indexes == ["top"]
+
+
+def test_a_page_asks_no_region_beyond_its_last_row(new_cluster):
+    cluster = new_cluster(1)
+    for border in (1, 2, *range(20, 1220, 200)):
+        cluster.split(key(border), "kv")
+    write(cluster[0], ((number, {"city": "a" * (number > 1)}) for number in range(1220)))
+    add_indexes(cluster[0], city="city")
+    for terms, limit in [("", 15), ("", None), ("&order_by=_key", 15)]:
+        require_bound(cluster[0], f"where=city.gt.{terms}", limit)
 
 
 def random_value(draw):

@@ -66,6 +66,13 @@ def test_released_queries_keep_their_rows(cluster, gateway, leader):
         assert page["rows"] == [{"n": n} for n in numbers], fields
 
 
+@pytest.mark.parametrize(("gateway", "leader"), [(1, 0), (0, 1), (2, 1)])
+def test_a_misspelt_column_is_reported(cluster, gateway, leader):
+    lead(cluster, cluster[leader])
+    page = send(cluster[gateway], NEWEST | {"columns": [{"name": "m", "type": "text"}]}).json()
+    assert (page["missing_columns"], page["scanned"]) == (["m"], COUNT)
+
+
 def test_an_earlier_leader_gets_nothing_that_it_would_misread(cluster):
     lead(cluster, cluster[0])
     assert cluster[1].succeed("POST", "/v1/query", BODY | {"index": "none", "paged": True})["rows"]

@@ -184,6 +184,20 @@ def test_a_condition_on_the_key_narrows_the_range(cluster, values):
             assert page["scanned"] == count or len(constant) == 9000, where
 
 
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"order_by": [{"column": "_key"}], "limit": 3},
+        {"where": [{"column": "_key", "op": "eq", "value": "03"}]},
+        {"where": [{"column": "_key", "op": "eq", "value": "absent"}]},
+    ],
+)
+def test_skipped_rows_tell_an_optional_member_from_a_misspelt_one(cluster, values, fields):
+    columns = [*COLUMNS, {"name": "dya", "type": "date"}]
+    page = cluster.succeed("POST", "/v1/query", fields | {"columns": columns})
+    assert (page["missing_columns"], page["scanned"]) == (["dya"], len(values))
+
+
 def test_an_average_is_that_of_all_regions(cluster, values):
     for name in "nd":
         numbers = [Fraction(row[name]) for row in values.values() if row.get(name) is not None]

@@ -17,12 +17,13 @@ private struct Run {
 
     init(
         _ aggregates: String = "", by groups: String = "", order: String = "", limit: Int? = nil,
-        as format: RowFormat = .elements
+        as format: RowFormat = .elements, index: String? = nil
     ) throws {
         var text = QueryText()
         try text.add(columns: Bytes("n:int64".utf8))
         text.groupColumns = QueryText.names(in: Bytes(groups.utf8))
         text.add(aggregates: Bytes(aggregates.utf8))
+        text.index = index
         text.add(order: Bytes(order.utf8))
         let range = KeyRange(start: Key([0]), end: Key([20]))
         let step = QueryStep(.evaluate(try Query(text), format, limit: limit), over: range)
@@ -103,24 +104,33 @@ private func rows(_ numbers: Int...) -> Bytes {
 }
 
 @Suite struct JoinedStepsTests {
-    @Test func aLookupHasOnePageAndReportsNoMissingColumn() throws {
-        var run = try Run()
+    @Test(arguments: [nil, "i"])
+    func aLookupHasOnePageAndReportsNoMissingColumn(index: String?) throws {
+        var run = try Run(index: index)
         let result = run.result { $0.evaluate([31, 32, 175]) }
         #expect(result?.page == RowPage(rowCount: 3, bytes: rows(31, 32, 175)))
         #expect(result?.next == nil && result?.index == "i" && result?.missingColumns == [])
-        #expect(run.mostInFlight == Limits.indexedStepsAtOnce && run.steps.count == 20)
+        #expect(run.mostInFlight == (index == nil ? 1 : Limits.indexedStepsAtOnce))
+        #expect(run.steps.count == 20)
         #expect(run.steps.allSatisfy { $0.scope?.origin?.end == Key([20]) })
     }
 
     @Test(arguments: [(RowFormat.elements, 3), (.arrow, 9)])
     func aPageEndsBeforeRowsThatDoNotFit(format: RowFormat, limit: Int) throws {
-        var run = try Run(limit: limit, as: format)
+        var run = try Run(limit: limit, as: format, index: "i")
         let result = run.result { $0.evaluate([21, 22, 35, 36]) }
         #expect(result?.page.rowCount == 2 && result?.next == Key([3]))
     }
 
+    @Test(arguments: [("", RowFormat.elements, 2), ("", .arrow, 9), ("_key", .elements, 2)])
+    func aChosenIndexWastesNoStep(order: String, format: RowFormat, limit: Int) throws {
+        var run = try Run(order: order, limit: limit, as: format)
+        #expect(run.result { $0.evaluate([51, 52, 61, 71]) }?.page.rowCount == 2)
+        #expect(run.steps.map(\.region) == Array(0...5))
+    }
+
     @Test func fewStepsRunAheadOfAPageThatIsNearlyFull() throws {
-        var run = try Run(limit: 3)
+        var run = try Run(limit: 3, index: "i")
         #expect(run.result { $0.evaluate([1, 2, 11, 12]) }?.page.rowCount == 3)
         #expect(run.steps.count == 2)
     }

@@ -28,6 +28,7 @@ extension Router {
             let format: RowFormat =
                 Self.prefers(.arrow, request.headers)
                 ? .arrow : try parameters.flag(.pretty) == true ? .lines : .elements
+            query.scope.searchesMembers = format != .arrow && !query.text.isPaged
             let step = QueryStep(
                 .evaluate(query, format, limit: try Self.limit(of: query, fields)),
                 over: cursor.rest

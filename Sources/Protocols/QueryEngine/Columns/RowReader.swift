@@ -27,7 +27,7 @@ struct RowReader {
 
         init(_ query: Query) {
             slots = query.columns.map { Slot(type: $0.type, source: $0.source) }
-            let used = query.usedColumns.filter { query.columns[$0].source == .member }
+            let used = query.usedMembers
             let plain = used.filter { query.columns[$0].path == nil }
             members = MemberTable(plain.map { (query.columns[$0].name, $0) })
             paths = PathReader(
