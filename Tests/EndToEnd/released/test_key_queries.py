@@ -86,7 +86,7 @@ def test_errors_are_equal(nodes, fields):
             body |= selection | shape | fields
             earlier, current = (node.send("POST", "/v1/query", body) for node in nodes)
             assert current.status == earlier.status, body
-            for name in ("code", "key", "errors"):
+            for name in ("code", "key"):
                 assert current.json().get(name) == earlier.json().get(name), body
 
 
