@@ -22,6 +22,7 @@ private struct Cluster {
     var stepCount = 0
     var bordersMax = 8
     var mostInFlight = 0
+    var versionsPerStep = 70
 
     /// Every tenth key has a hundred versions, and the keys from `k150` to `k229` end as deleted.
     init(seed: UInt64) throws {
@@ -77,7 +78,7 @@ private struct Cluster {
     private mutating func outcome(of command: Command) throws -> Outcome {
         guard case .transaction(let read) = command else { return .refused(.noLeader) }
         var limits = RuleLimits()
-        limits.versionsPerQueryStep = 70
+        limits.versionsPerQueryStep = versionsPerStep
         let engineRead = EngineRead.atVersion(read, Self.version)
         #expect(engineRead.isQueryStep == (read.asOf == .version(Self.version)))
         stepCount += 1
@@ -96,6 +97,8 @@ private struct Cluster {
     @Test(arguments: 0..<6 as Range<UInt64>) func aSumCountsEachKeyOnce(seed: UInt64) throws {
         var cluster = try Cluster(seed: seed)
         if seed == 0 { cluster.bordersMax = 0 }
+        // Fewer than some keys have above the version of the query.
+        if seed == 1 { cluster.versionsPerStep = 20 }
         let work = QueryStep.Work.evaluate(try Self.query("count,sum.n"), .elements, limit: nil)
         let result = try cluster.result(of: work, over: .all)
         let (count, sum) = (cluster.numbers.count, cluster.numbers.values.reduce(0, +))

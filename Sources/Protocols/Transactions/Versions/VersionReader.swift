@@ -147,8 +147,8 @@ package struct VersionReader {
 
     /// Ends a scan, also within a long run of deleted keys that its visitor never sees.
     struct Budget {
-        /// The stored versions that the scan may still pass. It must begin above twice
-        /// `versionsSteppedOver`, or a scan may end before its first key.
+        /// The stored versions that the scan may still pass. It exceeds them rather than end
+        /// where it began, among the later versions of its first key.
         var versionCount: Int
         /// The first key that was not visited, once the budget is spent.
         var next: Key?
@@ -184,7 +184,9 @@ package struct VersionReader {
                 }
                 guard interruption == nil else { return .stop }
                 budget.versionCount -= 1
-                if budget.versionCount < 0, let next = walk.undecidedKey(of: key) {
+                if budget.versionCount < 0, let next = walk.undecidedKey(of: key),
+                    reverse || next != range.start
+                {
                     budget.next = next
                     walk.finish(visit)
                     return .stop
