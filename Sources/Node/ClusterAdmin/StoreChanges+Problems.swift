@@ -18,11 +18,7 @@ extension StoreChanges {
         case .impossible(let reason):
             Problem(.membershipConflict, "This change is not possible: \(reason).")
         case .timedOut: timeout(of: change.change)
-        case .preparing:
-            Problem(
-                .outcomeUnknown,
-                "The region builds its indexes for the new border, and then splits by itself. "
-                    + "Repeat the request to wait for that, or check GET /v1/regions.")
+        case .preparing: Problem.splitContinues
         case .unknown:
             Problem(
                 .outcomeUnknown, "This store lost its leadership; check GET /v1/stores.")

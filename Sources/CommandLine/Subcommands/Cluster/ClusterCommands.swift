@@ -249,9 +249,10 @@ struct TransferLeaderCommand: AsyncParsableCommand {
 
     func run() async throws {
         let view = try await ClusterView.current(connection, output).view
-        let (answer, leader) = try await view.post(
+        let (response, leader) = try await view.post(
             "transfer-leader", #"{"store_id":"\#(store)"}"#, toRegion: "\(region)",
             changes: .stores, connection, output)
+        let answer = try leader.success(response, changes: .stores, json: output.isJSON).body
         let body = try await awaitLeader(answer, leader)
         try ShowRegionCommand.show(body, of: leader.origin, output)
     }

@@ -144,7 +144,7 @@ package struct ClusterView {
     func post(
         _ action: String, _ body: String, toRegion region: String, changes: NodeClient.Change,
         _ options: ConnectionOptions, _ output: OutputOptions
-    ) async throws(CommandFailure) -> (body: Bytes, leader: NodeClient) {
+    ) async throws(CommandFailure) -> (response: ClientResponse, leader: NodeClient) {
         func send(to server: NodeClient) async throws(CommandFailure) -> ClientResponse {
             try await server.exchange(
                 "POST", Bytes("/v1/regions/\(region)/\(action)".utf8),
@@ -160,7 +160,7 @@ package struct ClusterView {
             server = try connect(to: next.id, options)
             response = try await send(to: server)
         }
-        return (try server.success(response, changes: changes, json: output.isJSON).body, server)
+        return (response, server)
     }
 
     func connect(

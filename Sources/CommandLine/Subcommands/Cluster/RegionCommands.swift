@@ -1,4 +1,5 @@
 /// `martlet region`: shows, lists, splits, merges and moves the regions of a cluster.
+internal import API
 internal import ArgumentParser
 internal import Base
 internal import CommandSupport
@@ -192,6 +193,7 @@ struct SplitRegionCommand: AsyncParsableCommand {
 
             No data is copied, and requests continue. The border stays until martlet region
             merge. After the first split, the nodes cannot return to a version without regions.
+            Inside an index, the command waits until the upper half has its entries.
             """)
 
     @Argument(help: "The first key of the upper half. It need not exist.") var key: String
@@ -211,12 +213,38 @@ struct SplitRegionCommand: AsyncParsableCommand {
         let region =
             try AnswerObject(found, of: server.origin).objects("regions").first?.text("region_id")
             ?? "1"
-        let (body, leader) = try await view.post(
-            "split", #"{"space":"\#(space)","key_base64":"\#(encoded)"}"#, toRegion: region,
-            changes: .regions, connection, output)
+        let (response, leader) = try await awaitIndexes {
+            try await view.post(
+                "split", #"{"space":"\#(space)","key_base64":"\#(encoded)"}"#, toRegion: region,
+                changes: .regions, connection, output)
+        }
+        let body = try leader.success(response, changes: .regions, json: output.isJSON).body
         if output.isDocument { return try output.emitDocument(body) }
         let halves = try AnswerObject(body, of: leader.origin).objects("regions")
         emit(Bytes(ListRegionsCommand.table(halves, form).text(aligned: output.isAligned).utf8))
+    }
+
+    /// Repeats the request while the region reports that it builds its indexes. After that,
+    /// an election or another change may refuse it for as long as the timeout.
+    private func awaitIndexes(
+        _ request: () async throws -> (ClientResponse, NodeClient)
+    ) async throws -> (ClientResponse, NodeClient) {
+        var (response, leader) = try await request()
+        let deadline = connection.rules.hasTimeout ? leader.deadline : nil
+        var end = ContinuousClock.now
+        var line = ProgressLine()
+        defer { line.clear() }
+        while case let problem = ServerProblem(response), let code = problem.code {
+            if problem.detail == Problem.splitContinues.detail {
+                end = deadline ?? .now + leader.timeout
+            }
+            let status = ServerProblem.exitStatus(of: code, status: response.status)
+            guard status == .outcomeUnknown || status == .tryAgain, .now < end else { break }
+            line.show("building the indexes of the upper half; Ctrl-C does not cancel the split")
+            try await Task.sleep(for: .milliseconds(500))
+            (response, leader) = try await request()
+        }
+        return (response, leader)
     }
 }
 

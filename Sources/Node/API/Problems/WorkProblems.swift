@@ -1,4 +1,4 @@
-/// The problems of requests that would write too much, or that have waited too long for a lock.
+/// The problems of requests that would write too much, or that have waited too long.
 internal import Base
 internal import Transactions
 
@@ -37,4 +37,10 @@ extension Problem {
                 + "written. GET /v1/locks shows the lock. Repeat the request, or give it a longer "
                 + "Request-Timeout.")
     }
+
+    /// `martlet region split` recognises it by its detail, and waits.
+    package static let splitContinues = Problem(
+        .outcomeUnknown,
+        "The region builds its indexes for the new border, and then splits by itself. "
+            + "Repeat the request until it succeeds, or check GET /v1/regions.")
 }

@@ -165,7 +165,9 @@ extension Region {
             transferWhenAwake(to: target, isForLoad: true, at: now, on: &shard)
         {
             shard.counters.leadersBalanced += 1
-        } else if case .success(let split)? = splitForLoad(at: now.instant, on: shard) {
+        } else if preparedBorder == nil,
+            case .success(let split)? = splitForLoad(at: now.instant, on: shard)
+        {
             requestSplit(nil, at: split.border, place: split.place, at: now, on: &shard)
         } else {
             return

@@ -39,15 +39,15 @@ extension Region {
         }
         let (space, key) = KeySpace.position(of: stored)
         let isAutomatic = id ?? .automatic == .automatic
-        if preparedBorder == nil {
-            guard space == .versioned, sections.keys(cutOffAt: key) != nil else { return false }
-            leadership?.preparation.begin(
-                at: key, isAutomatic: isAutomatic, place: place, at: now.instant)
+        if let preparedBorder {
+            shard.report(id, space == .versioned && preparedBorder == key ? .preparing : .underWay)
+            return true
         }
-        if space != .versioned || preparedBorder != key {
-            shard.report(id, .underWay)
-        } else if let id, !isAutomatic {
-            shard.report(leadership?.preparation.wait(id, at: now.instant), .preparing)
+        guard space == .versioned, sections.keys(cutOffAt: key) != nil else { return false }
+        leadership?.preparation.begin(
+            at: key, isAutomatic: isAutomatic, place: place, at: now.instant)
+        if let id, !isAutomatic {
+            leadership?.preparation.wait(id, at: now.instant)
         } else {
             shard.report(id, .preparing)
         }

@@ -43,10 +43,9 @@ package struct SplitPreparation: Sendable {
 
     // MARK: The request of an operator
 
-    /// Returns the request that has waited so far.
-    package mutating func wait(_ id: GroupChangeID, at now: Instant) -> GroupChangeID? {
-        waitEnd = now + Limits.splitPreparationWait
-        return exchange(&waiter, with: id)
+    /// Only the request that begins the preparation waits, and none of its repetitions.
+    package mutating func wait(_ id: GroupChangeID, at now: Instant) {
+        (waiter, waitEnd) = (id, now + Limits.splitPreparationWait)
     }
 
     package mutating func takeWaiter(dueBy time: Instant = .distantFuture) -> GroupChangeID? {
@@ -57,9 +56,9 @@ package struct SplitPreparation: Sendable {
 }
 
 extension Limits {
-    /// How long the request for a split waits for the build. It is less than the default timeout,
-    /// so that the response can give the reason.
-    package static let splitPreparationWait = Duration.seconds(20)
+    /// How long the request for a split waits for the build. It is less than the default timeout
+    /// of the commands, so that the response can give the reason.
+    package static let splitPreparationWait = Duration.seconds(5)
     /// How long a split waits at the gate. Later writes of its keys wait behind it.
     static let splitGateWait = Duration.seconds(2)
 }
