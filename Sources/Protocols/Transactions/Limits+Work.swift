@@ -75,6 +75,6 @@ package struct RuleLimits: Hashable, Sendable {
     var keysPerPart: Int { keysPerRangeDelete + Limits.operationsPerBatch }
     var keyBytesPerPart: Int { keyBytesPerRangeDelete + Limits.bodyBytes }
     /// The entries after which an undo or a restore leaves the rest to its next request. Those of
-    /// one more row still fit.
-    var indexEntryBytesPerUndo: Int { indexEntryBytesPerPart / 2 }
+    /// one more row still fit, and an event loop logs them all in about ten milliseconds.
+    var indexEntryBytesPerUndo: Int { indexEntryBytesPerPart / 8 }
 }

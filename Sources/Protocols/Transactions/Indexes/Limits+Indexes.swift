@@ -15,6 +15,9 @@ extension Limits {
     /// Bytes of parsed values and of their entries in one decision on an event loop, which then
     /// takes well under a millisecond.
     package static let indexedBytesInline = 64 << 10
+    /// Bytes that an entry counts in a turn of an event loop, beside its own. Making and logging it
+    /// takes about two microseconds however small it is, so a turn makes at most 2,048.
+    static let bytesPerIndexEntry = 512
     /// Bytes of entries after which a step of a build, a sweep or the cleanup ends. Applying them
     /// delays the writes of the region by about ten milliseconds.
     package static let indexEntryBytesPerStep = 256 << 10

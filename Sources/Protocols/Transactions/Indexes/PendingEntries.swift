@@ -70,7 +70,12 @@ extension Evaluation {
 
 extension PendingWrites {
     /// The work that the entries have taken, in bytes.
-    package var indexedBytes: Int { entries.map { $0.parsedBytes + $0.byteCount } ?? 0 }
+    package var indexedBytes: Int {
+        entries.map {
+            $0.parsedBytes + $0.byteCount
+                + ($0.plain.count + $0.unique.count) * Limits.bytesPerIndexEntry
+        } ?? 0
+    }
 
     /// Gives prewritten values their entries in the present sections, which a split may have
     /// changed since. No limit applies, because a part that is locked must be able to commit.

@@ -31,7 +31,6 @@ extension Region {
             shard.requests[handle]?.commands[index] = .writing(write)
             if request.lacksTickets { shard.work.writes[write]?.waitsWithoutTicket = true }
             if letsWait(write, command, at: now, on: &shard) { continue }
-            if admission.hasSections, postpones(write, of: request, at: now, on: shard) { continue }
             admit(write, command, at: now, on: &shard)
         }
     }
@@ -111,10 +110,7 @@ extension Region {
         _ write: WriteTask.Handle, _ command: Command, _ turn: Admission.Turn, at now: Now,
         on shard: inout ShardState
     ) {
-        if case .waits = turn {
-            shard.enter(.lock, write)
-            if admission.hasSections, command.kind == .transaction { shard.noteStopped(write) }
-        }
+        if case .waits = turn { shard.enter(.lock, write) }
         switch turn {
         case .waits(.latch): shard.counters.latchWaits += 1
         case .waits(.lock):
@@ -128,6 +124,7 @@ extension Region {
             switch command {
             case .raw(let raw): decideRaw(write, raw, at: now, on: &shard)
             case .transaction, .commitStep, .feed, .open:
+                if admission.hasSections, postpones(write, at: now, on: shard) { return }
                 decideTransaction(write, at: now, on: &shard)
             case .rangeDeletion(let step): decide(step, write, at: now, on: &shard)
             case .restore(let step): decide(step, write, at: now, on: &shard)

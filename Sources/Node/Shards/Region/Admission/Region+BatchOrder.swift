@@ -4,19 +4,17 @@
 /// returned, and its gateway sends it again when the rest of the batch has ended.
 ///
 /// History otherwise: (1) two raw puts wait for a latch, (2) the first gets it, and gives it up for
-/// a range delete, (3) the range opens, and the first queues behind the second. Or: (1) a put waits
-/// for a wide write, (2) an earlier prewrite locks its key, (3) a postponed put queues there first.
+/// a range delete, (3) the range opens, and the first queues behind the second.
 internal import Base
 internal import Commands
 internal import Raw
-internal import Transactions
 
 extension ShardState {
-    /// The write waits for something else than its latch.
+    /// A raw write waits for something else than its latch.
     @inline(never)
     mutating func noteStopped(_ write: WriteTask.Handle) {
         guard let task = work.writes[write], task.pass.latches == nil,
-            let key = task.command.writtenKey ?? task.command.work?.then.first?.key
+            let key = task.command.writtenKey
         else { return }
         _ = requests[task.place.request]?.order(.waits, at: task.place.index, of: key)
     }

@@ -132,6 +132,7 @@ extension Region {
                     writes: writes, validUntil: decision.validUntil, from: &time, at: now)
             else { return false }
             shard.conditionBytes += decision.writes.storedBytes + decision.results.byteCount
+            if admission.hasSections { shard.conditionBytes += decision.writes.indexedBytes }
             guard writes else {
                 outcome = decision.outcome(at: version)
                 break

@@ -132,12 +132,13 @@ extension Region {
         refuseVersionReads(.noLeader, on: &shard)
         let waiters = leadership?.oracle.cancel() ?? []
         shard.work.admitAgain(leadership?.finishes.takeAll() ?? [])
-        shard.work.admitAgain(leadership?.postponed.all ?? [])
+        let postponed = leadership?.postponed.all ?? []
         let frozenIn = status.isServing ? term : nil
         if let ended = replaceLeadership(by: nil) {
             succession.inherit(from: ended, frozenIn: frozenIn)
         }
         refuse(waiters, .noLeader, at: now, on: &shard)
+        for write in postponed { abandon(write, .noLeader, at: now, on: &shard) }
         if group == .first { shard.forgetIndexes() }
         admission.setLocks([], at: now.instant, on: &shard.work)
         if admission.hasIntent { admission.setIntent(nil, on: &shard.work) }

@@ -69,6 +69,8 @@ extension Region {
         weigh(.commitStep(.prewrite(prewrite)), work: settings.looksInline - looksLeft)
         guard looksLeft >= 0, case .stepped(let decision) = ruling else { return nil }
         shard.conditionBytes += decision.batch.byteCount + decision.outcome.byteCount
+        // The entries of plain indexes are made now, and stored by the finish.
+        if admission.hasSections { shard.conditionBytes += decision.reservedBytes }
         return ruling
     }
 }

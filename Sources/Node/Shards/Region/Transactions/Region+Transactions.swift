@@ -83,7 +83,8 @@ extension Region {
                 shard.conditionBytes += decision.results.reduce(decision.writes.storedBytes) {
                     $0 + $1.byteCount
                 }
-            } else if admission.hasSections, case .decided(let decision) = ruling {
+            }
+            if admission.hasSections, case .decided(let decision) = ruling {
                 shard.conditionBytes += decision.writes.indexedBytes
             }
             settle(write, ruling, at: now, on: &shard)

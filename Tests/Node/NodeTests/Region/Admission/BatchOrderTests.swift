@@ -40,23 +40,56 @@ import Transactions
         #expect(value == .found("first"))
     }
 
-    @Test func aPostponedWriteStaysBehindOneThatWaitsAtTheGate() throws {
+    private func indexedHost() throws -> ShardHost {
         var host = busyHost()
-        let start = Timestamp(host.now.wall)
         let order = SectionOrder(
-            keys: .all, revision: start, indexes: [.init(try Part.index(1), .maintained)])
+            keys: .all, revision: Timestamp(host.now.wall),
+            indexes: [.init(try Part.index(1), .maintained)])
         _ = host.run(.index(.sections(order)))
-        let id = LockID(start: start, part: 0, anchor: key)
+        return host
+    }
+
+    /// A busy host decides one postponed write in each.
+    private func pass(turns: Int, on host: inout ShardHost) {
+        for _ in 0..<turns {
+            host.now = Now(instant: host.now.instant + .milliseconds(1), wall: host.now.wall)
+            host.step(.deadlineReached)
+            host.settle()
+        }
+    }
+
+    @Test func writesThatAreWokenTogetherMakeTheirEntriesInTurnAndInOrder() throws {
+        var host = try indexedHost()
+        let id = LockID(start: Timestamp(host.now.wall), part: 0, anchor: key)
         let prewrite = Prewrite(id: id, primary: id, work: put, canWait: true)
         _ = host.run(.commitStep(.prewrite(prewrite)))
         let batch = host.send(.transaction(put), .transaction(put))
-        for _ in 0..<2 {
-            host.now = Now(instant: host.now.instant + .milliseconds(1), wall: host.now.wall)
-            host.step(.deadlineReached)
-        }
+        pass(turns: 2, on: &host)
         _ = host.run(.commitStep(.finish(id, .rolledBack, outcome: [])))
-        let outcomes = host.replies[batch]
-        #expect(outcomes?.first?.isRefused == false)
-        #expect(outcomes?.last == .commitStep(.held(key)))
+        pass(turns: 1, on: &host)
+        let early = host.replies[batch]
+        #expect(early == nil)
+        pass(turns: 1, on: &host)
+        var versions: [Timestamp] = []
+        for case .transaction(let outcome) in host.replies[batch] ?? [] {
+            versions.append(outcome.version)
+        }
+        #expect(versions.count == 2 && versions[0] < versions[1])
+    }
+
+    @Test func aSingleWriteWaitsForTheNextTurnButNotForABatch() throws {
+        var host = try indexedHost()
+        let batch = host.sendAll(Array(repeating: .transaction(put), count: 10))
+        let single = host.send(.transaction(put))
+        host.settle()
+        let early = host.replies[single]
+        pass(turns: 2, on: &host)
+        let replies = host.replies
+        #expect(early == nil && replies[batch] == nil)
+        #expect(replies[single]?.first?.isRefused == false)
+        host.expire(batch)
+        pass(turns: 10, on: &host)
+        let isIdle = host.shard.isIdle
+        #expect(isIdle)
     }
 }
