@@ -1,7 +1,7 @@
 """One index from its declaration to a restore. The suite `indexes` has the other cases."""
 
 from backups import run
-from declared import UNIQUE, add_users, built, declare, holders, remove
+from declared import UNIQUE, add_users, declare, holders, remove
 
 
 def test_a_restore_gives_back_a_unique_index(new_cluster, tmp_path):
@@ -16,5 +16,6 @@ def test_a_restore_gives_back_a_unique_index(new_cluster, tmp_path):
     assert holders(node, "zoe") == ["users/a"]
     remove(node)
     run([node], "restore", file, "--replace")
-    assert built(node)["state"] == "ready" and holders(node, "zoe") == ["users/z"]
+    assert node.get("/v1/indexes/email")["state"] == "ready"
+    assert holders(node, "zoe") == ["users/z"]
     assert node.send("PUT", "/v1/kv/users/b", {"email": "Zoe"}).code == "unique_violation"

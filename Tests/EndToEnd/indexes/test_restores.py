@@ -62,3 +62,15 @@ def test_each_moment_of_an_archive_has_its_indexes(start, programs, tmp_path):
     assert header(archive.export("--at", moment))["indexes"] == [UNIQUE | {"name": "email"}]
     assert "1 index declared" in archive.restore(new, "--at", moment)
     assert built(new)["unique"] and holders(new, "ada") == ["users/a"]
+
+
+def test_a_restore_ends_after_the_check_of_a_unique_index(start):
+    old, new = start(), start()
+    add_users(old, a="ada", b="ada")
+    assert declare(old, UNIQUE)["state"] == "violated"
+    data = backup(old)
+    said = run([new], "restore", "-", given=data).stderr
+    assert b"warning[unique_violation]" in said and b"users/b" in said and b"--without-keys" in said
+    add_users(new, b="bob")
+    assert b"unique" not in run([new], "restore", "-", "--without-keys", given=data).stderr
+    assert new.get("/v1/indexes/email")["state"] == "ready"

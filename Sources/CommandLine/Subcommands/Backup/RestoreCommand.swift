@@ -18,6 +18,7 @@ struct RestoreCommand: AsyncParsableCommand {
         discussion: """
             Other clients cannot use the range until the restore is complete. If it is
             interrupted, the range stays closed, and the same command continues it.
+            The command ends once the unique indexes of the backup are enforced.
 
               martlet restore monday.ndjson tuesday.ndjson
               martlet restore monday.ndjson --prefix users/ --replace

@@ -36,11 +36,13 @@ struct RestoreEnding {
         var failure: CommandFailure?
         var unfinished = command.withConfiguration ? "indexes, settings and quotas" : "indexes"
         do throws(CommandFailure) {
-            try await declareIndexes()
+            let uniqueNames = try await declareIndexes()
             unfinished = "settings and quotas"
             if command.withConfiguration, let saved = backup.configuration {
                 try await apply(saved)
             }
+            unfinished = "indexes"
+            for name in uniqueNames where !command.dryRun { try await awaitEnforcement(of: name) }
         } catch {
             failure = error
         }
@@ -79,22 +81,40 @@ struct RestoreEnding {
     }
 
     /// They need no option, because an application may rely on a unique one.
-    private func declareIndexes() async throws(CommandFailure) {
+    /// - Returns: the names of the unique ones, also of those from an interrupted command.
+    private func declareIndexes() async throws(CommandFailure) -> [String] {
         let saved = try ofRestoredKeys(backup.indexes)
-        guard !saved.isEmpty else { return }
+        guard !saved.isEmpty else { return [] }
         let present = try await outlastingElections { () async throws(CommandFailure) in
             try await SavedIndex.all(of: server)
         }
-        var count = 0
-        for index in saved where !present.contains(index) {
+        var (count, uniqueNames) = (0, [String]())
+        // The repeated declaration of a unique index checks it again if it is violated.
+        for index in saved where index.isUnique || !present.contains(index) {
             let route = "indexes/\(percentEncoded(index.item.name))"
-            if try await set("index", index.item, "PUT", route, index.item.json) { count += 1 }
+            guard try await set("index", index.item, "PUT", route, index.item.json) else {
+                continue
+            }
+            if !present.contains(index) { count += 1 }
+            if index.isUnique { uniqueNames.append(index.item.name) }
         }
-        guard count > 0 else { return }
+        guard count > 0 else { return uniqueNames }
         var result = JSONObject()
         result.add("restored_indexes", count)
         let verb = command.dryRun ? "would be declared" : "declared; see martlet index list"
         printLine(command.json ? result.text : "\(counted(count, "index", "indexes")) \(verb)")
+        return uniqueNames
+    }
+
+    /// History without it: (1) the command ends, (2) a script starts the application, (3) that
+    /// writes a duplicate during the build. A violation is only a warning, because the saved
+    /// cluster may have had it too.
+    private func awaitEnforcement(of name: String) async throws(CommandFailure) {
+        let call = IndexCall(name, at: server, hasDeadline: false)
+        let index = try AnswerObject(await call.wait(while: "building").body, of: server.origin)
+        let failure = call.failure(of: index, command.form, next: repetition(with: nil))
+        guard let cause = failure?.diagnosis else { return }
+        report(Diagnosis(.warning, cause.code, cause.fact, advice: cause.advice), format: .text)
     }
 
     private func reportUniqueIndexes() async throws(CommandFailure) {

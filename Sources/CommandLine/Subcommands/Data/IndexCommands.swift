@@ -1,7 +1,6 @@
 /// `martlet index`: declares, lists and removes the indexes of a cluster.
 ///
 /// The cluster builds and removes an index by itself, so the end of a command cancels nothing.
-internal import API
 internal import ArgumentParser
 internal import Base
 internal import CommandSupport
@@ -74,26 +73,13 @@ struct CreateIndexCommand: AsyncParsableCommand {
             "PUT", request.target, headers: [ClientHeader("content-type", "application/json")],
             body: try definition(of: try form.bytes(prefix, "the prefix")), changes: .indexes,
             json: json)
-        if !noWait { response = try await request.wait(after: response, while: "building") }
+        if !noWait { response = try await request.wait(while: "building") }
         let index = try AnswerObject(response.body, of: server.origin)
-        guard response.status != 404, let state = index.text("state"), state != "removing" else {
-            throw CommandFailure(
-                .no, "index_not_found", "another client has removed the index \(name)",
-                advice: server.indexesAdvice)
-        }
-        guard state != "violated" else {
-            let keys = index.objects("violations").map {
-                String(decoding: form.text($0.bytes("key") ?? []), as: UTF8.self)
-            }
-            throw CommandFailure(
-                .dataWrong, "unique_violation",
-                "the index \(name) refuses new duplicates, but stored rows are duplicates or do "
-                    + "not fit its columns, such as \(keys.joined(separator: ", "))",
-                advice: "correct these rows and repeat the command; or "
-                    + server.command("index remove", shellQuoted(name)))
+        if let failure = request.failure(of: index, form, next: "repeat the command") {
+            throw failure
         }
         if json { return emit(response.body) }
-        printLine(TextTable.printable("index \(name) is \(state)"))
+        printLine(TextTable.printable("index \(name) is \(index.text("state") ?? "")"))
     }
 }
 
@@ -143,65 +129,7 @@ struct RemoveIndexCommand: AsyncParsableCommand {
 
     func run() async throws {
         let request = try IndexCall(name, connection)
-        let response = try await request.server.call("DELETE", request.target, changes: .indexes)
-        if !noWait { _ = try await request.wait(after: response, while: "removing") }
+        _ = try await request.server.call("DELETE", request.target, changes: .indexes)
+        if !noWait { _ = try await request.wait(while: "removing") }
     }
-}
-
-/// The route of one index, and the wait for its next state.
-private struct IndexCall {
-    let server: NodeClient
-    let target: Bytes
-    private let name: String
-    /// A timeout that the user has given applies to the whole wait.
-    private let hasDeadline: Bool
-
-    /// Short enough for a smooth progress bar.
-    private static let pause = Duration.milliseconds(200)
-
-    static func check(_ name: String) throws {
-        do { _ = try Client.Index.target(of: name) } catch let error as MartletError {
-            throw ValidationError(error.detail)
-        }
-    }
-
-    init(_ name: String, _ connection: ConnectionOptions) throws {
-        self.name = name
-        server = try connection.connect(to: .versioned)
-        target = try Client.Index.target(of: name)
-        hasDeadline = connection.rules.hasTimeout
-    }
-
-    /// Returns the first response with another state, or with 404.
-    func wait(after first: ClientResponse, while state: String) async throws -> ClientResponse {
-        var bar = ProgressBar(state, total: 100)
-        defer { bar.clear() }
-        var outage = Outage(of: .transfer, at: server)
-        outage.end()
-        var response = first
-        while true {
-            let index = try AnswerObject(response.body, of: server.origin)
-            guard index.text("state") == state else { return response }
-            if hasDeadline, server.deadline <= .now {
-                throw CommandFailure(
-                    .outcomeUnknown, "outcome_unknown",
-                    "the cluster is still \(state) the index \(name)", advice: server.indexesAdvice)
-            }
-            if let percent = index.builtPercent { bar.show(percent) }
-            try await Task.sleep(for: Self.pause)
-            do throws(CommandFailure) {
-                let next = try await server.exchange("GET", target)
-                if ServerProblem(next).code == ProblemCode.indexNotFound.rawValue { return next }
-                response = try server.success(next, changes: .nothing)
-                outage.end()
-            } catch {
-                bar.clear()
-                try await outage.wait(after: error)
-            }
-        }
-    }
-}
-
-extension AnswerObject {
-    fileprivate var builtPercent: Int? { real("built_ratio").map { Int(min(max($0, 0), 1) * 100) } }
 }
