@@ -4708,6 +4708,7 @@ components:
         forwarded_bytes: { type: integer, format: int64 }
         streams_per_core: { type: integer, format: int64 }
         grouping_queries_per_core: { type: integer, format: int64 }
+        waiting_query_bytes_per_core: { type: integer, format: int64 }
         query_columns: { type: integer, format: int64 }
         column_name_bytes: { type: integer, format: int64 }
         column_path_parts: { type: integer, format: int64 }
@@ -4723,10 +4724,13 @@ components:
         query_constant_bytes: { type: integer, format: int64 }
         query_groups: { type: integer, format: int64 }
         query_group_bytes: { type: integer, format: int64 }
+        query_ranked_groups: { type: integer, format: int64 }
+        query_group_shares: { type: integer, format: int64 }
         query_group_columns: { type: integer, format: int64 }
         query_aggregates: { type: integer, format: int64 }
         query_sorted_rows: { type: integer, format: int64 }
         query_sort_columns: { type: integer, format: int64 }
+        query_sorted_cursor_bytes: { type: integer, format: int64 }
         ranges_listed: { type: integer, format: int64 }
         watch_ranges: { type: integer, format: int64 }
         watch_event_bytes: { type: integer, format: int64 }
@@ -4749,6 +4753,7 @@ components:
         index_definition_bytes: { type: integer, format: int64 }
         index_cell_bytes: { type: integer, format: int64 }
         index_list_elements: { type: integer, format: int64 }
+        index_row_bytes: { type: integer, format: int64 }
         index_entry_bytes: { type: integer, format: int64 }
       example:
         key_bytes: 4096
