@@ -179,6 +179,8 @@ _CONVERSIONS: Final[dict[str, Callable[[object], Any]]] = {
     "float64": _float64,
     "decimal": _digits,
     "text": _text,
+    # Unlike str, bytes lowers only A to Z.
+    "text_lower": lambda value: _text(value).encode().lower().decode(),
     "bool": _bool,
     "date": lambda value: _days(_text(value)),
     "timestamp": _timestamp,
@@ -207,6 +209,10 @@ class Column:
         """The column in a request."""
         path = {"path": self.name} if self.is_path else {}
         return {"name": self.name, "type": self.type, **path}
+
+    @property
+    def is_text(self) -> bool:
+        return self.type in ("text", "text_lower")
 
     @property
     def digits(self) -> tuple[int, int] | None:

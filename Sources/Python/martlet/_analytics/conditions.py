@@ -35,7 +35,7 @@ class Condition:
             raise ValueError(f"{op} needs {'no' if op in _NULL_TESTS else 'one'} constant.")
         if arguments and column.type in UNORDERED_TYPES:
             raise ValueError(f"where cannot compare {column.type}. Filter it in the engine.")
-        if op == "prefix" and column.type not in ("text", "bytes"):
+        if op == "prefix" and not (column.is_text or column.type == "bytes"):
             raise ValueError(f"prefix needs text or bytes, and {column.name!r} is {column.type}.")
         if op == "in":
             if not isinstance(arguments[0], (list, tuple, set, frozenset)):
@@ -90,7 +90,7 @@ def _as_text(column: Column, constant: object) -> str:
     if column.type == "timestamp_ntz" and isinstance(constant, datetime):
         return constant.isoformat()
     is_number = isinstance(constant, (int, decimal.Decimal))
-    is_wrong = column.type == "text" or is_number != _is_literal(column)
+    is_wrong = column.is_text or is_number != _is_literal(column)
     if constant is None or isinstance(constant, float) or is_wrong:
         raise TypeError(
             f"{column.name!r} is {column.type}, and cannot be compared with {constant!r}. "

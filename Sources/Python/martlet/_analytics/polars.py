@@ -17,7 +17,7 @@ from .plans import Plan
 from .query import Source
 
 _OPS: Final = {"Eq": "eq", "NotEq": "ne", "Lt": "lt", "LtEq": "le", "Gt": "gt", "GtEq": "ge"}
-_LITERALS: Final = {"int64": "Int64", "text": "String"}
+_LITERALS: Final = {"int64": "Int64", "text": "String", "text_lower": "String"}
 
 
 def lazy_frame(source: Source, plan: Plan, snapshot: object) -> pl.LazyFrame:
@@ -94,7 +94,7 @@ def _of_function(function: object, column: Column, arguments: list[Any]) -> Iter
             case _:
                 return
     match function, scalars:
-        case {"StringExpr": "StartsWith"}, [{"String": str(text)}] if column.type == "text":
+        case {"StringExpr": "StartsWith"}, [{"String": str(text)}] if column.is_text:
             yield Condition.of(column, "prefix", text)
         case {"Boolean": {"IsBetween": _}}, [low, high]:
             for op, bound in ("ge", low), ("le", high):

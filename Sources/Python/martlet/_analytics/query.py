@@ -32,6 +32,7 @@ _ARROW_TYPES: Final = {
     "float64": pa.float64(),
     "decimal": pa.string(),
     "text": pa.string(),
+    "text_lower": pa.string(),
     "bool": pa.bool_(),
     "date": pa.date32(),
     "timestamp": pa.timestamp("us", "UTC"),
@@ -61,6 +62,9 @@ class Query:
         """Adds the conditions that a node has room for. The engine's own filter has them all."""
         query = self
         for condition in conditions:
+            if condition.column.is_text and condition.values() != list(condition.constants):
+                # A node would lower the constant of `name != 'Ada'`, and drop the rows with "ada".
+                continue
             where = (*query.where, condition)
             sizes = [len(text.encode()) for each in where for text in each.constants]
             is_small = len(sizes) <= CONSTANTS_MAX and sum(sizes) <= CONSTANT_BYTES_MAX

@@ -169,7 +169,7 @@ def _constant(literal: _Message, column: Column) -> object:
         return literal.number(_I64)
     if column.type == "bool" and _BOOLEAN in literal.fields:
         return bool(literal.number(_BOOLEAN))
-    if column.type == "text" and _STRING in literal.fields:
+    if column.is_text and _STRING in literal.fields:
         return literal.data(_STRING).decode()
     if column.type == "bytes" and _BINARY in literal.fields:
         return literal.data(_BINARY)

@@ -168,3 +168,17 @@ def test_a_version_is_a_string_unless_it_is_declared(node, db):
     assert rows(node, query) == [("2026-01-02T03:04:00", str(version))]
     assert rows(node, "aggregates=max._version,count._version") == [(str(version), 1)]
     assert rows(node, "columns=_version:int64") == [(version,)]
+
+
+def test_only_where_lowers_the_constants_of_text_lower(db):
+    store(db, ((f"t/{n}", json.dumps({"name": name})) for n, name in enumerate(["Ada", "ÉVE"])))
+    db.create_index("name", "t/", columns=(schema := {"name": "text_lower"}))
+    shot = martlet.snapshot(db)
+    table = shot.table("t", schema)
+    for column in table.to_table()[0], arrays_of(table._plan.query, list(db.scan("t/")))[0]:
+        assert column.to_pylist() == ["ada", "Éve"]
+    for where in "name.eq.ADA", "name.prefix.ÉV", [("name", "in", ["aDa", "éve"])]:
+        assert shot.table("t", schema, where=where).count_rows() == 1
+    for condition, count in ("= 'ada'", 1), ("= 'Ada'", 0), ("!= 'Ada'", 2), ("> 'Z'", 2):
+        assert len(duckdb.from_arrow(table).filter(f"name {condition}").fetchall()) == count
+        assert len(table.polars().filter(pl.sql_expr(f"name {condition}")).collect()) == count
