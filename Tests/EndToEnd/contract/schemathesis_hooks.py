@@ -13,6 +13,7 @@ import schemathesis
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import absent_stores  # noqa: E402
+import index_definitions  # noqa: E402, F401
 from json_rules import judge_member, judge_patch, judge_prefix  # noqa: E402
 from operation_fields import (  # noqa: E402
     ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, KV, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY,

@@ -27,12 +27,12 @@ PARTS = 5
 
 @pytest.fixture
 def check(recorded, tmp_path):
-    def run(settings, *options):
+    def run(settings, *options, excluded=EXCLUDED):
         config = tmp_path / "schemathesis.toml"
         config.write_text(f"{settings}\n{(HERE / config.name).read_text()}")
         command = [installed("schemathesis"), "--config-file", config, "run", DESCRIPTION]
         command += ["--checks", "all", "--no-color", "--seed", str(SEED), *options]
-        command += ["--generation-database", "none", "--exclude-path-regex", EXCLUDED]
+        command += ["--generation-database", "none", "--exclude-path-regex", excluded]
         # A node gives up a request after 30 seconds, so only one that hangs reaches this limit.
         command += ["--request-timeout", str(WAIT_SECONDS)]
         with recorded() as url:
@@ -47,6 +47,10 @@ def test_fixed_examples_pass(check, part):
     paths = sorted(yaml.load(DESCRIPTION.read_text(), yaml.CSafeLoader)["paths"])[part::PARTS]
     chosen = [f"--include-path={path}" for path in paths]
     check(FIXED, "--max-response-time", str(WAIT_SECONDS), *chosen)
+
+
+def test_indexes_pass_on_a_node_of_their_own(check):
+    check(FIXED, "--max-response-time", str(WAIT_SECONDS), excluded="^(?!/v1/indexes)")
 
 
 @pytest.mark.long
