@@ -142,13 +142,12 @@ struct BestRows {
     /// Converts the selected columns of the remaining rows, from the best to the worst.
     func rows(readBy reader: RowReader) throws(QueryFailure) -> [SortedRow] {
         var reader = reader
-        let blank = RowWriter(outputs, as: .lines)
+        var writer = RowWriter(outputs, as: .lines)
         var rows: [SortedRow] = []
         var room = Limits.groupBytesPerQuery
         for candidate in heap.sorted(by: precedes) {
             let slot = slots[candidate.slot]
             var row = SortedRow(order: Bytes(slot.content.bytes[..<slot.key.upperBound]))
-            var writer = blank
             try slot.content.bytes.lend { (content) throws(QueryFailure) in
                 let value = content.part(slot.key.upperBound..<content.count)
                 try reader.begin(key: content.part(slot.key), value: value, version: slot.version)
@@ -160,10 +159,7 @@ struct BestRows {
                     }
                 }
             }
-            if format != .arrow {
-                writer.endRow()
-                row.content = Bytes(writer.page.bytes.dropLast())
-            }
+            if format != .arrow { row.content = writer.takeObject() }
             room -= row.byteCount
             rows.append(row)
         }

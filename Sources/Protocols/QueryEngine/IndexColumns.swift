@@ -36,7 +36,8 @@ package struct IndexCells: Hashable, Sendable {
     package var hasNull: Bool
 }
 
-package struct IndexColumns: Hashable, Sendable {
+/// It is a class, so that a copy of a section retains one object instead of thirty arrays.
+package final class IndexColumns: Hashable, Sendable {
     /// The types have their usual spelling.
     package let declared: [IndexColumn]
     /// The place of the `json` column, whose elements are indexed.
@@ -87,7 +88,9 @@ package struct IndexColumns: Hashable, Sendable {
     }
 
     /// All other properties follow from the declaration.
-    package static func == (left: Self, right: Self) -> Bool { left.declared == right.declared }
+    package static func == (left: IndexColumns, right: IndexColumns) -> Bool {
+        left.declared == right.declared
+    }
     package func hash(into hasher: inout Hasher) { hasher.combine(declared) }
 
     /// Returns nil for an *odd* value: it is no object, has a wrong type, or exceeds a limit.

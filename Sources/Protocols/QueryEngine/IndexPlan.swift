@@ -99,6 +99,14 @@ extension Query {
         return text.index.map { $0 != QueryText.noIndex } ?? (isSorted || !conditions.isEmpty)
     }
 
+    /// False only if no step would choose the index. It is far cheaper than columns and a plan.
+    package func mayUse(index name: String, beginningWith first: IndexColumn) -> Bool {
+        if let named = text.index { return named == name }
+        let member = first.path ?? first.name
+        return conditions.contains { columns[$0.column].member.name == member }
+            || !isGrouped && order.contains { columns[$0.column].member.name == member }
+    }
+
     /// The keys of a condition `in` on `_key`, which serve a step better than any index.
     package var listedKeys: [Key]? {
         guard scope.origin != nil, text.index == nil || !mayUseIndex else { return nil }

@@ -91,6 +91,15 @@ struct RowWriter {
         json.append(UInt8(ascii: format == .lines ? "\n" : ","))
     }
 
+    /// Ends the only row of JSON and removes it, so that the next one reuses its memory.
+    mutating func takeObject() -> Bytes {
+        endRow()
+        let object = Bytes(json.dropLast())
+        json.removeAll(keepingCapacity: true)
+        rowCount = 0
+        return object
+    }
+
     /// Writes a value in a form that a column of its type accepts.
     private mutating func write(_ cell: Cell, as type: ColumnType) {
         switch (cell, type) {

@@ -105,6 +105,18 @@ package protocol EngineView: AnyObject, Sendable {
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome
 
+    /// `scanGroup` for one of many reads that may block. The view may keep an iterator for them.
+    func scanAnotherGroup(
+        from start: Key,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError)
+
+    /// A forward scan of the raw family that may block, and adds no blocks to the cache.
+    func scanOnce(
+        _ range: KeyRange,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError)
+
     /// The newest version in a group (`VersionGroup`): its record, then the eight bytes of its key
     /// that order the versions.
     func newest(of group: Key, tier: ReadTier) throws(StorageError) -> Lookup
@@ -124,6 +136,20 @@ package protocol EngineView: AnyObject, Sendable {
 
 extension EngineView {
     package var deletedRuns: RunsOfView? { nil }
+
+    package func scanAnotherGroup(
+        from start: Key,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) {
+        _ = try scanGroup(from: start, tier: .disk, visit)
+    }
+
+    package func scanOnce(
+        _ range: KeyRange,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) {
+        _ = try scan(.raw, range, reverse: false, tier: .disk, visit)
+    }
 
     package func scan(
         _ range: KeyRange, deletionsMax: Int?,

@@ -50,6 +50,35 @@ extension RocksDatabase {
     }
 }
 
+/// Reads one group after another, because creating an iterator costs half as much as its seek.
+// @unchecked Sendable: a thread takes it out of its view before it reads.
+final class GroupIterator: @unchecked Sendable {
+    private let options: OpaquePointer
+    private let iterator: OpaquePointer
+
+    init(_ database: RocksDatabase, snapshot: OpaquePointer) {
+        options = makeReadOptions(.disk, snapshot: snapshot, ofOneGroup: true)
+        let family = database.handle(of: .raw)
+        guard let made = rocksdb_create_iterator_cf(database.pointer, options, family) else {
+            fatalError("out of memory")
+        }
+        iterator = made
+    }
+
+    deinit {
+        rocksdb_iter_destroy(iterator)
+        rocksdb_readoptions_destroy(options)
+    }
+
+    func scan(
+        from start: Key,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) {
+        withCChars(start.bytes) { start, count in rocksdb_iter_seek(iterator, start, count) }
+        _ = try walk(iterator, reverse: false, .unlimited, visit)
+    }
+}
+
 func iterate(
     _ database: OpaquePointer, _ handle: OpaquePointer, _ range: KeyRange, _ reverse: Bool,
     _ options: OpaquePointer, _ budget: ScanBudget,

@@ -4,6 +4,7 @@ private import CRocksDB
 internal import Failpoints
 internal import Injection
 internal import Storage
+private import Synchronization
 
 // @unchecked Sendable: the pointers never change after init, and RocksDB reads through one snapshot
 // and one set of read options from any number of threads.
@@ -13,6 +14,7 @@ final class RocksView: EngineView, @unchecked Sendable {
     private let cachedRead: OpaquePointer
     private let diskRead: OpaquePointer
     private let failpoints: FailpointRegistry
+    private let spare = Mutex<GroupIterator?>(nil)
     let deletedRuns: RunsOfView?
 
     /// Size of the read-ahead of long scans, which is enough to stream from any disk.
@@ -33,6 +35,8 @@ final class RocksView: EngineView, @unchecked Sendable {
 
     deinit {
         failpoints.reached(.viewClose)
+        // An iterator must not outlive its database.
+        spare.withLock { $0 = nil }
         rocksdb_readoptions_destroy(cachedRead)
         rocksdb_readoptions_destroy(diskRead)
         rocksdb_release_snapshot(database.pointer, snapshot)
@@ -65,6 +69,26 @@ final class RocksView: EngineView, @unchecked Sendable {
         case .ended(let outcome): return outcome
         case .spent: fatalError("an unlimited budget cannot be spent")
         }
+    }
+
+    func scanAnotherGroup(
+        from start: Key,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) {
+        let iterator = spare.withLock { $0.take() } ?? GroupIterator(database, snapshot: snapshot)
+        try iterator.scan(from: start, visit)
+        spare.withLock { $0 = iterator }
+    }
+
+    func scanOnce(
+        _ range: KeyRange,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) {
+        guard !range.isEmpty else { return }
+        let options = makeReadOptions(.disk, snapshot: snapshot)
+        defer { rocksdb_readoptions_destroy(options) }
+        rocksdb_readoptions_set_fill_cache(options, 0)
+        _ = try database.scan(.raw, range, false, options, .unlimited, visit)
     }
 
     func tableBytes(of range: KeyRange) throws(StorageError) -> UInt64 {

@@ -54,12 +54,24 @@ package struct IndexDefinition: Hashable, Sendable {
     }
 
     package init(decoding bytes: Bytes) throws(DecodeError) {
+        self = try UncheckedDefinition(decoding: bytes).checked()
+    }
+}
+
+/// A decoded definition. Checking its columns takes most of the time, so a query may skip that.
+struct UncheckedDefinition {
+    private let id: Timestamp
+    private let name: String
+    private let prefix: Key
+    private let isUnique: Bool
+    private var columns: [IndexColumn] = []
+
+    init(decoding bytes: Bytes) throws(DecodeError) {
         var cursor = ByteCursor(bytes)
-        let id = Timestamp(rawValue: try cursor.readUInt64())
-        let name = String(decoding: try cursor.readPrefixed(), as: UTF8.self)
-        let prefix = Key(try cursor.readPrefixed())
-        let isUnique = try cursor.readFlag()
-        var columns: [IndexColumn] = []
+        id = Timestamp(rawValue: try cursor.readUInt64())
+        name = String(decoding: try cursor.readPrefixed(), as: UTF8.self)
+        prefix = Key(try cursor.readPrefixed())
+        isUnique = try cursor.readFlag()
         for _ in 0..<(try cursor.readVarint()) {
             columns.append(
                 IndexColumn(
@@ -68,10 +80,18 @@ package struct IndexDefinition: Hashable, Sendable {
                     path: try cursor.readOptionalKey()?.bytes, isDescending: try cursor.readFlag()))
         }
         try cursor.expectEnd()
+    }
+
+    func isUseless(for query: Query) -> Bool {
+        columns.first.map { query.mayUse(index: name, beginningWith: $0) } == false
+    }
+
+    func checked() throws(DecodeError) -> IndexDefinition {
         do throws(QueryMistake) {
-            try self.init(id: id, name: name, prefix: prefix, columns: columns, isUnique: isUnique)
+            return try IndexDefinition(
+                id: id, name: name, prefix: prefix, columns: columns, isUnique: isUnique)
         } catch {
-            throw DecodeError(expected: "the columns of an index", offset: cursor.offset)
+            throw DecodeError(expected: "the columns of an index", offset: 0)
         }
     }
 }

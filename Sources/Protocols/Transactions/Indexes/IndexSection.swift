@@ -67,6 +67,8 @@ package struct IndexSection: Hashable, Sendable {
     package var hasWork: Bool { !isComplete || sweep != nil }
 
     /// Whether a version of this key gets entries.
+    // Hot path: every write of a region with sections. A call would copy the section.
+    @inline(__always)
     package func covers(_ key: Key) -> Bool { stage != .removing && keys.contains(key) }
 
     /// Gives up the keys from `end` on. Readers must skip their entries until these are swept.

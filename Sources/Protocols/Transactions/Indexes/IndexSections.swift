@@ -1,6 +1,7 @@
 /// All sections of a region. They are one of its own records, so that a query finds them with one
 /// read. A region that has never had an index has no record. Frozen.
 package import Base
+package import QueryEngine
 package import Storage
 
 package struct IndexSections: Hashable, Sendable {
@@ -14,6 +15,7 @@ package struct IndexSections: Hashable, Sendable {
     package init() {}
 
     package var isEmpty: Bool { all.isEmpty }
+    var hasUnique: Bool { all.indices.contains { all[$0].definition.isUnique } }
 
     /// Whether a version of this key gets entries.
     package func covers(_ key: Key) -> Bool { all.indices.contains { all[$0].covers(key) } }
@@ -44,23 +46,26 @@ package struct IndexSections: Hashable, Sendable {
     // MARK: The record
 
     /// Reads the sections that have some of these keys; nil if memory does not have the record.
+    /// - Parameter query: leaves out the sections that are of no use for it.
     package init?(
-        of records: RegionRecords, overlapping keys: KeyRange = .all, in view: any EngineView,
-        tier: ReadTier
+        of records: RegionRecords, overlapping keys: KeyRange = .all, for query: Query? = nil,
+        in view: any EngineView, tier: ReadTier
     ) throws(StorageError) {
         let found = try view.get(.raw, records.sectionsKey, tier: tier)
         guard found != .notCached else { return nil }
-        try self.init(found, overlapping: keys)
+        try self.init(found, overlapping: keys, for: query)
     }
 
     /// - Parameter found: the result of a read that may use the disk.
-    package init(_ found: Lookup, overlapping keys: KeyRange = .all) throws(StorageError) {
+    package init(
+        _ found: Lookup, overlapping keys: KeyRange = .all, for query: Query? = nil
+    ) throws(StorageError) {
         invariant(found != .notCached, "unknown sections are not taken for none")
         switch found {
         case .missing, .notCached: self.init()
         case .found(let record):
             do throws(DecodeError) {
-                try self.init(decoding: record, overlapping: keys)
+                try self.init(decoding: record, overlapping: keys, for: query)
             } catch {
                 throw .corrupt("the sections of a region's indexes: \(error)")
             }
@@ -98,7 +103,9 @@ package struct IndexSections: Hashable, Sendable {
         return SystemSpace.record(bytes)
     }
 
-    package init(decoding record: Bytes, overlapping wanted: KeyRange = .all) throws(DecodeError) {
+    package init(
+        decoding record: Bytes, overlapping wanted: KeyRange = .all, for query: Query? = nil
+    ) throws(DecodeError) {
         var cursor = ByteCursor(try SystemSpace.content(of: record))
         revision = Timestamp(rawValue: try cursor.readUInt64())
         border = try cursor.readOptionalKey()
@@ -116,7 +123,9 @@ package struct IndexSections: Hashable, Sendable {
                     end: end, byteCount: cursor.readVarint(), passedBytes: cursor.readVarint())
             }
             guard wanted == .all || keys.overlaps(wanted) else { continue }
-            var section = IndexSection(try .init(decoding: definition), keys: keys, stage: stage)
+            let index = try UncheckedDefinition(decoding: definition)
+            if let query, index.isUseless(for: query) { continue }
+            var section = IndexSection(try index.checked(), keys: keys, stage: stage)
             (section.backlog, section.sweep) = progress
             section.extent = extent
             all.append(section)

@@ -66,7 +66,7 @@ extension IndexSection {
         var (visits, byteCount) = (0, 0)
         var next: Key?
         var damage: DecodeError?
-        _ = try view.scan(.raw, range, reverse: false, tier: .disk) { key, record in
+        try view.scanOnce(range) { key, record in
             visits += 1
             guard visits + byteCount / Self.bytesPerVisit <= limits.visitsPerSectionStep,
                 step.batch.byteCount < Limits.indexEntryBytesPerStep,

@@ -94,9 +94,11 @@ extension Transaction {
             let mismatch = try evaluation.firstMismatch(of: comparisons)
             let branch = mismatch == nil ? then : otherwise
             for operation in branch { try evaluation.carryOut(operation) }
-            if let sections = reader.records.sections {
+            if let sections = reader.records.sections,
+                evaluation.writes.order.contains(where: sections.covers)
+            {
                 try evaluation.addEntries(in: sections)
-                try evaluation.claimCells(in: sections)
+                if sections.hasUnique { try evaluation.claimCells(in: sections) }
             }
             return .decided(
                 TransactionDecision(

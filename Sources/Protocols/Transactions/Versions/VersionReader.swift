@@ -221,8 +221,12 @@ package struct VersionReader {
     func show(
         _ key: Key, _ visit: (_ key: UnsafeRawBufferPointer, _ entry: Entry) -> ScanStep
     ) throws(StorageError) {
-        var passed = PassedBytes(tier, areCopied: false)
-        _ = try show(key, &passed, visit)
+        var walk = VersionWalk(version: version, wall: wall, reverse: false, steppedOverMax: 1)
+        try view.scanAnotherGroup(from: VersionedSpace.key(key, at: version)) { stored, record in
+            _ = walk.step(stored, record, visit)
+            return .stop
+        }
+        if let error = walk.error { throw .corrupt("a version: \(error)") }
     }
 
     /// The same within a scan. Returns nil if that goes on.

@@ -148,6 +148,22 @@ private func writeAsEarlierProgram(_ batch: WriteBatch, path: String) throws {
         #expect((90...108).contains(present))
     }
 
+    @Test func aSingleScanLeavesNoBlockInTheCache() throws {
+        let engine = try directory().openStore(.small).engine
+        let key = Self.key(Self.group(1), 5)
+        var batch = WriteBatch()
+        batch.put(.raw, key, [1])
+        try engine.write(batch, sync: true)
+        let view = engine.view()
+        var values: [Bytes] = []
+        try view.scanOnce(KeyRange(only: key)) { _, value in
+            values.append(Bytes(value))
+            return .more
+        }
+        #expect(values == [[1]])
+        #expect(try Self.records(from: key, in: view, .cached) == nil)
+    }
+
     @Test func anInstallationForgetsTheDeletedRuns() throws {
         let directory = try directory()
         let engine = try directory.openStore(.small).engine
@@ -216,8 +232,9 @@ private func writeAsEarlierProgram(_ batch: WriteBatch, path: String) throws {
             }
             if round % 8 == 4 { engine?.compact(.raw, .all) }
             let rocks = try #require(engine)
+            let shared = rocks.view()
             for _ in 0..<100 {
-                let (key, view) = (anyKey(), number(0..<2) == 0 ? rocks.latest : rocks.view())
+                let (key, view) = (anyKey(), number(0..<2) == 0 ? rocks.latest : shared)
                 try Self.compare(at: key, view, with: model.view())
             }
         }
@@ -230,6 +247,12 @@ private func writeAsEarlierProgram(_ batch: WriteBatch, path: String) throws {
             let expected = try records(from: key, in: model)
             #expect(try records(from: key, in: view, .cached) ?? expected == expected)
             #expect(try records(from: key, in: view) == expected)
+            var first: Bytes?
+            try view.scanAnotherGroup(from: key) { key, value in
+                first = Bytes(key) + value
+                return .stop
+            }
+            #expect(first == expected?.first)
         }
         #expect(try view.get(.raw, key, tier: .disk) == model.get(.raw, key, tier: .disk))
         for reverse in [false, true] {

@@ -37,11 +37,16 @@ extension Admission {
 extension Transaction {
     /// Whether a blind write makes its entries on the event loop, however many they are.
     var isSmallWrite: Bool {
-        then.count == 1 && valueBytes <= Limits.indexedBytesInline / Limits.indexesPerKey
+        let operations = then
+        guard operations.count == 1 else { return false }
+        let bytesMax = Limits.indexedBytesInline / Limits.indexesPerKey
+        // Hot path: `valueBytes` would build the traits of the operation.
+        if case .put(_, let value, _, _) = operations[0] { return value.count <= bytesMax }
+        return valueBytes <= bytesMax
     }
 
     /// Whether it may be an operation of a batch that needs a reader thread for its entries. It
     /// then shares no latch. History otherwise: (1) a batch puts a large value and then a small one
     /// under the same key, (2) the first waits for its thread, (3) it commits last.
-    var isLargeWrite: Bool { then.count == 1 && !isSmallWrite }
+    var isLargeWrite: Bool { !isSmallWrite && then.count == 1 }
 }
