@@ -2,16 +2,17 @@
 #
 #   make bench bench-docs PARTS=indexes TABLES=indexes
 #
-# The targets: no operation takes more CPU time than in MongoDB, and a lookup takes at most 1.5
-# times as much as among a tenth of the rows.
+# The targets: no operation takes more CPU time than in MongoDB, a lookup takes at most 1.5 times
+# as much as among a tenth of the rows, and a build adds at most 256 MiB of memory.
 import contextlib
 import functools
 import itertools
-from collections.abc import Iterator
+from pathlib import Path
 
 import bench
 import results
 import ycsb
+from commits import peak_mebibytes
 from harness import patience, until
 from ycsb_servers import Database, Martlet, MongoDB
 
@@ -28,14 +29,18 @@ def is_built(server: Database) -> bool:
     return all(index["state"] == "ready" for index in indexes)
 
 
-@contextlib.contextmanager
-def indexed(kind: type[Database], rows: int) -> Iterator[Database]:
-    with bench.running(functools.partial(kind, cache_mib=CACHE_MIB)) as server:
-        ycsb.generate(server, "fill", rows, connections=2)
-        ycsb.generate(server, "index", rows, connections=1)
-        until(lambda: is_built(server), "the build of the indexes", patience(600))
-        ycsb.settle(server, seconds=2)
-        yield server
+def build(server: Database, rows: int) -> float:
+    """Writes the rows, then builds both indexes. Returns the MiB that the build has added."""
+    ycsb.generate(server, "fill", rows, connections=2)
+    ycsb.settle(server, seconds=2)
+    process = server.processes[0]
+    # Lowers the peak to the present resident memory.
+    Path(f"/proc/{process.pid}/clear_refs").write_text("5")
+    before = peak_mebibytes(process)
+    ycsb.generate(server, "index", rows, connections=1)
+    until(lambda: is_built(server), "the build of the indexes", patience(600))
+    ycsb.settle(server, seconds=2)
+    return peak_mebibytes(process) - before
 
 
 def costs(operation: str, servers: dict[str, Database], rows: int) -> dict[str, list[float]]:
@@ -43,7 +48,7 @@ def costs(operation: str, servers: dict[str, Database], rows: int) -> dict[str, 
     numbers = {name: itertools.count(1) for name in servers}
 
     def run_round(server: Database) -> dict[str, float]:
-        figure = ycsb.generate(server, operation, rows, connections=16, seconds=ycsb.SECONDS,
+        figure = ycsb.generate(server, operation, rows, connections=16, seconds=results.SECONDS,
                                round=next(numbers[server.name]))
         ycsb.settle(*servers.values())
         return figure
@@ -51,18 +56,25 @@ def costs(operation: str, servers: dict[str, Database], rows: int) -> dict[str, 
     return ycsb.measure_rounds(operation, run_round, servers)[1]
 
 
-def measure(kinds: list[type[Database]], rows: int, titles: dict[str, str]) -> list[list]:
+def measure(kinds: list[type[Database]], rows: int, operations: list[str]) -> dict[str, dict]:
+    """The figures of each server for the build and for each operation."""
     with contextlib.ExitStack() as stack:
-        servers = {kind.name: stack.enter_context(indexed(kind, rows)) for kind in kinds}
-        return [ycsb.row(title, costs(each, servers, rows)) for each, title in titles.items()]
+        starts = {kind.name: functools.partial(kind, cache_mib=CACHE_MIB) for kind in kinds}
+        servers = {name: stack.enter_context(bench.running(each)) for name, each in starts.items()}
+        memory = {name: [build(server, rows)] for name, server in servers.items()}
+        return {"build": memory} | {each: costs(each, servers, rows) for each in operations}
 
 
 def main() -> None:
     kinds = ycsb.prepare()
-    lines = measure(kinds, ROWS, OPERATIONS)
-    lines += measure(kinds, ROWS // 10, {"lookup": "lookup among a tenth of the rows"})
+    few = measure(kinds, ROWS // 10, ["lookup"])
+    many = measure(kinds, ROWS, list(OPERATIONS))
+    lines = [ycsb.row(f"{title}, µs", many[each]) for each, title in OPERATIONS.items()]
+    lines.append(ycsb.row("lookup among a tenth of the rows, µs", few["lookup"]))
+    memory = (results.median(many["build"].get(kind.name)) for kind in (Martlet, MongoDB))
+    lines.append(["peak of added memory while both indexes are built, MiB", *memory, None])
     peer = f"MongoDB {MongoDB.version()}" if MongoDB in kinds else "MongoDB"
-    results.save("indexes", ["CPU time, µs", "Martlet", peer, "Martlet ÷ MongoDB"], lines,
+    results.save("indexes", ["CPU time and memory", "Martlet", peer, "Martlet ÷ MongoDB"], lines,
                  f"There are {ROWS:,} rows and 16 connections. Each cache has {CACHE_MIB:,} MiB.")
 
 
