@@ -9,7 +9,7 @@ internal import QuerySyntax
 package struct QueryStep: Hashable, Sendable {
     package enum Work: Hashable, Sendable {
         /// At most `limit` rows, or the groups. A step with groups ignores the limit.
-        case evaluate(Query, RowFormat, limit: Int?)
+        indirect case evaluate(Query, RowFormat, limit: Int?)
         /// About `count` ranges of equal size.
         case divide(count: Int)
         /// The members of the first keys.

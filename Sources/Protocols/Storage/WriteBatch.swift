@@ -118,6 +118,18 @@ package struct WriteBatch: Hashable, Sendable {
         }
     }
 
+    /// The same with this number, big-endian, in the place of the last eight bytes of each key.
+    package mutating func append(_ other: WriteBatch, endingKeysWith number: UInt64) {
+        let shift = arena.count - MemoryLayout<UInt64>.size
+        append(other)
+        arena.withUnsafeMutableBytes { bytes in
+            for operation in other.operations {
+                let offset = operation.key.upperBound + shift
+                bytes.storeBytes(of: number.bigEndian, toByteOffset: offset, as: UInt64.self)
+            }
+        }
+    }
+
     /// Makes room for that many operations and bytes in all.
     package mutating func reserve(count: Int, byteCount: Int) {
         operations.reserveCapacity(count)

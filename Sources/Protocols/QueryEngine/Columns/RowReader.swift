@@ -60,11 +60,13 @@ struct RowReader {
 
     init(_ query: Query) { self.init(Layout(query)) }
 
+    // Hot path: every write under an index.
+    @inline(__always)
     init(_ layout: Layout) {
         (slots, members, usedMembers) = (layout.slots, layout.members, layout.usedMembers)
         (paths, trimmedPaths) = (layout.paths, layout.trimmedPaths)
         (usesWholeValue, isInvalidNull) = (layout.usesWholeValue, layout.isInvalidNull)
-        needsMembers = !usedMembers.isEmpty || usesWholeValue
+        needsMembers = !layout.usedMembers.isEmpty || layout.usesWholeValue
     }
 
     /// The used columns that no row so far has, not even as null.

@@ -41,7 +41,8 @@ extension VersionReader {
         let sections = try wanted { () throws(StorageError) -> [IndexSection]? in
             guard query.mayUseIndex else { return [] }
             let keys = query.scope.origin ?? range
-            return try IndexSections(of: records, overlapping: keys, in: view, tier: .disk)?.all
+            return try IndexSections(
+                of: records, overlapping: keys, for: query, in: view, tier: .disk)?.all
         }
         let choice: IndexChoice?
         do throws(QueryFailure) {

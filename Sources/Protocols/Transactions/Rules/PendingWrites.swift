@@ -60,7 +60,7 @@ package struct PendingWrites: Hashable, Sendable {
     var entries: PendingEntries? {
         get { encoded?.entries }
         set {
-            guard newValue != nil || encoded != nil else { return }
+            if case .none = newValue, case .none = encoded { return }
             var changed = encoded ?? Encoded()
             storedBytes += (newValue?.byteCount ?? 0) - (changed.entries?.byteCount ?? 0)
             changed.entries = newValue
@@ -182,15 +182,6 @@ extension WriteBatch {
     /// Adds the same operations, with this version at the end of each key.
     fileprivate func store(at version: Timestamp, into batch: inout WriteBatch) {
         guard !isEmpty else { return }
-        var arena = arena
-        arena.withUnsafeMutableBytes { bytes in
-            for operation in operations {
-                bytes.storeBytes(
-                    of: (~version.rawValue).bigEndian,
-                    toByteOffset: operation.key.upperBound - VersionGroup.orderCount,
-                    as: UInt64.self)
-            }
-        }
-        batch.append(WriteBatch(operations: operations, arena: arena))
+        batch.append(self, endingKeysWith: ~version.rawValue)
     }
 }
