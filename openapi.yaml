@@ -3809,7 +3809,7 @@ components:
         next_cursor: { type: string, description: Absent on the last page. }
         missing_columns:
           type: array
-          description: The used columns that none of these keys has. Check their spelling; a nested member needs `path`. Absent if an index or `_key` has selected the rows.
+          description: The used columns that none of these keys has. Check their spelling; a nested member needs `path`. Absent if an index has selected the rows, or `_key` those of a `paged` query.
           items: { type: string }
         hint: { type: string, description: Advice for a missing column whose name looks like a path. }
         index: { type: string, description: 'The index that was used, if any.' }
