@@ -27,6 +27,8 @@ LIMITS = {
     "batch-key": 49_000,
     "two-regions": 790_000,
 }
+# Relative to a region without an index. The aims are 1.01 and 1.25, and the rest allows for noise.
+RATIOS_MAX = {"beside-index": 1.04, "under-index": 1.3}
 # First uses and work in the background only add, so the least count is the load's. A load that is
 # above its limit gets further attempts.
 ATTEMPTS_MIN, ATTEMPTS_MAX = 2, 8
@@ -153,3 +155,31 @@ def test_load_stays_within_its_limit(counted, name):
     least, profile = min(counts)
     print(f"\n{name:12} {least:9,} instructions, limit {LIMITS[name]:9,} ", end="")
     assert 0 < least <= LIMITS[name], f"Find the new work with `callgrind_annotate {profile}`."
+
+
+def rows_under(prefix):
+    def request(digits):
+        return "PUT", f"/v1/kv/{prefix}{digits}", ROW.replace("words 005", f"-{digits}")
+
+    return in_groups(request, '"version"', groups=10)
+
+
+def test_index_adds_little_to_a_put(counted):
+    # One region has n and the indexed o, and another has p. Neither issues timestamps itself.
+    for border in "pq":
+        counted.succeed("POST", "/v1/regions/1/split", {"space": "kv", "key": border})
+    index = {"prefix": "o", "columns": [{"name": "field5", "type": "text"}]}
+    counted.succeed("PUT", "/v1/indexes/words", index)
+    until(lambda: counted.get("/v1/indexes/words")["state"] == "ready", "the index is built")
+    prefixes = {"put-row": "p", "beside-index": "n", "under-index": "o"}
+    counts = {name: [] for name in prefixes}
+    for attempt in range(1, ATTEMPTS_MAX + 1):
+        for name, prefix in prefixes.items():
+            counts[name].append(counted.count(rows_under(prefix)))
+        ratios = {name: min(each)[0] / min(counts["put-row"])[0] for name, each in counts.items()}
+        excess = [min(counts[name])[1] for name in RATIOS_MAX if ratios[name] > RATIOS_MAX[name]]
+        if attempt > ATTEMPTS_MIN and not excess:
+            break
+    for name, ratio in ratios.items():
+        print(f"\n{name:12} {min(counts[name])[0]:9,} instructions, {ratio:.3f} times ", end="")
+    assert not excess, f"Find the new work with `callgrind_annotate {excess[0]}`."
