@@ -130,6 +130,7 @@ private struct GarbageWalk {
     private var bytes = 0
     /// Entries of sections have a limit of their own, so that a step takes as many versions.
     private var entryBytes = 0
+    private let entryByteLimit: Int
     private var bytesRead = 0
     private var isUnwanted = false
     /// What the versions of the present key share.
@@ -141,6 +142,9 @@ private struct GarbageWalk {
 
     init(_ search: GarbageSearch, sections: IndexSections) {
         self.search = search
+        // It grows with a pass that lags, or batches could write entries faster than they go.
+        let grown = min(search.scope.byteLimit, Limits.garbageEntryBytesMax / 4) * 4
+        entryByteLimit = max(Limits.indexEntryBytesPerStep, grown)
         finding.sections = sections
         finding.allowance = search.scope.allowance
     }
@@ -250,7 +254,7 @@ private struct GarbageWalk {
     }
 
     private var isFull: Bool {
-        isUnwanted || bytes >= search.scope.byteLimit || entryBytes >= Limits.indexEntryBytesPerStep
+        isUnwanted || bytes >= search.scope.byteLimit || entryBytes >= entryByteLimit
             || finding.visits + bytesRead / Self.bytesPerVisit >= search.scope.visitLimit
     }
 

@@ -107,6 +107,19 @@ private final class IndexedRows {
         #expect(try rows.entries() == ["x k1 2"])
     }
 
+    @Test func aCleanupThatLagsDeletesMoreEntriesInAStep() throws {
+        try rows.declare()
+        let puts = (0..<400).map { put("k\($0)", String(repeating: "x", count: 900)) }
+        for _ in 0..<2 { try rows.commit(puts) }
+        for growth in [1, 16] {
+            var scope = GarbageSearch.Scope()
+            scope.byteLimit *= growth
+            let search = GarbageSearch(safePoint: Timestamp(rawValue: 2), scope: scope)
+            let finding = try search.step(from: .start, over: rows.engine.view())
+            #expect((finding.versionCount == puts.count) == (growth > 1))
+        }
+    }
+
     @Test func writesThatAreEncodedInAdvanceKeepTheirEntries() throws {
         try rows.declare()
         let numbers = 1_000...1_000 + Limits.keysPerPart
