@@ -232,6 +232,8 @@ struct SplitRegionCommand: AsyncParsableCommand {
         var (response, leader) = try await request()
         let deadline = connection.rules.hasTimeout ? leader.deadline : nil
         var end = ContinuousClock.now
+        // The pauses grow, because the node logs each attempt.
+        var pause = Duration.milliseconds(500)
         var line = ProgressLine()
         defer { line.clear() }
         while case let problem = ServerProblem(response), let code = problem.code {
@@ -241,7 +243,8 @@ struct SplitRegionCommand: AsyncParsableCommand {
             let status = ServerProblem.exitStatus(of: code, status: response.status)
             guard status == .outcomeUnknown || status == .tryAgain, .now < end else { break }
             line.show("building the indexes of the upper half; Ctrl-C does not cancel the split")
-            try await Task.sleep(for: .milliseconds(500))
+            try await Task.sleep(for: min(pause, end - .now))
+            pause = min(pause * 1.5, .seconds(5))
             (response, leader) = try await request()
         }
         return (response, leader)
