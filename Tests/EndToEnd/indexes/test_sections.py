@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from declared import UNIQUE, add_users, built, declare, names, remove
-from harness import SMALL, guarantee, until, voters
+from harness import SMALL, guarantee, patience, until, voters
 
 OPTIONS = (*SMALL, "--enable-failpoints")
 TAGS = {"prefix": "r/", "columns": [{"name": "tags", "type": "json"}]}
@@ -134,6 +134,47 @@ def test_a_split_outlasts_its_request_and_a_kill_of_all_nodes(new_cluster):
     assert is_indexed(cluster[1])
 
 
+def test_the_command_waits_for_a_split_beside_other_changes(new_cluster):
+    cluster = new_cluster(2, options=OPTIONS)
+    fill(cluster[0])
+    declare(cluster[0], TAGS, "tags")
+    hold_builds(cluster)
+    words = ("region", "split", "--kv", "r/100", "--json")
+    leader = cluster.leader()
+    (other,) = (node for node in cluster if node is not leader)
+    assert "splits by itself" in cluster.run(*words, "--timeout", "8s").stdout
+
+    def refusals():
+        return leader.metric("martlet_http_requests_total", 'code="504"')
+
+    before = refusals()
+    with ThreadPoolExecutor() as pool:
+        command = pool.submit(cluster.command, *words)
+        try:
+            until(lambda: refusals() >= before + 2, "a repetition")
+            cluster.transfer_leader("1", other.id)
+            assert not command.done()
+        finally:
+            for node in cluster:
+                node.send("DELETE", READS)
+    assert json.loads(command.result())["regions"][-1]["start"] == "r/100"
+    assert is_indexed(leader)
+
+
+def test_a_removal_ends_the_preparation_of_a_split(new_cluster):
+    [node] = cluster = new_cluster(1, options=OPTIONS)
+    fill(node)
+    declare(node, TAGS, "tags")
+    hold_builds(cluster)
+    border = {"key": "r/100", "space": "kv"}
+    assert node.send("POST", "/v1/regions/1/split", border).code == "outcome_unknown"
+    node.succeed("DELETE", "/v1/indexes/tags")
+    until(lambda: len(cluster.regions()) == 2, "the split")
+    node.send("DELETE", READS)
+    node.succeed("POST", "/v1/regions/merge", border)
+    until(lambda: not names(node), "the removal")
+
+
 def test_a_split_during_the_first_build(new_cluster):
     cluster = new_cluster(1, options=OPTIONS)
     fill(cluster[0], tags=100)
@@ -221,6 +262,52 @@ def test_a_full_disk_pauses_a_build_but_no_removal(new_cluster):
     (node.data / "sparse").unlink()
     built(node, "tags")
     assert is_indexed(node)
+
+
+@pytest.mark.long
+def test_the_removal_of_an_index_frees_the_disk_that_its_build_has_filled(start):
+    node = start("--capacity", "64MiB")
+    # Each entry repeats its key, which does not compress.
+    ops = [put(0, tags=60) | {"key": f"r/{os.urandom(1700).hex()}"} for _ in range(600)]
+    for first in range(0, len(ops), 100):
+        node.succeed("POST", "/v1/batch", {"ops": ops[first : first + 100]})
+    node.succeed("PUT", "/v1/indexes/tags", TAGS)
+    until(lambda: node.metric("martlet_store_disk_full"), "a full disk", patience(120))
+    node.succeed("DELETE", "/v1/indexes/tags")
+    until(lambda: not names(node), "the removal", patience(120), 0.5)
+    until(lambda: node.data_bytes() < 20e6, "the space", patience(120), 0.5)
+    fill(node)
+
+
+def test_a_restore_during_the_preparation_of_a_split_reaches_both_sections(new_cluster):
+    [node] = cluster = new_cluster(1, options=OPTIONS)
+    fill(node, shift=3)
+    backup = node.send("GET", "/v1/backup").text
+    fill(node, tags=30)
+    declare(node, TAGS, "tags")
+    hold_builds(cluster, after="1*off->")
+    border = {"key": "r/010", "space": "kv"}
+    assert node.send("POST", "/v1/regions/1/split", border).code == "outcome_unknown"
+    node.succeed("PUT", READS, {"actions": "20*sleep(200)"})
+    node.succeed("PUT", "/v1/restore?replace=true", backup)
+    until(lambda: len(cluster.regions()) == 2, "the split")
+    assert node.get("/v1/kv/r/010")["tags"] == ["t3"] and is_indexed(node)
+
+
+def test_postponed_writes_end_with_their_leadership(new_cluster):
+    cluster = new_cluster(2)
+    declare(cluster[0], TAGS, "tags")
+    leader = cluster.leader()
+    (other,) = (node for node in cluster if node is not leader)
+    ops = [put(number, tags=50) for number in range(ROWS)]
+    with ThreadPoolExecutor() as pool:
+        batch = pool.submit(leader.send, "POST", "/v1/batch", {"ops": ops})
+        until(lambda: leader.send("GET", "/v1/kv/r/000").status == 200, "the first", pause=0.001)
+        cluster.transfer_leader("1", other.id)
+    assert "deadline" not in batch.result().text
+    cluster.transfer_leader("1", leader.id)
+    fill(leader)
+    assert is_indexed(other)
 
 
 def test_a_batch_keeps_its_order_if_a_reader_thread_parses_a_value(start):
