@@ -32,6 +32,8 @@ struct RunScenarios: ParsableCommand {
             }
             print(played.text + "\n")
             found = found || !played.checkers.isEmpty
+            // With the bug, each later scenario might wait for all its time limits.
+            if found, known != nil { break }
         }
         if found { throw ExitCode(1) }
     }
