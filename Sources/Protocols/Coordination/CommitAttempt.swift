@@ -11,7 +11,7 @@ struct CommitAttempt: Sendable {
     var start = Timestamp.zero
     /// Whether `start` was issued before the request arrived (`SpareTimestamps`).
     var hasOldStart = false
-    /// When its first prewrite was sent.
+    /// When its prewrites began, and later its newest round of probes.
     var beganAt = Instant.origin
     var nextPart = 0
     /// The parts that may have a lock and were sent no verdict.

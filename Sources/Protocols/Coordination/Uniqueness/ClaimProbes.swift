@@ -53,10 +53,13 @@ struct ClaimProbes: Sendable {
     }
 
     /// The pause of a transaction that has given way so often. It differs between rivals.
-    static func pause(after restartCount: Int, of start: Timestamp) -> Duration {
+    /// - Parameter round: how long its last probes took. History with short pauses alone: (1) the
+    ///   losers keep all queues full, (2) the heartbeats of the oldest are late, (3) it expires.
+    static func pause(after restartCount: Int, of start: Timestamp, round: Duration) -> Duration {
         var generator = SeededGenerator(seed: start.rawValue)
         let least = 1 << min(restartCount + 1, Limits.probePauseDoublings)
-        return Limits.firstProbePause * Int.random(in: least...2 * least, using: &generator)
+        let unit = max(Limits.firstProbePause, round * min(least, Limits.roundsPerPause) / least)
+        return unit * Int.random(in: least...2 * least, using: &generator)
     }
 
     mutating func nextRound() -> Next {

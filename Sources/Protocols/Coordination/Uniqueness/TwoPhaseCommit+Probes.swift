@@ -13,6 +13,11 @@ extension TwoPhaseCommit {
         let claims = attempt.prepared.flatMap { $0?.claims ?? [] }
         attempt.probes = ClaimProbes(
             claims, of: attempt.start, by: map, lockTime: now.since(attempt.beganAt))
+        beginRound(at: now, &effects)
+    }
+
+    private mutating func beginRound(at now: Instant, _ effects: inout [Effect]) {
+        attempt.beganAt = now
         follow(attempt.probes?.nextRound(), at: now, &effects)
     }
 
@@ -30,14 +35,15 @@ extension TwoPhaseCommit {
             decideWithTimestamp(&effects)
         case .giveWay:
             finishParts(.rolledBack, &effects)
-            pauseEnd = now + ClaimProbes.pause(after: restartCount, of: attempt.start)
+            let round = now.since(attempt.beganAt)
+            pauseEnd = now + ClaimProbes.pause(after: restartCount, of: attempt.start, round: round)
         case .refuse(let refusal): giveUp(refusal, &effects)
         }
     }
 
     mutating func endPause(at now: Instant, _ effects: inout [Effect]) {
         pauseEnd = nil
-        if case .probing = phase { return follow(attempt.probes?.nextRound(), at: now, &effects) }
+        if case .probing = phase { return beginRound(at: now, &effects) }
         if case .pausing = phase { beginAttempt(&effects) }
     }
 }

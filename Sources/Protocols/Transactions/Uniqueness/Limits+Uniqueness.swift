@@ -11,6 +11,9 @@ extension Limits {
     package static let firstProbePause = Duration.milliseconds(1)
     /// How often that pause doubles: up to a quarter of a second.
     package static let probePauseDoublings = 8
+    /// A loser that has given way repeatedly pauses for at least this many times the duration of
+    /// its probes, which is about what the winner needs for its remaining steps.
+    package static let roundsPerPause = 4
     /// How much longer than its own prewrites took an attempt waits for a rival that still
     /// prewrites. That may wait for a lock of the attempt, and only this limit ends such a cycle.
     package static let probePatience = Duration.milliseconds(500)
