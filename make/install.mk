@@ -1,6 +1,6 @@
 # Installation, the tarball, the Debian package, the wheel and the container image.
 
-.PHONY: install dist deb wheel man docker version
+.PHONY: install optimised dist tarball deb wheel man docker version
 
 PREFIX := /usr/local
 # Where the settings are: in /etc, unless everything goes to a folder such as ~/.local.
@@ -47,7 +47,22 @@ $(PROGRAM):
 
 ARCHIVE = .build/martlet-$(VERSION)-linux-$(shell uname -m).tar.gz
 
-dist: $(BUILT_PROGRAM) ## make a tarball whose program needs only libc and OpenSSL
+# It has a folder of its own, because its flags would make `make build` compile everything again.
+OPTIMISED := .build/optimised
+
+# The tarball and the Debian package take licenses from the checkouts of `resolve`, and contain no
+# debug information. With --target, SwiftPM leaves the link to make/optimise.
+optimised: setup ## build .build/optimised/martlet, with a profile and link-time optimisation
+	@make/packages python3
+	swift package resolve
+	swift build -c release --no-color-diagnostics -Xswiftc -gnone --experimental-lto-mode thin \
+	    --scratch-path $(OPTIMISED) --target martlet
+	make/optimise $(OPTIMISED)
+
+dist: $(if $(MARTLET_PROGRAM),,optimised) ## make a tarball of it that needs only libc and OpenSSL
+	$(MAKE) tarball MARTLET_PROGRAM=$(or $(MARTLET_PROGRAM),$(OPTIMISED)/martlet)
+
+tarball: $(BUILT_PROGRAM)
 	@make/packages patchelf libgoogle-perftools4
 	rm -rf .build/dist
 	umask 022 && $(MAKE) install PREFIX=/usr/local DESTDIR=.build/dist \

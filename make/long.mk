@@ -78,7 +78,7 @@ test-access-long: setup-tools $(BUILT_PROGRAM) ## tokens with the page, Promethe
 test-swift-package: setup-test $(BUILT_PROGRAM) ## use the Swift library from another package
 	$(call pytest,.venv,swift,long)
 
-test-dist: setup-test dist ## as root: run the tarball in a minimal Debian 12 and 13
+test-dist: setup-test tarball ## as root: run the tarball in a minimal Debian 12 and 13
 	@make/packages debootstrap
 	MARTLET_ARCHIVE=$(ARCHIVE) $(call pytest,.venv,dist,long)
 

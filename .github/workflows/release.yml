@@ -22,7 +22,7 @@ jobs:
       image: swift:6.3-bookworm
       # The test of the archive mounts /proc in its fresh roots.
       options: --cap-add SYS_ADMIN --security-opt apparmor=unconfined
-    timeout-minutes: 90
+    timeout-minutes: 120
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends git make
       - uses: actions/checkout@v5
@@ -38,7 +38,10 @@ jobs:
             echo "::error::Name the tag $tag, or change Sources/CommandLine/martlet/VersionCommand.swift."
             exit 1
           fi
+      - run: make optimised
       - run: DEB_MAINTAINER=$(git log -1 --format='%an <%ae>') make test-dist deb deb-postgres wheel
+        env:
+          MARTLET_PROGRAM: .build/optimised/martlet
       - run: mkdir files && cp .build/*.{tar.gz,sha256,deb,whl} files
       - uses: actions/upload-artifact@v5
         with:

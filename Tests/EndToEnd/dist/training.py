@@ -1,0 +1,85 @@
+"""The load from which make/optimise learns which code is hot, on three nodes of MARTLET_PROGRAM.
+
+Its argument is the folder for their profiles and logs. Code that this load does not reach is
+optimised for size, so each common kind of request belongs here.
+"""
+
+import random
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from harness import Client, Cluster, Node
+
+# Enough clients for requests to share syncs and messages, as they do on a busy node.
+CLIENTS_PER_NODE = 6
+# The rounds of each client, which together outweigh the start of the nodes by far.
+ROUNDS = 40
+# Each is a region. The last one has an index.
+TABLES = ("a/", "b/", "c/", "d/")
+COLUMNS = [{"name": "age", "type": "int64"}]
+
+
+def load_raw_keys(cluster: Cluster) -> None:
+    size = ("--keys", 2000, "--scan-limit", 100, "--duration", "1s", "--warmup", "0s")
+    http1, http2 = ("--connections", 32), ("--http", 2, "--connections", 4, "--streams", 8)
+    cluster.command("bench", "--load", *size)
+    for node, http in zip(cluster, (http1, http1, http2), strict=True):
+        for workload in ("get", "put", "scan", "batch"):
+            cluster.command("bench", "--workload", workload, *size, *http, through=node)
+
+
+def send_round(client: Client, keys: list[str], age: int) -> None:
+    row = {"age": age, "name": "x" * 80}
+    puts = [{"op": "put", "key": key, "value_json": row} for key in keys]
+    gets = [{"op": "get", "key": key} for key in keys]
+    for key in keys:
+        client.succeed("PUT", f"/v1/kv/{key}", row)
+    for key in keys * 3:
+        client.succeed("GET", f"/v1/kv/{key}")
+    client.succeed("POST", "/v1/batch", {"ops": gets})
+
+    for ops in (puts[:1], puts[:2], puts[:3]):
+        client.succeed("POST", "/v1/txn", {"then": ops})
+    client.succeed("POST", "/v1/txn", {"compare": [{"key": keys[0], "exists": True}], "then": puts})
+    version = client.succeed("GET", "/v1/version")["version"]
+    client.succeed("POST", "/v1/commit", {"read_version": version, "ops": puts[:2]})
+    begun = client.succeed("POST", "/v1/txns", {"ops": [gets[0] | {"lock": True}]})
+    client.succeed("POST", f"/v1/txns/{begun['txn_id']}/commit", {"ops": puts[:2]})
+
+    table = TABLES[age % len(TABLES)]
+    client.succeed("GET", f"/v1/scan?prefix={table}&limit=100")
+    where = [{"column": "age", "op": "eq", "value": str(age)}]
+    client.succeed("POST", "/v1/query", {"prefix": table, "columns": COLUMNS, "where": where})
+
+
+def load_versioned_keys(cluster: Cluster) -> None:
+    """`martlet bench` knows only raw keys. Each client has its own keys, so no commit conflicts."""
+
+    def work(number: int, node: Node) -> None:
+        chance = random.Random(number)
+        with node.connect() as client:
+            for _ in range(ROUNDS):
+                keys = [f"{table}{chance.randrange(ROUNDS)}-{number}" for table in TABLES]
+                send_round(client, keys, chance.randrange(100))
+
+    nodes = cluster.nodes * CLIENTS_PER_NODE
+    with ThreadPoolExecutor(len(nodes)) as pool:
+        list(pool.map(work, range(len(nodes)), nodes))
+
+
+def main(folder: Path) -> None:
+    with Cluster(options=("--cores", "2", "--cache-size", "64MiB"), folder=folder) as cluster:
+        # A node writes no profile when it ends, so %c maps the counters to their file.
+        cluster.variables["LLVM_PROFILE_FILE"] = f"{folder}/%p%c.profraw"
+        cluster.create(3)
+        for table in TABLES:
+            cluster.split(table, "kv")
+        cluster.spread_leaders()
+        cluster.succeed("PUT", "/v1/indexes/age", {"prefix": TABLES[-1], "columns": COLUMNS})
+        load_raw_keys(cluster)
+        load_versioned_keys(cluster)
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))
