@@ -35,7 +35,8 @@ def bundle(cluster, path):
 
 def test_a_join_is_no_problem_but_a_dead_store_is(new_cluster):
     first, _, third = new_cluster(3)
-    assert not events(first, "peer_unreachable")
+    problems = events(first, "peer_unreachable")
+    assert not problems, json.dumps(problems)
     third.kill()
     until(lambda: events(first, "peer_unreachable", store=1), "the event")
 

@@ -277,7 +277,9 @@ final class PeerClient {
         step(.welcomed(lane))
     }
 
-    func dismissed(because sentence: String) { refused(.dismissed, because: sentence) }
+    func dismissed(because sentence: String) {
+        refused(.dismissed, because: sentence, isExpected: false)
+    }
 
     func refused(_ status: Int, _ body: Bytes) {
         let problem = Problem.read(body)
@@ -298,12 +300,13 @@ final class PeerClient {
             default: break
             }
         }
-        refused(.refused, because: PeerAttempt.sentence(status, body))
+        let isStarting = problem.code == ProblemCode.notReady.rawValue && attemptedAt < startsUntil
+        refused(.refused, because: PeerAttempt.sentence(status, body), isExpected: isStarting)
     }
 
-    private func refused(_ event: PeerLink.Event, because sentence: String) {
+    private func refused(_ event: PeerLink.Event, because reason: String, isExpected: Bool) {
         hub.counters.refusedByOthers += 1
-        complain(sentence)
+        complain(reason, isExpected: isExpected)
         step(event)
     }
 
