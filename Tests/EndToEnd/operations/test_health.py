@@ -132,8 +132,13 @@ def test_followers_without_room_for_an_entry_count_as_full(new_cluster, tmp_path
         path, value = f"/v1/raw/kv/{random.random()}", random.randbytes(4 * MIB)
         return cluster[0].send("PUT", path, value, {"Request-Timeout": "2"}).status == 507
 
+    def counts_as_full():
+        # After an election, a small store would refuse the entry before any follower sees it.
+        cluster.transfer_leader(1, cluster[0].id)
+        return is_refused() and "full" in cluster.run("stores").stderr
+
     cluster.until(is_refused, "the refusal")
-    cluster.until(lambda: is_refused() and "full" in cluster.run("stores").stderr, "the verdict")
+    cluster.until(counts_as_full, "the verdict")
     restore = cluster.run("restore", tmp_path / "file", "--replace", through=cluster[0])
     assert restore.returncode == 0 or "stays closed" not in restore.stderr
 
