@@ -142,7 +142,7 @@ package struct Groups: Sendable {
             let known = places[key]
             // A new group keeps the memory of its step. Only a merge checks a `FloatSum`.
             if known == nil, group.accumulators.count == aggregates.count,
-                group.accumulators.allSatisfy(\.bytes.isEmpty)
+                group.accumulators.allSatisfy({ $0.bytes.isEmpty })
             {
                 _ = try insert(group)
                 continue
