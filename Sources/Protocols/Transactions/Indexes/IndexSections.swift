@@ -18,7 +18,10 @@ package struct IndexSections: Hashable, Sendable {
     var hasUnique: Bool { all.indices.contains { all[$0].definition.isUnique } }
 
     /// Whether a version of this key gets entries.
-    package func covers(_ key: Key) -> Bool { all.indices.contains { all[$0].covers(key) } }
+    package func covers(_ key: Key) -> Bool {
+        // Hot path: a write beside all sections copies none of them.
+        all.indices.contains { all[$0].keys.contains(key) && all[$0].stage != .removing }
+    }
 
     /// The entries of one version in all sections.
     package func entries(

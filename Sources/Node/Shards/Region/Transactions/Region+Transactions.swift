@@ -84,9 +84,6 @@ extension Region {
                     $0 + $1.byteCount
                 }
             }
-            if admission.hasSections, case .decided(let decision) = ruling {
-                shard.conditionBytes += decision.writes.indexedBytes
-            }
             settle(write, ruling, at: now, on: &shard)
         } catch {
             shard.counters.readErrors += 1
@@ -159,6 +156,7 @@ extension Region {
         }
         if shard.followsBlockedWrite(task) { return block(write, at: now, on: &shard) }
         if case .decided(let decision) = ruling {
+            if admission.hasSections { shard.conditionBytes += decision.writes.indexedBytes }
             guard decision.writes.claims.isEmpty else { return block(write, at: now, on: &shard) }
             guard task.command.isUndo else {
                 return commit(decision, of: write, task, at: now, on: &shard)
