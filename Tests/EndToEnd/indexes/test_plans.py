@@ -167,7 +167,7 @@ def test_a_queue_after_the_cleanup(start):
     add_indexes(node, queue="city likes")
     write(node, ((job, {"city": "open", "likes": job}) for job in range(passed + 100)))
     oldest = "where=city.eq.open&order_by=likes"
-    require_bound(node, oldest, 100)
+    # A query at this point would keep its version, and so the jobs, for 20 minutes.
     write(node, ((job, None) for job in range(passed)))
     until(lambda: ask(node, oldest, 1, "queue").work < 16, "the cleanup", patience(300), 1)
     rows = ask(node, oldest, 200, "queue").rows
