@@ -167,7 +167,7 @@ def test_a_queue_after_the_cleanup(start):
     add_indexes(node, queue="city likes")
     write(node, ((job, {"city": "open", "likes": job}) for job in range(passed + 100)))
     oldest = "where=city.eq.open&order_by=likes"
-    # A query at this point would keep its version, and so the jobs, for 20 minutes.
+    # A query at this point would keep its version, and so the jobs, beyond the wait.
     write(node, ((job, None) for job in range(passed)))
     until(lambda: ask(node, oldest, 1, "queue").work < 16, "the cleanup", patience(300), 1)
     rows = ask(node, oldest, 200, "queue").rows
