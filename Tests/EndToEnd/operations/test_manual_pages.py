@@ -99,6 +99,14 @@ def links(page):
         ("transactions.md", "applications/transactions.md#if-a-key-seems-stuck"),
         ("backup-format.md", "reference/backup-format.md"),
         ("limits.md", "reference/limits.md"),
+        ("analytics.md", "tables/analytics.md"),
+        ("archive.md", "operations/backup.md#continuous-backup"),
+        ("bugs.md", "dev/bugs-of-other-systems.md"),
+        ("bugs-of-other-systems.md", "dev/bugs-of-other-systems.md"),
+        ("javascript.md", "clients/javascript.md"),
+        ("python.md", "clients/python.md"),
+        ("recipes.md", "clients/recipes.md"),
+        ("sql-tools.md", "tables/sql-tools.md"),
     ],
 )
 def test_an_address_in_a_released_alert_or_response_leads_to_its_section(printed, present):
