@@ -133,8 +133,8 @@ def test_followers_without_room_for_an_entry_count_as_full(new_cluster, tmp_path
         return cluster[0].send("PUT", path, value, {"Request-Timeout": "2"}).status == 507
 
     def counts_as_full():
-        # After an election, a small store would refuse the entry before any follower sees it.
-        cluster.transfer_leader(1, cluster[0].id)
+        # A slow leader hands over, and a small store refuses the entry before any follower sees it.
+        cluster.transfer_leader("1", cluster[0].id)
         return is_refused() and "full" in cluster.run("stores").stderr
 
     cluster.until(is_refused, "the refusal")
