@@ -80,6 +80,8 @@ def test_keys_and_values_stay_text(page, node):
         page.click(LIST, name)
         page.wait(VALUE, [f"{number}{markup}"])
         assert page.texts("#key h2") == [f"text/{name}"]
+    # The dialog shows the last minute, and the clicks above may have taken longer.
+    put(node, b"text/" + markup.encode(), "changed")
     page.click("button", "Undo changes…")
     page.wait(".changes code", "<img src=x")
     assert page.texts("body img, body script") == []
