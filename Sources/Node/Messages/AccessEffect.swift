@@ -14,12 +14,19 @@ package enum AccessEffect: Sendable {
     /// Follow its peer secret, raise the format of the directory, sync the table to its file,
     /// and report `tokensSaved`. No other `save` follows before that.
     case save(TokenTable)
+    /// Check the form and the signature of a JWT on another thread, and report `jwtVerified`. No
+    /// other `verify` of this gateway follows before that.
+    case verify(SecretDigest, text: Bytes, TokenTable)
+    /// Ask an issuer for its keys, and report `keysFetched`.
+    case fetchKeys(KeyFetch)
 }
 
 /// The fields of an audit line that are known when its request begins. It contains no keys.
 package struct AuditNote: Hashable, Sendable {
     /// nil if the request has no valid token.
     package var token: String?
+    /// The subject of the caller's JWT, if that was accepted.
+    package var callerSubject: String?
     package var address: String
     package var method: Method
     package var route: Route

@@ -48,6 +48,8 @@ package enum GatewayEvent: Sendable {
     indirect case stores(ScrapeToken, Result<ClusterReport, Problem>)
     /// A secret for a token with its digest, and one for the stores.
     indirect case secretsDrawn(ScrapeToken, secret: String, SecretDigest, PeerSecret)
+    /// The verdict on a JWT by the table of that revision.
+    indirect case jwtVerified(SecretDigest, revision: UInt64, Result<VerifiedJWT, JWTFault>)
     /// The cluster has removed this store permanently; the text tells the operator what to do.
     case removed(String)
     /// Another cluster claims this store or its address; nil: it no longer does.
@@ -87,6 +89,8 @@ package enum ShardEvent: Sendable {
     indirect case placement(PlacementEvent)
     /// For core 0; nil if the write has failed.
     case tokensSaved(revision: UInt64?)
+    /// For core 0.
+    indirect case keysFetched(KeyFetch, FetchedKeys)
     /// The incoming connection from that store broke, and messages in flight are lost.
     case peerLost(StoreID)
     /// The shard's outgoing connection to that store broke. Requests from that store use another

@@ -50,7 +50,7 @@ package struct AccessCopy: Sendable {
             switch credential {
             case .none: table.anonymous
             case .malformed: nil
-            case .secret(let digest): table[digest]
+            case .secret(let digest), .jwt(let digest): table[digest]
             }
         return token?.hasExpired(at: wall) == false ? token : nil
     }
