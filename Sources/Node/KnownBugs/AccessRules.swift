@@ -33,6 +33,19 @@ package struct AccessRules: Sendable {
     /// A copy that region 1 has not confirmed for too long allows nothing.
     package var copiesGrowOld: Bool { !mutations.has(.tokenCopiesNeverAge) }
 
+    package var outcomesBelongToSubjects: Bool { !mutations.has(.subjectsShareOutcomes) }
+
+    /// A subject finds its recorded outcomes with any of its JWTs.
+    package var outcomesOutlastJWTs: Bool { !mutations.has(.renewalChangesOwner) }
+
+    /// The JWT of a commit has to allow all writes of the open transaction.
+    package var commitsNeedCurrentRights: Bool { !mutations.has(.commitKeepsOldRights) }
+
+    package var streamsEndWithJWTs: Bool { !mutations.has(.streamsOutliveJWTs) }
+
+    /// A verified JWT is matched again after each change of the tokens or their keys.
+    package var rechecksKnownJWTs: Bool { !mutations.has(.knownJWTsOutliveKeys) }
+
     /// Both branches of a transaction are checked.
     @inline(__always)
     package func forEachCheckedDemand(of operation: Operation, _ body: (Demand) -> Void) {
@@ -51,6 +64,16 @@ extension Mutation {
         switch self {
         case .restartForgetsTokens, .firstTokenPassesStores, .outcomesAreShared,
             .streamsOutliveTokens, .tokenCopiesNeverAge, .otherwiseIsUnchecked:
+            true
+        default: false
+        }
+    }
+
+    /// Whether the bug shows only where clients sign in with JWTs.
+    package var isOfSignIn: Bool {
+        switch self {
+        case .subjectsShareOutcomes, .renewalChangesOwner, .commitKeepsOldRights,
+            .streamsOutliveJWTs, .knownJWTsOutliveKeys:
             true
         default: false
         }

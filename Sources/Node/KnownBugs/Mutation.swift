@@ -295,6 +295,16 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case tokenCopiesNeverAge
     /// Only the first branch of a transaction is checked.
     case otherwiseIsUnchecked
+    /// All subjects of a token share its recorded outcomes.
+    case subjectsShareOutcomes
+    /// A recorded outcome belongs to one JWT, so a repetition with the next one runs again.
+    case renewalChangesOwner
+    /// An open transaction commits writes that only an earlier JWT allowed.
+    case commitKeepsOldRights
+    /// A stream goes on after its JWT has expired.
+    case streamsOutliveJWTs
+    /// A JWT that was accepted once stays valid without its key or its token.
+    case knownJWTsOutliveKeys
     /// A failure is called tolerated although a copy does not keep up with its leader.
     case runningStoresCount
     /// A failure is called tolerated although the followers cannot reach each other.
