@@ -51,6 +51,8 @@ package enum HeaderName: String, CaseIterable, Hashable, Sendable {
     case ifMatch = "if-match"
     case ifNoneMatch = "if-none-match"
     case ifRange = "if-range"
+    /// Only a JWT of this field is kept, without its scheme. It must never be printed.
+    case jwt = "authorization"
     case lastEventID = "last-event-id"
     case origin
     case range
@@ -92,6 +94,11 @@ package struct RequestHeaders: Hashable, Sendable {
         fields.append(Field(name: name, value: value))
     }
 
+    package mutating func append(jwt: Bytes) { append(.jwt, jwt) }
+
+    /// The text whose digest is in `Credential.jwt`.
+    package var jwt: Bytes? { self[.jwt] }
+
     package mutating func remove(_ name: HeaderName) {
         fields.removeAll { $0.name == name }
     }
@@ -104,9 +111,11 @@ package struct RequestHeaders: Hashable, Sendable {
         return nil
     }
 
-    /// Whether the headers contain only fields about the format of the response, or a proxy.
+    /// Whether the headers contain only fields about the format of the response, or the sender.
     var isPlain: Bool {
-        fields.allSatisfy { $0.name == .accept || $0.name == .acceptEncoding || $0.name.isOfProxy }
+        fields.allSatisfy {
+            $0.name == .accept || $0.name == .acceptEncoding || $0.name == .jwt || $0.name.isOfProxy
+        }
     }
 
     /// Whether a proxy has passed the request on, so that the address is not that of the client.

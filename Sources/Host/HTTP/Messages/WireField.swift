@@ -6,7 +6,7 @@ enum WireField {
     /// A field that is passed on with the request.
     case kept(HeaderName)
     case host
-    /// Only its digest is passed on.
+    /// `CredentialReader` decides how much of it is passed on.
     case authorization
     case origin
     case secFetchSite
@@ -36,12 +36,12 @@ enum WireField {
         for name in HeaderName.allCases {
             switch name {
             case .host: add(name.rawValue, .host)
+            case .jwt: add(name.rawValue, .authorization)
             case .origin: add(name.rawValue, .origin)
             case .secFetchSite: add(name.rawValue, .secFetchSite)
             default: add(name.rawValue, .kept(name))
             }
         }
-        add("authorization", .authorization)
         add("content-length", .contentLength)
         add("priority", .priority)
         add("connection", .connection)
