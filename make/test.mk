@@ -7,10 +7,10 @@
 SERVICE_STAGES := test-cluster test-sockets test-program test-operations test-regions \
     test-durability test-contract test-access test-watch test-placement test-released \
     test-transactions test-backup test-endurance test-encryption test-encrypted-kills \
-    test-indexes test-swift-failures
+    test-indexes test-signin test-swift-failures
 # Those of them that `make test` runs: about two minutes of real nodes, with kills and restores.
 QUICK_STAGES := test-watch test-transactions test-backup test-endurance
-GATE_STAGES := test-contract $(QUICK_STAGES) test-durability test-access test-released
+GATE_STAGES := test-contract $(QUICK_STAGES) test-durability test-access test-signin test-released
 TOOL_STAGES := test-python test-postgres test-clients test-failures
 RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
     '$(MAKE) --no-print-directory \
@@ -125,7 +125,8 @@ pytest = $(1)/bin/pytest --quiet --tb=short $(SUITES)/$(2) -m '$(3)' $(if $(CASE
 IN_SANDBOX := PGOPTIONS='-c martlet.timeout=300s' PGCTLTIMEOUT=300 $(SANDBOX)
 
 test-contract test-endurance test-watch test-access test-backup test-released test-operations \
-    test-transactions test-encryption test-indexes test-runner: test-%: setup-test $(BUILT_PROGRAM)
+    test-transactions test-encryption test-indexes test-signin test-runner: test-%: \
+    setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,$*,not long and not tools)
 
 # It runs a Swift test too.

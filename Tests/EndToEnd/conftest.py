@@ -81,6 +81,15 @@ def db(node):
 
 
 @pytest.fixture
+def issuer():
+    """An issuer of JWTs. Only .venv has its libraries."""
+    from issuer import Issuer
+
+    with Issuer() as started:
+        yield started
+
+
+@pytest.fixture
 def programs(node, tmp_path):
     with contextlib.closing(Programs(tmp_path, node.url)) as started:
         yield started
