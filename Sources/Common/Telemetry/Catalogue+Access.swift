@@ -9,6 +9,17 @@ extension Metric {
     package static let tokenCopyAge = Metric(
         "martlet_token_copy_age_seconds", .gauge, unit: .seconds,
         help: "Time since region 1 last confirmed this node's copy of the tokens.")
+    package static let jwtVerifications = Metric(
+        "martlet_jwt_verifications_total", .counter, labels: ["result"],
+        help: "Verifications of JWTs that were not known yet, by result.")
+    package static let keyFetches = Metric(
+        "martlet_jwt_key_fetches_total", .counter, labels: ["result"],
+        help: "Fetches of an issuer's keys, by result: ok or failed.")
+    package static let keySourcesFailing = Metric(
+        "martlet_jwt_key_sources_failing", .gauge,
+        help: "Key sets whose last fetch has failed. Only the leader of region 1 fetches.")
 
-    static let access = [tokens, tokensEnforced, tokenCopyAge]
+    static let access = [
+        tokens, tokensEnforced, tokenCopyAge, jwtVerifications, keyFetches, keySourcesFailing,
+    ]
 }

@@ -22,6 +22,45 @@ package enum AccessMessage: Hashable, Sendable {
     case unconfirmed(number: UInt64, revision: UInt64, TokenAnswer)
     /// Asks the next leader to answer when the stores have confirmed that revision.
     case confirm(number: UInt64, revision: UInt64)
+
+    /// An earlier program would skip the fields of sign-in, and so misread the message.
+    package var level: ProgramLevel { concernsSignIn ? .release7 : .release3 }
+
+    private var concernsSignIn: Bool {
+        switch self {
+        case .report, .nudge, .confirm: false
+        case .reply(_, _, let changes): changes.contains(where: \.hasJWTs)
+        case .offer(let whole): whole.hasJWTs
+        case .ask(_, let request): request.change.needsSignIn || request.signedInAs != nil
+        case .answer(_, let answer), .unconfirmed(_, _, let answer):
+            switch answer {
+            case .done(let token, _, _): token?.terms.jwt != nil
+            case .refused(let refusal, _): refusal == .otherKind || refusal == .signInNeedsStore
+            case .fetchFailed: true
+            }
+        }
+    }
+}
+
+extension TokenTable.Changes {
+    package var hasJWTs: Bool { tokens.contains { $0.terms.jwt != nil } }
+}
+
+/// One fetch of an issuer's keys. By its time, a keeper recognises those of an earlier term.
+package struct KeyFetch: Hashable, Sendable {
+    package var source: KeySource
+    package var startedAt: Instant
+
+    package init(source: KeySource, startedAt: Instant) {
+        (self.source, self.startedAt) = (source, startedAt)
+    }
+}
+
+package enum FetchedKeys: Hashable, Sendable {
+    /// They are sorted, and there is at least one.
+    case keys([JWTKey])
+    /// The reason is a clause without a full stop. It never quotes the issuer's response.
+    case failed(String)
 }
 
 package struct TokenRequest: Hashable, Sendable {
@@ -32,6 +71,8 @@ package struct TokenRequest: Hashable, Sendable {
     package var caller: SecretDigest?
     /// Becomes the peer secret if the cluster has none.
     package var peerSecret: PeerSecret
+    /// The id of the stored token, in place of `caller`, if the client has asked with a JWT.
+    package var signedInAs: UInt64?
 
     package init(_ change: TokenChange, caller: SecretDigest?, peerSecret: PeerSecret) {
         (self.change, self.caller, self.peerSecret) = (change, caller, peerSecret)
@@ -43,6 +84,8 @@ package enum TokenAnswer: Hashable, Sendable {
     case done(Token?, isNew: Bool, pending: [StoreID])
     /// With the store that is the reason, if one is.
     case refused(Refusal, StoreID? = nil)
+    /// Nothing was done, because the issuer's keys could not be fetched. See `FetchedKeys.failed`.
+    case fetchFailed(String)
 
     /// Nothing was done, except after `unknown`. The raw values are frozen.
     package enum Refusal: UInt64, Error, Hashable, Sendable {
@@ -50,6 +93,10 @@ package enum TokenAnswer: Hashable, Sendable {
         case notFound, exists, lastAdmin, secretInUse, tableFull, unauthorized
         /// The first token needs every store.
         case storeAbsent, storeOutdated
+        /// A token with a secret cannot become one with `jwt`, or the reverse.
+        case otherKind
+        /// The first token with `jwt` needs every store, connected and with a program that has it.
+        case signInNeedsStore
     }
 
     package func lacking(_ pending: [StoreID]) -> TokenAnswer {

@@ -102,11 +102,14 @@ extension TokenRequest {
             bytes.appendField(4, bool: mustBeNew)
         case .rotate: bytes.appendField(5, bool: true)
         case .revoke: bytes.appendField(6, bool: true)
+        case .refreshKeys: bytes.appendField(11, bool: true)
         }
         bytes.appendField(7, bytes: change.digest?.bytes ?? [])
         bytes.appendField(8, bool: change.replacesSecret)
         bytes.appendField(9, bytes: caller?.bytes ?? [])
         bytes.appendMessage(10, peerSecret.appendFields)
+        bytes.appendField(12, optionalVarint: signedInAs)
+        bytes.appendField(13, bool: change.isRestored && change.needsSignIn)
     }
 
     fileprivate init(reading reader: WireReader) throws(DecodeError) {
@@ -115,6 +118,7 @@ extension TokenRequest {
         var (terms, action) = (nil as TokenTerms?, nil as TokenChange.Action?)
         var (timeToLive, mustBeNew) = (nil as UInt64?, false)
         var (caller, secret) = (nil as SecretDigest?, nil as PeerSecret?)
+        var signedInAs: UInt64?
         while let field = try reader.next() {
             switch field.number {
             case 1: change.name = try reader.text(field)
@@ -127,16 +131,21 @@ extension TokenRequest {
             case 8: change.replacesSecret = try reader.bool(field)
             case 9: caller = try reader.digest(field)
             case 10: secret = try PeerSecret(reading: reader.message(field))
+            case 11: if try reader.bool(field) { action = .refreshKeys }
+            case 12: signedInAs = try reader.varint(field)
+            case 13: change.isRestored = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
         if let terms { action = .put(terms, timeToLive: timeToLive, mustBeNew: mustBeNew) }
-        // A token without a name or a digest could be stored, but not read again.
+        // A token without a name or a proof could be stored, but not read again.
         guard let action, let secret, !change.name.isEmpty,
-            action == .revoke || (change.digest == nil) == (change.name == Token.anonymousName)
+            action == .revoke || action == .refreshKeys
+                || Token.hasOneProof(name: change.name, change.digest, terms?.jwt)
         else { throw DecodeError(expected: "a complete change of a token", offset: reader.end) }
         change.action = action
         self.init(change, caller: caller, peerSecret: secret)
+        self.signedInAs = signedInAs
     }
 }
 
@@ -150,6 +159,7 @@ extension TokenAnswer {
         case .refused(let refusal, let store):
             bytes.appendField(3, packed: store.map { [UInt64($0.number)] } ?? [])
             bytes.appendField(4, optionalVarint: refusal.rawValue)
+        case .fetchFailed(let reason): bytes.appendMessage(5) { $0 += reason.utf8 }
         }
     }
 
@@ -163,6 +173,9 @@ extension TokenAnswer {
             case 2: isNew = try reader.bool(field)
             case 3: try reader.numbers(field, into: &numbers)
             case 4: refusal = Refusal(rawValue: try reader.varint(field)) ?? .unknown
+            case 5:
+                self = .fetchFailed(try reader.text(field))
+                return
             default: try reader.skip(field)
             }
         }

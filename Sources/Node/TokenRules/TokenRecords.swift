@@ -157,6 +157,12 @@ extension Token {
         bytes.appendMessage(4, terms.appendFields)
         bytes.appendField(5, varint: createdAt.milliseconds)
         bytes.appendField(6, optionalVarint: expiresAt?.milliseconds)
+        for key in fetchedKeys { bytes.appendMessage(7, key.appendFields) }
+    }
+
+    /// Programs without sign-in demand a digest, so they refuse a token with `jwt`.
+    static func hasOneProof(name: String, _ digest: SecretDigest?, _ rule: JWTRule?) -> Bool {
+        name == anonymousName ? digest == nil && rule == nil : (digest == nil) != (rule == nil)
     }
 
     package static func read(_ reader: WireReader) throws(DecodeError) -> Token {
@@ -164,6 +170,7 @@ extension Token {
         var (id, name, terms) = (0 as UInt64, "", TokenTerms())
         var (digest, expiresAt) = (nil as SecretDigest?, nil as WallTime?)
         var createdAt = WallTime(milliseconds: 0)
+        var keys: [JWTKey] = []
         while let field = try reader.next() {
             switch field.number {
             case 1: id = try reader.varint(field)
@@ -172,15 +179,16 @@ extension Token {
             case 4: terms = try TokenTerms(reading: reader.message(field))
             case 5: createdAt = WallTime(milliseconds: try reader.varint(field))
             case 6: expiresAt = WallTime(milliseconds: try reader.varint(field))
+            case 7: keys.append(try JWTKey.read(reader.message(field)))
             default: try reader.skip(field)
             }
         }
-        guard !name.isEmpty, (digest == nil) == (name == anonymousName) else {
-            throw DecodeError(expected: "a token with a name and a digest", offset: reader.end)
+        guard !name.isEmpty, hasOneProof(name: name, digest, terms.jwt) else {
+            throw DecodeError(expected: "a token with a name and a proof", offset: reader.end)
         }
         return Token(
             id: id, name: name, digest: digest, terms: terms, createdAt: createdAt,
-            expiresAt: expiresAt)
+            expiresAt: expiresAt, fetchedKeys: keys)
     }
 }
 
@@ -199,6 +207,7 @@ extension TokenTerms {
         bytes.appendField(5, varint: streams ?? 0)
         bytes.appendField(6, bool: isAudited)
         bytes.appendField(7, varint: workPerSecond ?? 0)
+        if let jwt { bytes.appendMessage(8, jwt.appendFields) }
     }
 
     init(reading reader: WireReader) throws(DecodeError) {
@@ -217,6 +226,7 @@ extension TokenTerms {
             case 5: streams = try reader.varint(field)
             case 6: isAudited = try reader.bool(field)
             case 7: workPerSecond = max(1, try reader.varint(field))
+            case 8: jwt = try JWTRule.read(reader.message(field))
             default: try reader.skip(field)
             }
         }

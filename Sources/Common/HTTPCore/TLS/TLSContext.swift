@@ -98,9 +98,7 @@ package final class TLSContext: @unchecked Sendable {
         throws(TLSFileError) -> TLSContext
     {
         let context = TLSContext(method: TLS_client_method(), isServer: false, identity: nil)
-        SSL_CTX_set_verify(context.handle, SSL_VERIFY_PEER, noteRejection)
-        let isTaken = martlet_ctx_set_verify_store(context.handle, authorities.store)
-        invariant(isTaken == 1, "a store is taken")
+        context.trust(authorities)
         try context.show(own, path)
         context.offer([.http2, .http1])
         return context
@@ -112,6 +110,8 @@ package final class TLSContext: @unchecked Sendable {
         case system
         /// Servers with a certificate from an authority in this PEM file.
         case authorities(path: String)
+        /// The same for the contents of such a file. Errors call them by this name.
+        case pem(Bytes, name: String)
         /// All servers. The traffic is encrypted, but a false server is not detected.
         case anyone
     }
@@ -125,14 +125,17 @@ package final class TLSContext: @unchecked Sendable {
         case .system:
             SSL_CTX_set_verify(context.handle, SSL_VERIFY_PEER, noteRejection)
             SSL_CTX_set_default_verify_paths(context.handle)
-        case .authorities(let path):
-            SSL_CTX_set_verify(context.handle, SSL_VERIFY_PEER, noteRejection)
-            let authorities = try TLSAuthorities(TLSFiles.file(path))
-            let isTaken = martlet_ctx_set_verify_store(context.handle, authorities.store)
-            invariant(isTaken == 1, "a store is taken")
+        case .authorities(let path): context.trust(try TLSAuthorities(TLSFiles.file(path)))
+        case .pem(let bytes, let name): context.trust(try TLSAuthorities((name, bytes)))
         }
         context.offer(protocols)
         return context
+    }
+
+    private func trust(_ authorities: TLSAuthorities) {
+        SSL_CTX_set_verify(handle, SSL_VERIFY_PEER, noteRejection)
+        let isTaken = martlet_ctx_set_verify_store(handle, authorities.store)
+        invariant(isTaken == 1, "a store is taken")
     }
 
     private func offer(_ protocols: [TLSProtocol]) {

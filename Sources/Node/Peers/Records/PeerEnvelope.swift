@@ -69,7 +69,8 @@ package struct PeerEnvelope: Sendable {
             .release6
         case .placement(.raiseIndexFormat), .placement(.indexFormatRaised): .release7
         case .mark: .release4
-        case .placement, .access, .proof: .release3
+        case .placement, .proof: .release3
+        case .access(let message): message.level
         case .survey(let message): message.level
         case .reply, .expire, .clock, .farewell: .release1
         }
