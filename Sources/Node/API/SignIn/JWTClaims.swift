@@ -64,7 +64,7 @@ package enum JWTClaim: Hashable, Sendable {
         switch self {
         case .object(let members): return members[step]
         case .list(let elements):
-            guard let index = UInt64(canonical: step), index < elements.count else { return nil }
+            guard let index = UInt64(decimal: step), index < elements.count else { return nil }
             return elements[Int(index)]
         case .text, .other: return nil
         }
