@@ -89,6 +89,8 @@ package struct OpenCall: Hashable, Sendable {
     /// The places of the puts whose keys must be absent.
     package var creations: Set<Int> = []
     package var wait = Duration.seconds(Limits.keyWaitSeconds)
+    /// In the commit of a subject, the keys that its current JWT may write, in ascending ranges.
+    package var writable: [KeyRange]?
     /// The options of `begin`, which stays on its core.
     package var idleSeconds = Limits.openIdleSeconds
     package var endsWithConnection = false
@@ -98,6 +100,7 @@ package struct OpenCall: Hashable, Sendable {
 
     /// The level that all stores need for its options.
     package var level: ProgramLevel {
+        if writable != nil { return .release7 }
         let compares = (kind == .begin || kind == .step) && !work.comparisons.isEmpty
         if compares || !modes.isEmpty || !creations.isEmpty { return .release6 }
         return kind == .search || !reserved.isEmpty ? .release5 : .release4
@@ -134,6 +137,8 @@ package struct OpenReport: Hashable, Sendable {
         case absent
         /// A call has had no effect. `refused` has the reason as its outcome.
         case refused, lockTimeout, tooLarge, tooManyLocks, noRoom, committing
+        /// A commit has had no effect, because a buffered key is not `writable`.
+        case forbidden
     }
 
     package var status: Status
@@ -148,6 +153,8 @@ package struct OpenReport: Hashable, Sendable {
     package var uses: [KeyUse] = []
     /// The address that has begun it, in the answer to `status`.
     @Rare package var client: String?
+    /// The name of the token in that answer, if a subject has begun the transaction.
+    @Rare package var token: String?
     /// Identifies the body with which it has committed. Only the coordinator knows it.
     package var body: Fingerprint?
 

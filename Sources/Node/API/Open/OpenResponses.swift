@@ -120,6 +120,7 @@ extension Problem {
                 + " Nothing was written. Begin again."
         case (.lockTimeout, _): self = .lockTimeout(of: report.uses.first?.key)
         case (.noRoom, _): self = call.reserved.isEmpty ? .noRoomForOpen : .noRoomToReserve
+        case (.forbidden, _): self = .forbiddenWrite(of: report.uses.first?.key)
         case (.tooManyLocks, _):
             self.init(
                 .requestTooLarge,
@@ -156,6 +157,16 @@ extension Problem {
 
     static func lockTimeout(of key: Key?) -> Problem {
         var problem = Problem(.lockTimeout, ProblemCode.lockTimeout.advice)
+        problem.key = key?.bytes
+        return problem
+    }
+
+    private static func forbiddenWrite(of key: Key?) -> Problem {
+        var problem = Problem(
+            .permissionDenied,
+            "This JWT lacks the right write for a key that the transaction has written with an "
+                + "earlier one. Nothing was committed. Roll back, or commit with a JWT that has "
+                + "the right. GET /v1/token shows what this one may do.")
         problem.key = key?.bytes
         return problem
     }

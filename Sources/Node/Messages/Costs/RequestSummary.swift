@@ -66,6 +66,8 @@ package struct RequestSummary: Sendable {
     package let method: Method
     package let route: Route
     package var token: String?
+    /// The subject of its JWT.
+    package var subject: String?
     package var client = ""
     package var key: Bytes?
     package var cost = RequestCost()
@@ -93,6 +95,7 @@ package struct RequestSummary: Sendable {
         json.member("method", method.name)
         json.member("route", route.template)
         if let token { json.member("token", token) }
+        if let subject { json.member("subject", subject) }
         json.member("client", client)
         if let key { json.twin("key", "key_base64", key) }
         duration("duration_ms", cost.phases.total)

@@ -30,6 +30,8 @@ enum OpenStepRecord {
                 bytes.appendField(13, packed: modes.map { UInt64($0.key) })
                 bytes.appendField(14, packed: modes.map(\.value.rawValue))
                 bytes.appendField(15, packed: call.creations.sorted().map { UInt64($0) })
+                bytes.appendField(16, bool: call.writable != nil)
+                for range in call.writable ?? [] { bytes.appendField(17, range: range) }
             case .renew(_, let renewals) where renewals.count == 1:
                 bytes.appendField(1, varint: Kind.renew.rawValue)
                 append(renewals[0], to: &bytes)
@@ -91,6 +93,7 @@ enum OpenStepRecord {
         var (work, wait, range, count) = (Transaction(then: []), Duration.zero, KeyRange.all, 0)
         var (places, unlocks, keys): ([UInt64], [UInt64], [Key]) = ([], [], [])
         var (modePlaces, modes, creations): ([UInt64], [UInt64], [UInt64]) = ([], [], [])
+        var (checksWrites, writable): (Bool, [KeyRange]) = (false, [])
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = try reader.varint(field)
@@ -108,6 +111,8 @@ enum OpenStepRecord {
             case 13: try reader.numbers(field, into: &modePlaces)
             case 14: try reader.numbers(field, into: &modes)
             case 15: try reader.numbers(field, into: &creations)
+            case 16: checksWrites = try reader.bool(field)
+            case 17: writable.append(try reader.range(field))
             default: try reader.skip(field)
             }
         }
@@ -115,6 +120,7 @@ enum OpenStepRecord {
         case (.call, let use?, let callKind?) where creations.allSatisfy { $0 < work.then.count }:
             var call = OpenCall(callKind, use.id)
             (call.work, call.wait) = (work, wait)
+            if checksWrites { call.writable = writable }
             call.lockingReads = Set(places.map { Int(clamping: $0) })
             call.creations = Set(creations.map { Int($0) })
             for (place, mode) in zip(modePlaces, modes) {
@@ -151,6 +157,7 @@ enum OpenStepRecord {
             for use in report.uses { bytes.appendField(6, use: use) }
             bytes.appendField(15, optionalBytes: report.client.map { Bytes($0.utf8) })
             bytes.appendField(16, varint: UInt64(report.turnsAhead))
+            bytes.appendField(17, optionalBytes: report.token.map { Bytes($0.utf8) })
         }
     }
 
@@ -173,6 +180,7 @@ enum OpenStepRecord {
             case 6: report.uses.append(try reader.use(field))
             case 15: report.client = try reader.text(field)
             case 16: report.turnsAhead = UInt16(clamping: try reader.varint(field))
+            case 17: report.token = try reader.text(field)
             default: try reader.skip(field)
             }
         }

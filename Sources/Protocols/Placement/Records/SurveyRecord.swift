@@ -117,7 +117,8 @@ extension Survey.Answer {
             bytes.appendPair(6, UInt64(leader.number), UInt64(follower.number))
         }
         for finding in findings { bytes.appendMessage(7) { finding.appendFields(to: &$0) } }
-        for (number, callers) in [(14 as UInt32, load.tokens), (15, load.clients)] {
+        let lists = [(14 as UInt32, load.tokens), (15, load.clients), (16, load.subjects)]
+        for (number, callers) in lists {
             for (name, use) in LoadReport.byWork(callers) {
                 bytes.appendMessage(number) { bytes in
                     bytes.appendField(1, text: name)
@@ -147,6 +148,7 @@ extension Survey.Answer {
                 followers[leader] = follower
             case 14: try Self.readCaller(reader.message(field), into: &load.tokens)
             case 15: try Self.readCaller(reader.message(field), into: &load.clients)
+            case 16: try Self.readCaller(reader.message(field), into: &load.subjects)
             case 7: findings.append(try Finding(reading: reader.message(field)))
             default: try reader.skip(field)
             }

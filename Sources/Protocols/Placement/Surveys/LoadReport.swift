@@ -28,7 +28,7 @@ package struct LoadReport: Hashable, Sendable {
         }
     }
 
-    /// What a token or a client address has caused.
+    /// What a token, a subject or a client address has caused.
     package struct Use: Hashable, Sendable {
         package var requests: UInt64
         package var work: UInt64
@@ -62,8 +62,10 @@ package struct LoadReport: Hashable, Sendable {
     package var keys: [Target: Counts] = [:]
     package var tokens: [String: Use] = [:]
     package var clients: [String: Use] = [:]
+    /// By the name of the token, a space, and the subject of a JWT.
+    package var subjects: [String: Use] = [:]
 
-    /// The tokens, and the clients, that a report keeps.
+    /// The number of tokens, of clients and of subjects that a report keeps.
     private static let callersMax = 100
 
     package init() {}
@@ -74,6 +76,7 @@ package struct LoadReport: Hashable, Sendable {
         for (target, counts) in other.keys { keys[target, default: Counts()].add(counts) }
         tokens = Self.sum(tokens, other.tokens)
         clients = Self.sum(clients, other.clients)
+        subjects = Self.sum(subjects, other.subjects)
         if regions.count > Limits.busyRegionsMax {
             let kept = busiestRegions.prefix(Limits.busyRegionsMax)
             regions = Dictionary(uniqueKeysWithValues: kept.map { ($0.key, $0.value) })
