@@ -46,6 +46,7 @@ package struct TokenTable: Sendable {
     package var head: Head
     private var byName: [String: Token] = [:]
     private var byDigest: [SecretDigest: Token] = [:]
+    private(set) var byIssuer = IssuerIndex()
     package private(set) var anonymous: Token?
     package private(set) var byteCount = 0
     package private(set) var lastingAdmins = 0
@@ -80,6 +81,7 @@ package struct TokenTable: Sendable {
             if let old = byName[name] {
                 // Another token of the same changes may have taken over the secret.
                 if let digest = old.digest, byDigest[digest] === old { byDigest[digest] = nil }
+                byIssuer.remove(old)
                 byteCount -= old.byteCount
                 lastingAdmins -= old.isLastingAdmin ? 1 : 0
             }
@@ -87,6 +89,7 @@ package struct TokenTable: Sendable {
             if name == Token.anonymousName { anonymous = newValue }
             guard let new = newValue else { return }
             if let digest = new.digest { byDigest[digest] = new }
+            byIssuer.insert(new)
             byteCount += new.byteCount
             lastingAdmins += new.isLastingAdmin ? 1 : 0
         }

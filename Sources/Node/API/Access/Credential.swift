@@ -26,6 +26,9 @@ package struct SecretDigest: Hashable, Sendable {
 
     package var bytes: Bytes { withUnsafeBytes(of: words) { Bytes($0) } }
 
+    /// The first eight bytes, big-endian.
+    var firstWord: UInt64 { UInt64(bigEndian: words.0) }
+
     package var hex: String {
         [words.0, words.1, words.2, words.3].map { UInt64(bigEndian: $0).hex }.joined()
     }
@@ -41,6 +44,8 @@ package enum Credential: Hashable, Sendable {
     /// The field has an unknown scheme, is not well-formed, or occurs twice.
     case malformed
     case secret(SecretDigest)
+    /// The text has the form of a JWT, and is in `RequestHeaders.jwt`. It may still be a secret.
+    case jwt(SecretDigest)
 }
 
 package struct Sender: Hashable, Sendable {

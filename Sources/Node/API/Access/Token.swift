@@ -45,6 +45,8 @@ package struct TokenTerms: Hashable, Sendable {
     package var streams: UInt64?
     /// Whether each request gets a line in the audit log.
     package var isAudited = false
+    /// Which JWTs prove the token. With it, the prefixes of a stored token are `RightTemplate`s.
+    package var jwt: JWTRule?
 
     package init(role: TokenRole? = nil, rights: [KeyRight] = []) {
         (self.role, self.rights) = (role, rights)
@@ -58,18 +60,22 @@ package final class Token: Hashable, Sendable {
     /// Stays the same while the name exists, and is never used again.
     package let id: UInt64
     package let name: String
-    /// nil for `anonymous`.
+    /// nil for `anonymous`, and for a token with `jwt`.
     package let digest: SecretDigest?
     package let terms: TokenTerms
     package let createdAt: WallTime
     package let expiresAt: WallTime?
+    /// The result of the last fetch from `JWTRule.source` that has succeeded.
+    package let fetchedKeys: [JWTKey]
+    /// Set only in the caller that a JWT gives, which no table contains.
+    package let signIn: SignIn?
 
     private let readable: (raw: KeyCoverage, versioned: KeyCoverage)
     private let writable: (raw: KeyCoverage, versioned: KeyCoverage)
 
     package init(
         id: UInt64, name: String, digest: SecretDigest?, terms: TokenTerms, createdAt: WallTime,
-        expiresAt: WallTime? = nil
+        expiresAt: WallTime? = nil, fetchedKeys: [JWTKey] = [], signIn: SignIn? = nil
     ) {
         self.id = id
         self.name = name
@@ -77,6 +83,8 @@ package final class Token: Hashable, Sendable {
         self.terms = terms
         self.createdAt = createdAt
         self.expiresAt = expiresAt
+        self.fetchedKeys = fetchedKeys
+        self.signIn = signIn
         func coverage(_ action: KeyActions, _ space: KeySpace) -> KeyCoverage {
             let rights = terms.rights.filter { $0.space == space && $0.actions.contains(action) }
             return KeyCoverage(prefixes: rights.map(\.prefix))
@@ -89,12 +97,23 @@ package final class Token: Hashable, Sendable {
 
     package func hasExpired(at wall: WallTime) -> Bool { expiresAt.map { $0 <= wall } ?? false }
 
-    /// Whether the cluster can rely on it for all later changes of tokens.
-    package var isLastingAdmin: Bool { terms.role == .admin && expiresAt == nil }
+    /// Whether the cluster can rely on it for all later changes of tokens. An issuer can disappear.
+    package var isLastingAdmin: Bool {
+        terms.role == .admin && expiresAt == nil && terms.jwt == nil
+    }
 
     /// About the size of its record.
     package var byteCount: Int {
-        terms.rights.reduce(96 + name.utf8.count) { $0 + 8 + $1.prefix.bytes.count }
+        var count = terms.rights.reduce(96 + name.utf8.count) { $0 + 8 + $1.prefix.bytes.count }
+        // A caller shares the rule and its keys with the stored token.
+        guard let rule = terms.jwt, signIn == nil else { return count }
+        for key in keys { count += 24 + key.id.count + key.material.count + key.exponent.count }
+        return count + rule.byteCount
+    }
+
+    /// The sorted ranges of `/v1/kv` that it may write; nil for an admin.
+    package var writableRanges: [KeyRange]? {
+        terms.role == .admin ? nil : writable.versioned.ranges
     }
 
     /// The part of a demand that the token does not meet; nil if it meets all of it.
@@ -130,6 +149,7 @@ package final class Token: Hashable, Sendable {
         a === b
             || a.id == b.id && a.name == b.name && a.digest == b.digest && a.terms == b.terms
                 && a.createdAt == b.createdAt && a.expiresAt == b.expiresAt
+                && a.fetchedKeys == b.fetchedKeys
     }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(id) }
@@ -137,7 +157,7 @@ package final class Token: Hashable, Sendable {
 
 /// The keys with one of some prefixes, as sorted ranges that do not touch.
 package struct KeyCoverage: Sendable {
-    private var ranges: [KeyRange] = []
+    private(set) var ranges: [KeyRange] = []
 
     package init(prefixes: [Key]) {
         for range in prefixes.sorted().map({ KeyRange(prefix: $0) }) {

@@ -6,22 +6,38 @@ internal import Replication
 internal import Transactions
 
 extension Limits {
-    /// The size of the owner before an `Idempotency-Key`: a mark and the id of a token.
-    static let outcomeOwnerBytes = 9
+    /// The longest owner before an `Idempotency-Key`: a mark and the digest of a subject.
+    static let outcomeOwnerBytes = 17
 }
 
 extension Token {
     /// No `Idempotency-Key` contains this byte. Frozen.
     fileprivate static let ownerMark: UInt8 = 0x01
 
-    /// What stands for it in an `OpenID`.
-    package var ownerNumber: UInt64 { digest == nil ? 0 : id &+ 1 }
+    /// What stands for it in an `OpenID`. No stored id reaches the highest bit. Frozen.
+    ///
+    /// A subject owns by its issuer and `sub` alone. History otherwise: (1) a response is lost, (2)
+    /// the next JWT has other groups, and so proves another token, (3) the write is applied twice.
+    package var ownerNumber: UInt64 {
+        if let signIn { return signIn.jwt.owner.firstWord | 1 << 63 }
+        return isAnonymous ? 0 : id &+ 1
+    }
+
+    /// The owner in a message, after an article.
+    package var ownerTitle: String { (signIn == nil ? "token " : "subject of the token ") + name }
+
+    private var isAnonymous: Bool { digest == nil && terms.jwt == nil }
 
     /// Empty for `anonymous`, so that the clients from before the first token find their outcomes.
     fileprivate var ownerPrefix: Bytes {
-        guard digest != nil else { return [] }
+        guard !isAnonymous else { return [] }
         var prefix = [Self.ownerMark]
-        prefix.appendUInt64(id)
+        if let signIn {
+            prefix.appendUInt64(ownerNumber)
+            prefix += signIn.jwt.owner.bytes[8..<16]
+        } else {
+            prefix.appendUInt64(id)
+        }
         return prefix
     }
 }
@@ -46,7 +62,7 @@ extension CommandRequest {
         guard isOwn || token.has(.admin) else {
             throw Problem(
                 .permissionDenied,
-                "This txn_id does not belong to the token \(token.name). Ask with the token that "
+                "This txn_id does not belong to the \(token.ownerTitle). Ask with the token that "
                     + "sent the request, or with one of the role admin.")
         }
     }

@@ -68,15 +68,20 @@ extension JSONWriter {
 extension Token {
     fileprivate func writeMembers(to json: inout JSONWriter) {
         json.member("name", name)
-        json.member("id", String(id))
-        terms.writeMembers(to: &json)
+        json.member("id", String(stored.id))
+        if let signIn { json.member("subject", signIn.jwt.claims.subject) }
+        terms.writeMembers(to: &json, showsRule: signIn == nil)
+        if !fetchedKeys.isEmpty {
+            json.name("fetched_jwks")
+            JWTKey.write(fetchedKeys, to: &json)
+        }
         json.member("created_at", createdAt.rfc3339)
         if let expiresAt { json.member("expires_at", expiresAt.rfc3339) }
     }
 }
 
 extension TokenTerms {
-    func writeMembers(to json: inout JSONWriter) {
+    func writeMembers(to json: inout JSONWriter, showsRule: Bool = true) {
         if let role { json.member("role", role.rawValue) }
         json.name("rights")
         json.beginArray()
@@ -94,6 +99,10 @@ extension TokenTerms {
         if let rate = workPerSecond { json.member("work_per_second", rate) }
         if let streams { json.member("streams", streams) }
         json.member("audit", isAudited)
+        if let jwt {
+            json.name("jwt")
+            jwt.write(to: &json, isWhole: showsRule)
+        }
     }
 }
 
@@ -108,7 +117,7 @@ extension Problem {
             case .none: "This request needs a token. \(advice)"
             case .malformed:
                 "The Authorization field is not one Bearer or Basic credential. \(advice)"
-            case .secret:
+            case .secret, .jwt:
                 "The token is unknown: it is mistyped, has expired, or was revoked or rotated. Ask "
                     + "an admin for a new one (martlet token create)."
             }
@@ -148,7 +157,7 @@ extension Problem {
     ) -> Problem {
         var problem = Problem(
             .rateLimited,
-            "The token \(token.name) has reached its limit on this node (\(limit): \(value)). "
+            "The \(token.ownerTitle) has reached its limit on this node (\(limit): \(value)). "
                 + "Nothing was done; repeat the request after Retry-After.")
         problem.waitSeconds = Int(clamping: wait.wholeNanoseconds / 1_000_000_000 + 1)
         return problem

@@ -18,6 +18,8 @@ package struct TokenChange: Hashable, Sendable {
         /// Replaces only the secret.
         case rotate
         case revoke
+        /// Fetches the keys of the token, because a store has met an unknown one.
+        case refreshKeys
     }
 
     package var name: String
@@ -26,6 +28,8 @@ package struct TokenChange: Hashable, Sendable {
     package var digest: SecretDigest?
     /// Whether `digest` also applies to a token that exists.
     package var replacesSecret: Bool
+    /// Whether it adds a token with `jwt` from a backup, which must not depend on the issuer.
+    package var isRestored = false
 
     package init(
         _ action: Action, of name: String, digest: SecretDigest? = nil, replacesSecret: Bool = false
@@ -39,7 +43,8 @@ extension Router {
     private static let secretNames = FieldNames(.secretDigest, .rotate)
     private static let tokenNames = secretNames.union(
         FieldNames(
-            .role, .rights, .timeToLive, .requestRate, .byteRate, .workRate, .streams, .audit))
+            .role, .rights, .timeToLive, .requestRate, .byteRate, .workRate, .streams, .audit, .jwt)
+    )
     private static let rightNames = FieldNames(.space, .prefix, .prefixBase64, .read, .write)
 
     func tokens(
@@ -100,8 +105,8 @@ extension Router {
     private static func put(
         _ name: String, _ request: Request, mustBeNew: Bool
     ) throws(Problem) -> TokenChange {
-        try readBody(request, allowed: tokenNames) { (body, fields) throws(Problem) in
-            try put(name, body, fields, mustBeNew: mustBeNew)
+        try readBody(request, allowed: tokenNames) { (_, fields) throws(Problem) in
+            try put(name, fields, mustBeNew: mustBeNew)
         }
     }
 
@@ -109,17 +114,18 @@ extension Router {
     static func newToken(named name: Bytes, from body: JSONValue) throws(Problem) -> TokenChange {
         var fields = Fields(.body)
         try fields.read(body, at: .body, allowed: tokenNames)
-        return try put(try tokenName(name[...]), body, fields, mustBeNew: true)
+        return try put(try tokenName(name[...]), fields, mustBeNew: true)
     }
 
     private static func put(
-        _ name: String, _ body: JSONValue, _ fields: Fields, mustBeNew: Bool
+        _ name: String, _ fields: Fields, mustBeNew: Bool
     ) throws(Problem) -> TokenChange {
         let digest = try digest(fields)
         let replacesSecret = try fields.flag(.rotate) == true || digest != nil
         var action = TokenChange.Action.rotate
         if fields.names.contains(.role) || fields.names.contains(.rights) {
-            let terms = try terms(body, fields)
+            let terms = try terms(fields)
+            try checkSignIn(name, terms, replacesSecret, fields)
             action = .put(terms, timeToLive: try fields.timeToLive(), mustBeNew: mustBeNew)
         } else if !replacesSecret || mustBeNew || !secretNames.isSuperset(of: fields.names) {
             throw fields.mistake(
@@ -129,6 +135,28 @@ extension Router {
         }
         if name == Token.anonymousName { try checkAnonymous(action, replacesSecret, fields) }
         return TokenChange(action, of: name, digest: digest, replacesSecret: replacesSecret)
+    }
+
+    private static func checkSignIn(
+        _ name: String, _ terms: TokenTerms, _ replacesSecret: Bool, _ fields: Fields
+    ) throws(Problem) {
+        guard let rule = terms.jwt else { return }
+        guard name != Token.anonymousName else {
+            throw fields.mistake(
+                .invalidArgument, .jwt,
+                "The token anonymous is for requests without a credential. Choose another name.")
+        }
+        guard !replacesSecret else {
+            throw fields.mistake(
+                .invalidArgument, fields.names.contains(.secretDigest) ? .secretDigest : .rotate,
+                "A token with jwt has no secret. Leave one of the two out.")
+        }
+        guard terms.role == nil || !rule.claims.isEmpty else {
+            throw fields.mistake(
+                .invalidArgument, .role,
+                "With any_subject, all users of the issuer would get this role. Give claims that "
+                    + "select some of them, or only rights.")
+        }
     }
 
     private static func checkAnonymous(
@@ -156,8 +184,10 @@ extension Router {
         return digest
     }
 
-    private static func terms(_ body: JSONValue, _ fields: Fields) throws(Problem) -> TokenTerms {
-        var terms = TokenTerms(rights: try rights(body, fields))
+    private static func terms(_ fields: Fields) throws(Problem) -> TokenTerms {
+        var terms = TokenTerms()
+        if let rule = fields.json(.jwt) { terms.jwt = try JWTRule(rule) }
+        terms.rights = try rights(fields.json(.rights), areTemplates: terms.jwt != nil)
         if let name = try fields.text(.role, { String(decoding: $0, as: UTF8.self) }) {
             terms.role = TokenRole(rawValue: name)
             guard terms.role != nil else {
@@ -173,13 +203,10 @@ extension Router {
         return terms
     }
 
-    private static func rights(_ body: JSONValue, _ fields: Fields) throws(Problem) -> [KeyRight] {
-        guard fields.names.contains(.rights) else { return [] }
-        var list: JSONValue?
-        try body.forEachMember { (text, value) throws(Problem) in
-            if FieldName(text) == .rights { list = value }
-        }
-        guard let list, list.kind == .array else {
+    static func rights(_ list: JSONValue?, areTemplates: Bool) throws(Problem) -> [KeyRight] {
+        guard let list else { return [] }
+        var fields = Fields(.body)
+        guard list.kind == .array else {
             throw fields.mistake(.invalidArgument, .rights, "Must be an array.")
         }
         guard list.count <= Limits.rightsPerToken else {
@@ -190,16 +217,15 @@ extension Router {
             throw problem
         }
         var rights: [KeyRight] = []
-        var element = Fields(.body)
         try list.forEachElement { (value) throws(Problem) in
-            try element.read(value, at: .element(.rights, rights.count), allowed: rightNames)
-            rights.append(try right(element))
+            try fields.read(value, at: .element(.rights, rights.count), allowed: rightNames)
+            rights.append(try right(fields, isTemplate: areTemplates))
         }
         return rights
     }
 
     /// Nothing has a default, so that a lost field does not widen a right.
-    private static func right(_ fields: Fields) throws(Problem) -> KeyRight {
+    private static func right(_ fields: Fields, isTemplate: Bool) throws(Problem) -> KeyRight {
         let name = try fields.text(.space) { String(decoding: $0, as: UTF8.self) }
         guard let space = name.flatMap(KeySpace.init(rawValue:)) else {
             throw fields.mistake(.invalidArgument, .space, "Must be kv or raw.")
@@ -209,6 +235,11 @@ extension Router {
                 .invalidArgument, fields.given(.prefix),
                 "Required, with at most \(Limits.rightPrefixBytes) bytes. The empty prefix stands "
                     + "for all keys.")
+        }
+        do throws(RightTemplate.Mistake) {
+            if isTemplate { _ = try RightTemplate(Key(prefix)) }
+        } catch {
+            throw fields.mistake(.invalidArgument, fields.given(.prefix), error.detail)
         }
         var actions: KeyActions = []
         if try fields.flag(.read) == true { actions.insert(.read) }
@@ -223,6 +254,14 @@ extension Router {
 }
 
 extension TokenChange {
+    /// The member `jwt` that it puts.
+    package var rule: JWTRule? {
+        if case .put(let terms, _, _) = action { terms.jwt } else { nil }
+    }
+
+    /// Whether it needs `ProgramLevel.release7`, because an earlier program would drop `jwt`.
+    package var needsSignIn: Bool { rule != nil || action == .refreshKeys }
+
     /// Whether it needs `ProgramLevel.release6`, because an earlier program would drop the limit.
     package var limitsWork: Bool {
         if case .put(let terms, _, _) = action { terms.workPerSecond != nil } else { false }

@@ -1,5 +1,7 @@
 /// A token in the first line of a backup. Its member `token` is the body of the PUT that adds it to
 /// a cluster, so a restore accepts exactly the tokens that an admin could create.
+///
+/// It has no fetched keys, because their issuer may have withdrawn them before the restore.
 package import Base
 internal import JSONBytes
 internal import Replication
@@ -27,7 +29,9 @@ package struct SavedToken: Hashable, Sendable {
         }
         guard seconds != 0 else { return nil }
         let action = TokenChange.Action.put(terms, timeToLive: seconds, mustBeNew: true)
-        return TokenChange(action, of: name, digest: digest)
+        var change = TokenChange(action, of: name, digest: digest)
+        change.isRestored = terms.jwt != nil
+        return change
     }
 
     func write(to json: inout JSONWriter) {
@@ -75,7 +79,7 @@ package struct SavedToken: Hashable, Sendable {
         guard let text = found.name, let body = found.body else { throw .cause("lacks a token") }
         let change = try Router.newToken(named: text, from: body)
         guard case .put(let terms, nil, _) = change.action,
-            change.digest != nil || change.name == Token.anonymousName
+            change.digest != nil || terms.jwt != nil || change.name == Token.anonymousName
         else { throw .cause("lacks the digest of a token") }
         (name, digest) = (change.name, change.digest)
         (self.terms, expiresAt) = (terms, found.expiresAt)

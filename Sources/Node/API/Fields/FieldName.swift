@@ -71,6 +71,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case transaction, lock, endsWithConnection, reserve, lockMode, keep, mustBeAbsent
     case store, token, event, watches, level, slow, seconds
     case index, paged, unique
+    case jwt, issuer, audience, claims, anySubject, keySetURL, keySet, authorities
 
     package var text: String {
         switch self {
@@ -217,6 +218,14 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .index: "index"
         case .paged: "paged"
         case .unique: "unique"
+        case .jwt: "jwt"
+        case .issuer: "issuer"
+        case .audience: "audience"
+        case .claims: "claims"
+        case .anySubject: "any_subject"
+        case .keySetURL: "jwks_url"
+        case .keySet: "jwks"
+        case .authorities: "ca_pem"
         }
     }
 

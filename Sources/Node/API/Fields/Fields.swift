@@ -5,40 +5,6 @@
 /// refusal names the parameter, or the position in the body as a JSON pointer (RFC 6901).
 internal import Base
 
-/// The location of fields, for error messages.
-package enum Place: Hashable, Sendable {
-    case query
-    case body
-    /// An element of `ops`.
-    case operation(Int)
-    /// An element of another array.
-    case element(FieldName, Int)
-
-    func pointer(to name: String) -> String {
-        switch self {
-        case .query: name
-        case .body: "/" + Self.escaped(name)
-        case .operation(let index): "/ops/\(index)/" + Self.escaped(name)
-        case .element(let list, let index): "/\(list.text)/\(index)/" + Self.escaped(name)
-        }
-    }
-
-    private static func escaped(_ name: String) -> String {
-        name.contains { $0 == "~" || $0 == "/" }
-            ? name.map { $0 == "~" ? "~0" : $0 == "/" ? "~1" : String($0) }.joined() : name
-    }
-
-    var noun: String { self == .query ? "parameter" : "field" }
-}
-
-extension Problem {
-    /// A problem with one error at one location.
-    static func mistake(_ code: ProblemCode, at pointer: String, _ detail: String) -> Problem {
-        Problem(
-            code, "\(pointer): \(detail)", errors: [FieldError(pointer: pointer, detail: detail)])
-    }
-}
-
 struct Fields {
     private enum Value {
         case parameter(Bytes)
@@ -123,6 +89,7 @@ struct Fields {
                 switch place {
                 case .operation(let index): "/ops/\(index)"
                 case .element(let list, let index): "/\(list.text)/\(index)"
+                case .member(let object): "/\(object.text)"
                 case .query, .body: ""
                 }
             let isText = object.text?.first { !$0.isJSONSpace } == UInt8(ascii: "{")
@@ -319,6 +286,9 @@ struct Fields {
             return body(text)
         }
     }
+
+    /// Returns a member of any type, or nil if it is absent.
+    func json(_ name: FieldName) -> JSONValue? { members.first { $0.name == name }?.value }
 
     /// Returns all values of a repeatable parameter.
     func parameters(_ name: FieldName) -> [Bytes] {
