@@ -7,7 +7,7 @@
 /// The raw values are those of the label `pool`.
 package enum ThreadPoolName: String, CaseIterable, Sendable {
     case loops, log, data, readers, queries, parser, snapshots, regions, upkeep, garbage, sizes
-    case files, flushes, compactions
+    case files, flushes, compactions, jwts
     case catchUp = "catch_up"
     /// The main thread and the shared workers of Swift's runtime.
     case other
