@@ -20,15 +20,12 @@ extension JWTRule {
                         + "sign in. Some issuers give any audience to any of their customers."
                     : "Give claims or any_subject, not both.")
         }
-        let keys = try Self.givenKeys(fields) ?? Self.fetchedKeys(fields, issuer: issuer)
+        let keys = try Self.keys(fields, issuer: issuer)
         self.init(issuer: issuer, audience: audience, claims: claims, keys: keys)
     }
 
-    /// In a JSON Pointer, each `~` begins one of two escapes (RFC 6901 §3).
     static func isClaimName(_ name: Bytes) -> Bool {
-        guard name.first == UInt8(ascii: "/") else { return !name.isEmpty }
-        return name.split(separator: UInt8(ascii: "~"), omittingEmptySubsequences: false)
-            .dropFirst().allSatisfy { $0.starts(with: "0".utf8) || $0.starts(with: "1".utf8) }
+        !name.isEmpty && JWTClaims.path(of: name) != nil
     }
 
     private static let textSizes = 1...Limits.jwtRuleTextBytes
@@ -77,8 +74,8 @@ extension JWTRule {
         return conditions
     }
 
-    private static func givenKeys(_ fields: Fields) throws(Problem) -> Keys? {
-        guard let set = fields.json(.keySet) else { return nil }
+    private static func keys(_ fields: Fields, issuer: Bytes) throws(Problem) -> Keys {
+        guard let set = fields.json(.keySet) else { return try fetchedKeys(fields, issuer: issuer) }
         for name in [FieldName.keySetURL, .authorities] where fields.names.contains(name) {
             throw fields.mistake(
                 .invalidArgument, name, "With jwks, nothing is fetched. Leave one of the two out.")

@@ -11,7 +11,7 @@ extension Limits {
     /// Each core keeps the expanded rights of the JWTs that it knows.
     package static let rightsPerJWT = 512
     /// The lists of two claims already multiply.
-    package static let placeholdersPerPrefix = 2
+    package static let variablesPerPrefix = 2
     /// A new JWT is compared with the claims of all tokens of its issuer.
     package static let claimsPerToken = 16
     /// An issuer, an audience, an address, or the name or text of a claim. All nodes store them.

@@ -1,6 +1,6 @@
-/// The prefix of a right with placeholders, such as `users/{sub}/`.
+/// The prefix of a right with variables, such as `users/{sub}/`.
 ///
-/// A slash follows each placeholder, and slashes in its value are escaped. So different values give
+/// A slash follows each variable, and slashes in its value are escaped. So different values give
 /// prefixes of which neither contains the other: the user `a` gets no key of `ab` or of `a/b`.
 package import Base
 
@@ -9,10 +9,10 @@ package struct RightTemplate: Sendable {
         package let detail: String
     }
 
-    /// The bytes before the first placeholder.
+    /// The bytes before the first variable.
     package let start: Bytes
-    /// Each placeholder, with the bytes up to the next one.
-    package private(set) var placeholders: [(claim: Bytes, suffix: Bytes)] = []
+    /// Each variable, with the bytes up to the next one.
+    package private(set) var variables: [(claim: Bytes, suffix: Bytes)] = []
 
     package init(_ prefix: Key) throws(Mistake) {
         let pieces = prefix.bytes.split(
@@ -26,13 +26,13 @@ package struct RightTemplate: Sendable {
             guard parts.count == 2, JWTRule.isClaimName(Bytes(parts[0])) else { throw unpaired }
             guard parts[1].first == UInt8(ascii: "/") else {
                 throw Mistake(
-                    detail: "A placeholder must be followed by /, as in users/{sub}/. Otherwise "
+                    detail: "A variable must be followed by /, as in users/{sub}/. Otherwise "
                         + "the user a would get the keys of the user ab.")
             }
-            placeholders.append((Bytes(parts[0]), Bytes(parts[1])))
+            variables.append((Bytes(parts[0]), Bytes(parts[1])))
         }
-        guard placeholders.count <= Limits.placeholdersPerPrefix else {
-            throw Mistake(detail: "Use at most \(Limits.placeholdersPerPrefix) placeholders.")
+        guard variables.count <= Limits.variablesPerPrefix else {
+            throw Mistake(detail: "Use at most \(Limits.variablesPerPrefix) variables.")
         }
     }
 
@@ -65,7 +65,7 @@ package struct RightTemplate: Sendable {
     /// The alternatives for each piece of the prefix, from left to right.
     private func pieces(for claims: JWTClaims) -> [[Bytes]] {
         var pieces = [[start]]
-        for (claim, suffix) in placeholders {
+        for (claim, suffix) in variables {
             var seen: Set<Bytes> = []
             let values = claims.texts(of: claim).filter { !$0.isEmpty && seen.insert($0).inserted }
             pieces.append(values.map { Self.escaped($0) + suffix })

@@ -40,7 +40,7 @@ extension Token {
         guard let rule = terms.jwt, rule.issuer == jwt.claims.issuer else {
             return .unknownIssuer(jwt.claims.issuer)
         }
-        guard keys.contains(where: jwt.key.isSame) else { return .withdrawnKey }
+        guard keys.contains(where: jwt.key.hasSameSigner) else { return .withdrawnKey }
         guard jwt.claims.audiences.contains(rule.audience) else {
             return .audience(jwt.claims.audiences)
         }
@@ -72,15 +72,5 @@ extension JWTClaims {
         if let notBefore, wall.adding(seconds: Self.toleranceSeconds) < notBefore {
             throw .early(notBefore)
         }
-    }
-}
-
-extension JWTKey {
-    /// One token may have a key from a PEM file, without `kid` and `alg`, and another the same key
-    /// with them. Both have to match, whichever copy has verified the signature.
-    fileprivate func isSame(as other: JWTKey) -> Bool {
-        (id == other.id || id.isEmpty || other.id.isEmpty)
-            && (algorithm == other.algorithm || algorithm == nil || other.algorithm == nil)
-            && kind == other.kind && material == other.material && exponent == other.exponent
     }
 }
