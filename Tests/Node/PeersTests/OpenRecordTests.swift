@@ -52,13 +52,18 @@ import Transactions
         lock.since = Timestamp(rawValue: 7)
         var commit = Transaction(then: [], identity: id.identity)
         commit.identity?.body = Fingerprint(high: 1, low: 2)
+        func commitCall(_ writable: [KeyRange]) -> OpenStep {
+            var call = OpenCall(.commit, id)
+            call.writable = writable
+            return .call(call)
+        }
         let steps: [OpenStep] = [
             .renew(range, [0, 2].map { LeaseRenewal(id, range, count: $0) }),
             .reserve(RangeReservation(range, by: id, cutoff: WallTime(milliseconds: 3))),
             .unreserve(id, range), .call(OpenCall(.search, id)), .call(call),
-            .weaken(id, range, [key], to: .exists),
+            .weaken(id, range, [key], to: .exists), commitCall([]), commitCall([.all]),
         ]
-        #expect(steps.map { Command.open($0).level.number } == [9, 9, 9, 9, 10, 10])
+        #expect(steps.map { Command.open($0).level.number } == [9, 9, 9, 9, 10, 10, 11, 11])
         let holds = [KeyHold(.commit, [LockedKey(key), lock], by: id), KeyHold(.wait, [], by: id)]
         let commands = steps.map(Command.open) + holds.map(Command.transaction(commit).with)
         let request = RegionRequest(number: 1, deadline: Samples.now, commands: commands)
@@ -74,6 +79,7 @@ import Transactions
         (report.version, report.expiresAt) = (.zero, WallTime(milliseconds: 7))
         report.conflicts = [Conflict(key, .put, at: Timestamp(rawValue: 8))]
         report.outcomes = [.commitStep(.held(key)), .commitStep(.blocked)]
+        (report.client, report.token) = ("::1", "users")
         var holder = InspectionReport.Holder(id)
         (holder.keyCount, holder.waiterCount, holder.mode) = (1, 2, .shared)
         (holder.firstKey, holder.blocker) = (key, KeyUse(id, key))
@@ -81,7 +87,7 @@ import Transactions
         listing.holders = [holder]
         var outcomes: [Outcome] = [
             .open(report), .refused(.keyLocked(key)), .refused(.dismissed),
-            .open(OpenReport(.open)),
+            .open(OpenReport(.open)), .open(OpenReport(.forbidden)),
             .transaction(TransactionOutcome(version: .zero, results: [.inspected(listing)])),
         ]
         outcomes += Refusal.Resource.allCases.map { .refused(.overloaded(resource: $0)) }

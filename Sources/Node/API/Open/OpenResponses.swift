@@ -2,7 +2,7 @@
 package import Base
 internal import Commands
 internal import JSONBytes
-internal import Transactions
+package import Transactions
 
 /// - Parameter outcome: of the coordinator, or of the question that was asked in its place.
 func respond(
@@ -119,7 +119,7 @@ extension Problem {
                     : "A failure has interrupted a lock, and another transaction may have had it.")
                 + " Nothing was written. Begin again."
         case (.lockTimeout, _): self = .lockTimeout(of: report.uses.first?.key)
-        case (.noRoom, _): self = call.reserved.isEmpty ? .noRoomForOpen : .noRoomToReserve
+        case (.noRoom, _): self = call.reserved.isEmpty ? .noRoom(for: call.id) : .noRoomToReserve
         case (.forbidden, _): self = .forbiddenWrite(of: report.uses.first?.key)
         case (.tooManyLocks, _):
             self.init(
@@ -177,10 +177,29 @@ extension Problem {
             + "ended in time. The transaction has not begun. Repeat the request, or leave out "
             + "reserve.", limit: Limits.reservedRangesPerRegion)
 
-    package static let noRoomForOpen = Problem(
-        .overloaded,
-        "The open transactions of this node, or of this token, have used up their memory. This "
-            + "request had no effect. Repeat it when others have ended, or roll back.")
+    package static func noRoom(for id: OpenID) -> Problem {
+        let share =
+            " Those of one subject may take \(Limits.openBytesPerSubject >> 20) MiB by default: "
+            + "divide a larger transaction, or let an admin raise streams in the token."
+        return Problem(
+            .overloaded,
+            "The open transactions of this node, or of this token, have used up their memory. This "
+                + "request had no effect. Repeat it when others have ended, or roll back."
+                + (id.isOfSubject ? share : ""))
+    }
+
+    package static func tooManyOpen(_ limit: Int) -> Problem {
+        Problem(
+            .rateLimited,
+            "This subject may have \(limit) open transactions on a node, so this one has not "
+                + "begun. Repeat the request when another has ended. An admin can allow more by "
+                + "setting streams in the token to a higher number.", limit: limit)
+    }
+}
+
+extension OpenID {
+    /// See `Token.ownerNumber`.
+    fileprivate var isOfSubject: Bool { owner >> 63 == 1 }
 }
 
 extension JSONWriter {

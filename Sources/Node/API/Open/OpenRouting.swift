@@ -141,7 +141,7 @@ extension OpenCall {
         if kind == .rollback || kind == .status, token.has(.operator) { return nil }
         return Problem(
             .permissionDenied,
-            "The token \(token.name) has not begun this transaction. Use the one that has. A token "
+            "The \(token.ownerTitle) has not begun this transaction. Use the one that has. A token "
                 + "of the role operator can roll it back.")
     }
 }

@@ -46,7 +46,7 @@ extension Gateway {
             // Under the name of its ticket it keeps its place. The writes of a batch share theirs.
             var call = OpenCall(.adopt, context.route == .batch ? fresh : ticket)
             (call.work, call.wait) = (work, Limits.requestTimeoutMax)
-            guard addCoordinator(for: call, context, at: now) else {
+            guard addCoordinator(for: call, context, at: now) == nil else {
                 return proceed(handle, with: refusing(LockWaits.noRoom), at: now, into: &effects)
             }
             send([.open(.call(call))], of: handle, at: now, into: &effects)

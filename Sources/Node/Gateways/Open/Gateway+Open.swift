@@ -6,6 +6,7 @@ internal import API
 internal import Base
 internal import Commands
 internal import Coordination
+internal import KnownBugs
 internal import Messages
 internal import Replication
 internal import TokenRules
@@ -33,6 +34,11 @@ extension Gateway {
             call.kind == .begin
             ? begin(&call, context, at: now) : call.objection(to: context.caller, in: info.cluster)
         guard problem == nil else { return problem }
+        if call.kind == .commit, context.caller?.signIn != nil,
+            access.rules.commitsNeedCurrentRights
+        {
+            call.writable = context.caller?.writableRanges
+        }
         lockWaits.limit(&call, of: .client(context.exchange), byteCount: context.bodyBytes)
         request.commands = [.open(.call(call))]
         // An earlier program would refuse a cursor that names its transaction.
@@ -51,7 +57,7 @@ extension Gateway {
         // outcome is reported as forgotten.
         guard time.isKnown else { return Problem(Refusal.timeUnknown) }
         call.id = newOpenID(at: call.id.anchor, context, at: now)
-        return addCoordinator(for: call, context, at: now) ? nil : .noRoomForOpen
+        return addCoordinator(for: call, context, at: now)
     }
 
     mutating func newOpenID(at anchor: Key, _ context: ExchangeContext, at now: Now) -> OpenID {
@@ -61,16 +67,16 @@ extension Gateway {
             owner: context.caller?.ownerNumber ?? 0, random: open.generator.next())
     }
 
-    /// Returns false if there is no room.
+    /// Returns the problem if there is no room.
     mutating func addCoordinator(for call: OpenCall, _ context: ExchangeContext, at now: Now)
-        -> Bool
+        -> Problem?
     {
-        let isAdded = open.add(
+        let problem = open.add(
             OpenTransaction(call, limits: commitLimits.open, at: now.instant), of: context.caller,
             endingWith: call.endsWithConnection ? context.exchange : nil, callBytes: call.byteCount)
-        guard isAdded, let handle = open.handles[call.id] else { return false }
+        guard problem == nil, let handle = open.handles[call.id] else { return problem }
         open.hosted[handle]?.bill = ledger.open(transactionOf: context.bill)
-        return true
+        return nil
     }
 
     /// Asks the record of the outcome, if the coordinator is gone or has forgotten the transaction.
@@ -110,9 +116,11 @@ extension Gateway {
         }
         open.callers[caller] = handle
         if requester != address { lockWaits.limit(&call, of: .call(caller), byteCount: byteCount) }
+        // The rights need no room either, or a subject at its limit could not commit.
+        let rightBytes = call.writable?.reduce(0) { $0 + $1.byteCount } ?? 0
         let accepted = OpenTransaction.Call(
             caller: caller, content: call, deadline: request.deadline,
-            byteCount: byteCount + Limits.bytesPerOpenCall)
+            byteCount: byteCount + rightBytes + Limits.bytesPerOpenCall)
         stepOpen(handle, .called(accepted), at: now, into: &effects)
     }
 
@@ -302,13 +310,14 @@ extension Gateway {
         }
     }
 
-    /// The rights of a step are checked only when it arrives.
+    /// The rights of a step are checked only when it arrives. A transaction outlasts the JWT that
+    /// has begun it, and the key of that.
     mutating func endOpenOfChangedTokens(at now: Now, into effects: inout Effects) {
         guard let table = access.copy?.table, table.head.isEnforced else { return }
         limitOpen(until: now.instant, at: now, into: &effects) { hosted in
             guard let old = hosted.token, let new = table[old.name] else { return true }
-            return (old.id, old.terms.role, old.terms.rights) != (
-                new.id, new.terms.role, new.terms.rights
+            return (old.id, old.terms.role, old.terms.rights, old.terms.jwt) != (
+                new.id, new.terms.role, new.terms.rights, new.terms.jwt
             )
         }
     }

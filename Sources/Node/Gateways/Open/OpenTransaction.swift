@@ -160,6 +160,10 @@ package struct OpenTransaction: Sendable {
         let call = queue.removeFirst()
         queuedBytes -= call.byteCount
         guard end == nil, call.content.kind != .rollback else { return accept(call, &turn) }
+        // Only now is the buffer complete, and no earlier commit of it can still take effect.
+        if let writable = call.content.writable, let key = buffer.firstWrite(outside: writable) {
+            return reply(to: call, OpenReport(.forbidden, uses: [KeyUse(id, key)]), &turn)
+        }
         guard call.isStep else { return commit(call, &turn) }
         guard
             let ranges = ReservedRanges(
@@ -364,6 +368,19 @@ package struct OpenTransaction: Sendable {
         var end = report
         end.body = body
         if let call = exchange(&phase, with: .ended(end)).call { reply(to: call, report, &turn) }
+    }
+}
+
+extension OpenBuffer {
+    /// Searches the gaps between ascending ranges, and so does not visit each key.
+    fileprivate func firstWrite(outside ranges: [KeyRange]) -> Key? {
+        let starts: [Key?] = [Key.least] + ranges.map(\.end)
+        let ends: [Key?] = ranges.map(\.start) + [nil]
+        for case (let start?, let end) in zip(starts, ends) {
+            let gap = KeyRange(start: start, end: end)
+            if !gap.isEmpty, let key = writtenKeys(in: gap, limit: 1).first { return key }
+        }
+        return nil
     }
 }
 

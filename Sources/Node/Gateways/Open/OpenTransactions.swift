@@ -7,31 +7,14 @@ internal import Messages
 internal import Telemetry
 internal import Transactions
 
-/// The memory of the open transactions of a node.
-package struct OpenBudget: Sendable {
-    /// Lets the gateways of all cores change one budget.
-    package typealias Sharing = @Sendable ((inout OpenBudget) -> Bool) -> Bool
-
-    private var byOwner: [UInt64: Int] = [:]
-    private var byteCount = 0
-
-    package init() {}
-
-    fileprivate mutating func add(_ more: Int, of owner: UInt64, isOptional: Bool) -> Bool {
-        let own = byOwner[owner, default: 0] + more
-        let limit = Limits.openBytesPerNode
-        if isOptional, byteCount + more > limit || owner != 0 && own > limit / 2 { return false }
-        (byOwner[owner], byteCount) = (own == 0 ? nil : own, byteCount + more)
-        return true
-    }
-}
-
 struct OpenTransactions: Sendable {
     typealias Handle = Slab<Hosted>.Handle
 
     struct Hosted: Sendable {
         var work: OpenTransaction
+        /// As the table had it, also for a subject.
         let token: Token?
+        fileprivate let account: OpenBudget.Account
         /// A request of the connection with which it ends.
         let connection: ExchangeID?
         /// The read or the commit in progress, and its number.
@@ -80,31 +63,42 @@ struct OpenTransactions: Sendable {
     var isEmpty: Bool { hosted.isEmpty }
     var nextDeadline: Instant { timers.earliest }
 
-    /// Returns false if there is no room.
+    /// Returns the problem if there is no room.
     mutating func add(
-        _ work: OpenTransaction, of token: Token?, endingWith connection: ExchangeID?,
+        _ work: OpenTransaction, of caller: Token?, endingWith connection: ExchangeID?,
         callBytes: Int
-    ) -> Bool {
-        let handle = hosted.insert(Hosted(work: work, token: token, connection: connection))
+    ) -> Problem? {
+        let account = OpenBudget.Account(of: caller, isAdopted: work.isAdopted)
+        guard count(transactions: 1, in: account) else { return .tooManyOpen(account.countMax) }
+        let handle = hosted.insert(
+            Hosted(work: work, token: caller?.stored, account: account, connection: connection))
         if Int(handle.index) == slots.count {
             slots.append(handle)
             timers.addSlot()
         }
         guard reserve(work.byteCount + callBytes, for: handle) else {
             hosted.remove(handle)
-            return false
+            count(transactions: -1, in: account)
+            return .noRoom(for: work.id)
         }
         (slots[Int(handle.index)], handles[work.id]) = (handle, handle)
         timers.set(work.deadline, of: Int(handle.index))
-        return true
+        return nil
+    }
+
+    @discardableResult
+    private mutating func count(transactions more: Int, in account: OpenBudget.Account) -> Bool {
+        guard let subject = account.subject else { return true }
+        return sharing? { $0.add(transactions: more, of: subject, limit: account.countMax) }
+            ?? budget.add(transactions: more, of: subject, limit: account.countMax)
     }
 
     @discardableResult
     mutating func reserve(_ more: Int, for handle: Handle, isOptional: Bool = true) -> Bool {
-        guard more != 0, let owner = hosted[handle]?.work.id.owner else { return true }
+        guard more != 0, let account = hosted[handle]?.account else { return true }
         let isAdded =
-            sharing? { $0.add(more, of: owner, isOptional: isOptional) }
-            ?? budget.add(more, of: owner, isOptional: isOptional)
+            sharing? { $0.add(bytes: more, to: account, isOptional: isOptional) }
+            ?? budget.add(bytes: more, to: account, isOptional: isOptional)
         guard isAdded else { return false }
         hosted[handle]?.reservedBytes += more
         byteCount += more
@@ -119,6 +113,7 @@ struct OpenTransactions: Sendable {
         reserve(needed - one.reservedBytes, for: handle, isOptional: false)
         guard one.work.isDone, let end = one.work.end else { return }
         hosted.remove(handle)
+        count(transactions: -1, in: one.account)
         handles[one.work.id] = nil
         guard end.status != .absent, !one.work.isAdopted else { return }
         // The others are those whose first step has failed.

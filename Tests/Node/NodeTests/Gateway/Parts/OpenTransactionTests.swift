@@ -15,6 +15,8 @@ private final class Host {
     static let id = OpenID(anchor: key, startedAt: WallTime(milliseconds: 1))
     var work = OpenTransaction(OpenCall(.begin, id), limits: OpenLimits(), at: Fixture.start)
     var now = Now(instant: Fixture.start, wall: WallTime(milliseconds: 2))
+    /// The rights of further commits.
+    var writable: [KeyRange]?
     private var sent: [OpenErrand: [Command]] = [:]
     private var calls: UInt64 = 0
 
@@ -42,6 +44,7 @@ private final class Host {
         var call = OpenCall(kind, Self.id)
         if writes { call.work.then = [.delete(key, returnPrevious: false)] }
         call.reserved = ranges
+        if kind == .commit { call.writable = writable }
         calls += 1
         return step(
             .called(
@@ -90,6 +93,30 @@ private final class Host {
         let writer = host.lastCaller
         #expect(host.call(.commit) + host.step(.cancelled(writer)) == ["release", "refused"])
         #expect(host.answer(.release) == ["rolledBack"])
+    }
+
+    @Test(arguments: [[], ["j"], ["k/"], ["a", "l"]] as [[String]])
+    func aCommitNeedsTheRightForEachBufferedKey(prefixes: [String]) {
+        host.beginWithLock()
+        host.writable = prefixes.map { KeyRange(prefix: Fixture.key($0)) }
+        #expect(host.call(.commit) + host.call(.status) == ["forbidden", "open"])
+        host.writable = ["a", "k", "x"].map { KeyRange(prefix: Fixture.key($0)) }
+        #expect(host.call(.commit) == ["commit"])
+    }
+
+    @Test func theRightsOfACommitApplyToAWriteThatStillWaits() {
+        #expect(host.call(.begin) + host.call(.step, writes: true) == ["open", "lock"])
+        host.writable = []
+        #expect(host.call(.commit) + host.answer(.lock, done) == ["open", "forbidden"])
+    }
+
+    @Test func aRepeatedCommitWithFewerRightsLearnsTheOutcome() {
+        host.beginWithLock()
+        host.writable = [.all]
+        #expect(host.call(.commit) == ["commit"])
+        host.writable = []
+        #expect(host.call(.commit) + host.step(.ran(done)) == ["release"])
+        #expect(host.answer(.release) == ["committed", "committed"])
     }
 
     @Test func itExpiresUnlessItIsKeptAlive() {
