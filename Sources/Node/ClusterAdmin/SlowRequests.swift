@@ -5,7 +5,7 @@ internal import DequeModule
 package import Node
 
 package struct SlowRequests: Sendable {
-    /// Number of entries. Each has less than 1 KiB.
+    /// Number of entries. Each has less than 1 KiB, apart from its subject.
     package static let countMax = 1_000
     /// Number of entries that have mostly waited for the limit of their token. Such a token must
     /// not push the requests of all others out.

@@ -4,6 +4,8 @@
 /// A request passes while the bucket is not empty and may overdraw it, so a batch of any size can
 /// pass, and the rate holds on average. Each core has all buckets, and tells the others what it has
 /// used. So a node exceeds a limit by at most what its other cores admit in one pause.
+///
+/// Each subject of a JWT has buckets and streams of its own, under the id of its caller.
 package import API
 package import Base
 internal import Transactions
@@ -22,21 +24,23 @@ package struct TokenMeter: Sendable {
     package struct Share: Sendable {
         /// Nanoseconds of each bucket since the last share.
         fileprivate var used: [Bucket: UInt64]
-        /// The open streams by the id of their token.
+        /// The change of the open streams since then, by the id of their token.
         fileprivate var streams: [UInt64: Int]
     }
 
     private static let second: UInt64 = 1_000_000_000
     /// One request costs at most a day, which also keeps the sums far from an overflow.
     private static let costMax = 86_400 * second
+    /// The number of buckets above which new subjects are refused. Each has up to three.
+    private static let bucketsMax = 3 * Limits.subjectsPerCore
 
     private let isAlone: Bool
     private var paidUntil: [Bucket: Instant] = [:]
     private var unshared: [Bucket: UInt64] = [:]
-    /// The streams of limited tokens on this core. It may contain some that have ended.
-    private var streams: [UInt64: [ExchangeID]] = [:]
-    private var sharedStreams: [UInt64: Int] = [:]
-    private var streamsByCore: [Int: [UInt64: Int]] = [:]
+    /// The open streams of limited tokens on all cores. Neither table contains a zero.
+    private var streams: [UInt64: Int] = [:]
+    private var unsharedStreams: [UInt64: Int] = [:]
+    private var tidiedAt = Instant.origin
     /// When `share` is due.
     package private(set) var nextDeadline = Instant.distantFuture
 
@@ -47,6 +51,7 @@ package struct TokenMeter: Sendable {
     package mutating func admit(
         _ token: Token, weight: @autoclosure () -> Int, byteCount: Int, at now: Instant
     ) throws(Problem) {
+        if paidUntil.count >= Self.bucketsMax { try refuseNewSubject(token, at: now) }
         if let rate = token.terms.bytesPerSecond {
             try refuseIfEmpty(Bucket(token: token.id, rate: rate, unit: .bytes), token, at: now)
         }
@@ -79,19 +84,38 @@ package struct TokenMeter: Sendable {
     }
 
     /// Counts a stream, unless its token has too many.
-    package mutating func open(
-        _ exchange: ExchangeID, of token: Token, isOpen: (ExchangeID) -> Bool, at now: Instant
-    ) throws(Problem) {
-        guard let limit = token.terms.streams else { return }
-        let elsewhere = streamsByCore.values.reduce(0) { $0 + ($1[token.id] ?? 0) }
-        if elsewhere + (streams[token.id]?.count ?? 0) >= limit {
-            streams[token.id]?.removeAll { !isOpen($0) }
-        }
-        guard elsewhere + (streams[token.id]?.count ?? 0) < limit else {
+    package mutating func openStream(of token: Token, at now: Instant) throws(Problem) {
+        if let limit = token.terms.streams, streams[token.id, default: 0] >= limit {
             throw .rateLimited(token, "streams", limit, wait: .zero)
         }
-        streams[token.id, default: []].append(exchange)
+        count(streams: 1, of: token.id, at: now)
+    }
+
+    package mutating func closeStream(of token: UInt64, at now: Instant) {
+        count(streams: -1, of: token, at: now)
+    }
+
+    private mutating func count(streams more: Int, of token: UInt64, at now: Instant) {
+        streams.add(more, to: token)
+        guard !isAlone else { return }
+        unsharedStreams.add(more, to: token)
         shareSoon(at: now)
+    }
+
+    /// No bucket is evicted for it. History otherwise: (1) a user runs up a debt, (2) it signs in
+    /// as many other subjects, (3) its debt is forgotten.
+    @inline(never)
+    private mutating func refuseNewSubject(_ token: Token, at now: Instant) throws(Problem) {
+        if tidiedAt + .seconds(1) <= now { tidy(at: now) }
+        guard token.signIn != nil, paidUntil.count >= Self.bucketsMax else { return }
+        let rates: [(UInt64?, Unit)] = [
+            (token.terms.requestsPerSecond, .requests), (token.terms.bytesPerSecond, .bytes),
+            (token.terms.workPerSecond, .work),
+        ]
+        let own = rates.compactMap { rate, unit in
+            rate.map { Bucket(token: token.id, rate: $0, unit: unit) }
+        }
+        if !own.isEmpty, own.allSatisfy({ paidUntil[$0] == nil }) { throw .tooManySubjects }
     }
 
     private func refuseIfEmpty(_ bucket: Bucket, _ token: Token, at now: Instant) throws(Problem) {
@@ -124,30 +148,40 @@ package struct TokenMeter: Sendable {
     }
 
     /// Called at `nextDeadline`. Returns nil if the others know everything.
-    package mutating func share(isOpen: (ExchangeID) -> Bool, at now: Instant) -> Share? {
-        forgetStreams(unless: isOpen)
-        let counts = streams.mapValues(\.count)
-        nextDeadline = counts.isEmpty ? .distantFuture : now + Limits.tokenUsePause
-        guard !unshared.isEmpty || counts != sharedStreams else { return nil }
-        defer { (unshared, sharedStreams) = ([:], counts) }
-        return Share(used: unshared, streams: counts)
+    package mutating func share() -> Share? {
+        nextDeadline = .distantFuture
+        guard !unshared.isEmpty || !unsharedStreams.isEmpty else { return nil }
+        defer { (unshared, unsharedStreams) = ([:], [:]) }
+        return Share(used: unshared, streams: unsharedStreams)
     }
 
-    package mutating func take(_ share: Share, fromCore core: Int, at now: Instant) {
+    package mutating func take(_ share: Share, at now: Instant) {
         // The use lies up to a pause in the past, in which the bucket has filled again.
         let pause = Limits.tokenUsePause.wholeNanoseconds
         let then = Instant(nanoseconds: max(now.nanoseconds, pause) - pause)
         for (bucket, cost) in share.used { pay(cost, of: bucket, at: then) }
-        streamsByCore[core] = share.streams
+        for (token, more) in share.streams { streams.add(more, to: token) }
     }
 
-    /// Forgets full buckets and ended streams, so that those of revoked tokens do not stay.
-    package mutating func tidy(isOpen: (ExchangeID) -> Bool, at now: Instant) {
-        paidUntil = paidUntil.filter { $0.value > now }
-        forgetStreams(unless: isOpen)
+    /// Forgets full buckets, so that those of revoked tokens and of idle subjects do not stay.
+    package mutating func tidy(at now: Instant) {
+        tidiedAt = now
+        // A filter would hash all other buckets again.
+        let full = paidUntil.compactMap { $0.value <= now ? $0.key : nil }
+        for bucket in full { paidUntil[bucket] = nil }
     }
+}
 
-    private mutating func forgetStreams(unless isOpen: (ExchangeID) -> Bool) {
-        streams = streams.mapValues { $0.filter(isOpen) }.filter { !$0.value.isEmpty }
+extension [UInt64: Int] {
+    fileprivate mutating func add(_ more: Int, to key: UInt64) {
+        let sum = self[key, default: 0] + more
+        self[key] = sum == 0 ? nil : sum
     }
+}
+
+extension Problem {
+    package static let tooManySubjects = Problem(
+        .overloaded,
+        "This node counts the rates of too many other subjects. Nothing was done; repeat the "
+            + "request after Retry-After, or use another node.")
 }

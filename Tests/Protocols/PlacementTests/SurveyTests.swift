@@ -25,6 +25,7 @@ struct SurveyTests {
         answer.load.regions[GroupID(4)] = .init(reads: 5, writes: 1)
         answer.load.tokens["shop"] = .init(requests: 1, work: 9)
         answer.load.clients["::1"] = .init(requests: 2, work: 11)
+        answer.load.subjects["shop u17"] = .init(requests: 1, work: 7)
         for number in keys {
             let target = LoadReport.Target(
                 Key(utf8: "\(number)"), in: number % 2 == 0 ? .raw : .versioned, of: GroupID(4),

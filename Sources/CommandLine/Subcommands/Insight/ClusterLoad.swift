@@ -10,6 +10,7 @@ struct ClusterLoad {
     let regions: [AnswerObject]
     let keys: [AnswerObject]
     let tokens: [AnswerObject]
+    let subjects: [AnswerObject]
     let clients: [AnswerObject]
     private let seconds: UInt64
     private let missingStores: [String]
@@ -19,6 +20,7 @@ struct ClusterLoad {
         regions = answer.objects("regions")
         keys = answer.objects("keys")
         (tokens, clients) = (answer.objects("tokens"), answer.objects("clients"))
+        subjects = answer.objects("subjects")
         seconds = max(1, answer.number("seconds") ?? 1)
         missingStores = answer.texts("missing_stores")
     }

@@ -99,7 +99,9 @@ struct RequestList: ParsableArguments {
         if requests.isEmpty, output.isAligned { return printLine(ifEmpty) }
         var table = TextTable(
             "ms", "mostly", "store", "region", "work", "token", "client", "method", "route", "key")
-        table.header = columns.map(\.key) + table.header
+        // It comes last, so that scripts find all other columns in their places.
+        let subject = requests.contains { $0.text("subject") != nil } ? ["subject"] : []
+        table.header = columns.map(\.key) + table.header + subject
         for request in requests {
             func cell(_ name: String) -> String {
                 TextTable.printable(
@@ -114,7 +116,8 @@ struct RequestList: ParsableArguments {
                 longestPhase(request),
             ]
             row += fields.map(cell)
-            table.addPrintable(row + [request.bytes("key").map { TextTable.printable($0) } ?? "-"])
+            row.append(request.bytes("key").map { TextTable.printable($0) } ?? "-")
+            table.addPrintable(row + subject.map(cell))
         }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }

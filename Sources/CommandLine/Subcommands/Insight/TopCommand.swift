@@ -23,13 +23,13 @@ struct TopCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("How many keys, and how many regions. [8]", valueName: "count"))
     var limit: Int?
     @Flag(help: "Print once, also on a terminal.") var once = false
-    @Flag(help: "Show only the tokens and client addresses, by their work.") var callers = false
+    @Flag(help: "Show only tokens, subjects and client addresses, by work.") var callers = false
     @OptionGroup var form: TextForm
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
 
     private static let pause = Duration.seconds(2)
-    /// The tokens, and the clients, that are shown above the keys.
+    /// The number of tokens, of subjects and of clients that are shown above the keys.
     private static let callersOnScreen = 3
     private static let limitDefault = 8
     private static let keyColumns = 44
@@ -68,11 +68,13 @@ struct TopCommand: AsyncParsableCommand {
 
     private func callerTable(_ load: ClusterLoad, count: Int) -> String {
         var table = TextTable("caller", "requests/s", "work/s", "name")
-        for (kind, callers) in [("token", load.tokens), ("client", load.clients)] {
+        let kinds = [("token", load.tokens), ("subject", load.subjects), ("client", load.clients)]
+        for (kind, callers) in kinds {
             for caller in callers.prefix(count) {
                 let rates = ["requests", "work"].map { load.rate(caller.number($0) ?? 0) }
-                table.addPrintable(
-                    [kind] + rates + [TextTable.printable(caller.text("name") ?? "-")])
+                let token = caller.text("token").map { "\($0): " } ?? ""
+                let name = token + (caller.text("name") ?? "-")
+                table.addPrintable([kind] + rates + [TextTable.printable(name)])
             }
         }
         return table.text(aligned: output.isAligned)

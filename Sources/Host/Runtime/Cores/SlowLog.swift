@@ -59,6 +59,7 @@ final class SlowLog: Sendable {
         ]
         if let status = request.status { fields["status"] = "\(status)" }
         if let token = request.token { fields["caller"] = "\(token)" }
+        if let subject = request.subject { fields["caller_subject"] = "\(subject)" }
         if let region = cost.region { fields["region"] = "\(region)" }
         if let store = cost.store { fields["region_store"] = "\(store)" }
         return fields

@@ -76,6 +76,7 @@ extension JSONWriter {
         endArray()
         write("tokens", load.tokens)
         write("clients", load.clients)
+        if !load.subjects.isEmpty { write("subjects", load.subjects, areSubjects: true) }
         name("missing_stores")
         beginArray()
         for store in missing { string("\(store)") }
@@ -83,12 +84,20 @@ extension JSONWriter {
         endObject()
     }
 
-    private mutating func write(_ title: StaticString, _ callers: [String: LoadReport.Use]) {
+    private mutating func write(
+        _ title: StaticString, _ callers: [String: LoadReport.Use], areSubjects: Bool = false
+    ) {
         name(title)
         beginArray()
         for (name, use) in LoadReport.byWork(callers) {
             beginObject()
-            member("name", name)
+            if areSubjects {
+                let token = Bytes(name.utf8.prefix { $0 != UInt8(ascii: " ") })
+                member("name", Bytes(name.utf8.dropFirst(token.count + 1)))
+                member("token", token)
+            } else {
+                member("name", name)
+            }
             member("requests", use.requests)
             member("work", use.work)
             endObject()

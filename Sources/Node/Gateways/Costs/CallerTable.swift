@@ -22,6 +22,8 @@ package struct CallerTable: Sendable {
         /// The totals at the beginning of the current and of the previous window.
         var marks = (current: LoadReport.Use(), previous: LoadReport.Use())
         var usedAt = Instant.origin
+
+        var recentWork: UInt64 { total.work - marks.previous.work }
     }
 
     /// nil for a free place.
@@ -52,6 +54,19 @@ package struct CallerTable: Sendable {
             counts.append(Counts())
         }
         (names[Int(place)], counts[Int(place)], places[name]) = (name, Counts(), place)
+        return place
+    }
+
+    /// Gives a name the place with the least recent work. It is for a table whose owner finds the
+    /// places, and does not call `place(of:hint:)`.
+    mutating func replaceLeast(of choices: Range<Place>, by name: String) -> Place {
+        while names.count < choices.upperBound {
+            names.append(nil)
+            counts.append(Counts())
+        }
+        let least = choices.min { counts[Int($0)].recentWork < counts[Int($1)].recentWork }
+        let place = least ?? choices.lowerBound
+        (names[Int(place)], counts[Int(place)]) = (name, Counts())
         return place
     }
 

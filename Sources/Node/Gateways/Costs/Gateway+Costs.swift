@@ -7,6 +7,7 @@ internal import DequeModule
 internal import Messages
 internal import Replication
 internal import Telemetry
+internal import TokenRules
 internal import Transactions
 
 extension Gateway {
@@ -44,6 +45,13 @@ extension Gateway {
         case .watch(let watch): noteKey(watch.namedRanges.first?.start, of: bill)
         default: break
         }
+    }
+
+    /// Counts a stream until its record is closed, unless its caller has too many.
+    mutating func countStream(of token: Token, on bill: Bill, at now: Instant) throws(Problem) {
+        guard token.terms.streams != nil else { return }
+        try meter.openStream(of: token, at: now)
+        ledger.note(bill) { $0.streamOwner = token.id }
     }
 
     mutating func noteKey(_ key: Key?, of bill: Bill) {
@@ -175,6 +183,9 @@ extension Gateway {
         of context: ExchangeContext, status: Int, into effects: inout Effects
     ) {
         guard let record = ledger.record(of: context.bill) else { return }
+        if let owner = ledger.notes(of: context.bill)?.streamOwner {
+            meter.closeStream(of: owner, at: ledger.now.instant)
+        }
         var summary = summary(of: context, record, at: ledger.now)
         summary.status = status
         if context.route.canBeSlow, summary.cost.busyMicroseconds >= ledger.slowNanoseconds / 1_000
@@ -205,6 +216,7 @@ extension Gateway {
             method: context.method, route: context.route)
         summary.client = ledger.client(of: context.bill)
         summary.token = ledger.token(of: context.bill)
+        summary.subject = ledger.subjects.caller(of: context.bill.entry)?.subject
         summary.key = ledger.notes(of: context.bill)?.key
         summary.cost = record.cost(at: now.instant)
         return summary

@@ -3,7 +3,7 @@
 /// A transaction has one entry in the ledger of its coordinator. Each reply to a step takes along
 /// what that has collected, and the gateway of the client charges it.
 ///
-/// Only the coordinator knows the client's address, so `/v1/locks` asks it.
+/// Only the coordinator knows the client's address and a subject's token, so `/v1/locks` asks it.
 internal import API
 internal import Base
 internal import Commands
@@ -32,6 +32,7 @@ extension Gateway {
             case .status:
                 if var report = outcome.report {
                     report.client = ledger.client(of: bill)
+                    report.token = ledger.subjects.caller(of: bill.entry)?.token
                     outcome = .open(report)
                 }
                 return CallCost()
@@ -72,8 +73,10 @@ extension Gateway {
         _ id: OpenID, by outcome: Outcome, in handle: CommandExchange.Handle, at now: Now,
         into effects: inout Effects
     ) {
-        if let client = outcome.report?.client {
-            requests[handle]?.answer?[0].changeHolders { if $0.id == id { $0.client = client } }
+        if let report = outcome.report, let client = report.client {
+            requests[handle]?.answer?[0].changeHolders {
+                if $0.id == id { ($0.client, $0.token) = (client, $0.token ?? report.token) }
+            }
         }
         unnamedHolders[handle]? -= 1
         guard unnamedHolders[handle] == 0, let list = requests.remove(handle) else { return }

@@ -12,6 +12,7 @@ extension Gateway {
         var report = LoadReport()
         report.tokens = ledger.tokens.recent(at: now)
         report.clients = ledger.clients.recent(at: now)
+        report.subjects = ledger.subjects.recent(at: now)
         return report
     }
 

@@ -11,8 +11,10 @@ internal import Transactions
 
 extension Gateway {
     mutating func checkWork(of token: Token, on route: Route, at now: Instant) throws(Problem) {
-        throttle.admit(token)
+        if throttle.needsSweep(at: now) { throttle.sweep(keeping: ledger.activeSubjects, at: now) }
+        let hasLane = throttle.admit(token)
         guard route != .commitOpen, route != .rollback, route != .keepalive else { return }
+        guard hasLane else { throw .tooManySubjects }
         if let problem = refusal(ofWorkOf: token, at: now) { throw problem }
     }
 

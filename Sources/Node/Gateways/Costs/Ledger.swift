@@ -46,6 +46,8 @@ struct Ledger: Sendable {
         var token: String?
         /// Why the request was given up, if not for its deadline.
         var interruption: Problem?
+        /// The id of the caller, if the meter counts the request as its stream.
+        var streamOwner: UInt64?
         var trace: TraceContext?
         var calls: [RequestTrace.Call] = []
     }
@@ -57,6 +59,7 @@ struct Ledger: Sendable {
     private var notes: [Handle: Notes] = [:]
     private(set) var clients = CallerTable()
     private(set) var tokens = CallerTable()
+    private(set) var subjects = SubjectLedger()
     /// The time of the current step.
     var now = Now(instant: .origin, wall: WallTime(milliseconds: 0))
     /// The host sets it. Until then no request is slow.
@@ -74,7 +77,7 @@ struct Ledger: Sendable {
         bill.client = clients.place(of: address, hint: UInt64(exchange.slot))
         clients.count(requests: 1, work: work, at: bill.client, now.instant)
         if let token {
-            bill.token = tokens.place(of: token.name, hint: token.id)
+            bill.token = tokens.place(of: token.name, hint: token.signIn?.token.id ?? token.id)
             tokens.count(requests: 1, work: work, at: bill.token, now.instant)
             bill.isLimited = token.terms.workPerSecond != nil
         }
@@ -83,7 +86,15 @@ struct Ledger: Sendable {
         if bill.client == CallerTable.others || token != nil && bill.token == CallerTable.others {
             keepNames(address, token, of: bill)
         }
+        if bill.payer.isSubject { openSubject(token, of: bill.entry, work: work) }
         return bill
+    }
+
+    @inline(never)
+    private mutating func openSubject(_ token: Token?, of entry: Handle, work: UInt64) {
+        guard let token, let caller = SubjectLedger.Caller(token) else { return }
+        subjects.note(caller, of: entry)
+        subjects.count(requests: 1, work: work, of: caller, at: now.instant)
     }
 
     @inline(never)
@@ -106,6 +117,7 @@ struct Ledger: Sendable {
         bill.entry = entries.insert(
             Entry(start: now.instant, client: bill.client, token: bill.token))
         if let client = notes(of: request)?.client { note(bill) { $0.client = client } }
+        if let caller = subjects.caller(of: request.entry) { subjects.note(caller, of: bill.entry) }
         return bill
     }
 
@@ -120,7 +132,14 @@ struct Ledger: Sendable {
         entries[bill.entry]?.work &+= work
         guard bill.hasClient else { return }
         clients.count(requests: 0, work: work, at: bill.client, now.instant)
-        if bill.payer.isToken { tokens.count(requests: 0, work: work, at: bill.token, now.instant) }
+        guard bill.payer.isToken else { return }
+        tokens.count(requests: 0, work: work, at: bill.token, now.instant)
+        if bill.payer.isSubject { subjects.count(work: work, on: bill, at: now.instant) }
+    }
+
+    /// The subjects that have a request or an open transaction.
+    var activeSubjects: Set<Payer> {
+        Set(entries.handles.lazy.compactMap { subjects.caller(of: $0)?.payer })
     }
 
     /// Whether more is needed of a request than its counts. It may turn out to have been idle.

@@ -2,20 +2,25 @@
 ///
 /// The work of a read is known only afterwards, so few may run at once. History otherwise: (1) a
 /// token starts 500 counts, (2) all find the bucket full, (3) they occupy the readers for minutes.
-internal import API
-internal import Base
+package import API
+package import Base
 internal import Commands
 internal import DequeModule
-internal import Messages
+package import Messages
 internal import TokenRules
 internal import Transactions
 
-struct Throttle: Sendable {
+package struct Throttle: Sendable {
     /// Range reads of one lane that are in flight. One run of a batch may exceed it.
     static let readsInFlight = 4
+    /// The least time between two sweeps. A lane outlasts its last request by as much, because the
+    /// cost of a read arrives after its client has left.
+    private static let sweepPause = Duration.seconds(2)
+    /// The number of lanes below which a sweep is not worth its time.
+    private static let sweepCountMin = 1_024
 
     struct LaneID: Hashable, Comparable, Sendable {
-        private let payer: Payer
+        fileprivate let payer: Payer
         /// The coordinators of open transactions have a lane of their own. History otherwise: (1)
         /// four scans take all places, (2) they wait behind a step of their transaction, (3) that
         /// step needs a place.
@@ -40,37 +45,104 @@ struct Throttle: Sendable {
     }
 
     struct Lane: Sendable {
-        var token: Token
+        /// Has only the id, the name and the limit of work, because a JWT's rights may be large.
+        private(set) var token: Token
+        /// The id in the table, which differs for a subject.
+        fileprivate let storedID: UInt64
+        /// Whether it was in use at the last sweep, or has been since.
+        fileprivate var isRecent = true
         var runningCount = 0
         var waiting: Deque<Held> = []
         /// When the debt is paid that the first waiting read has found. It then goes in any case,
         /// because the token's short requests could keep the bucket empty for good.
         var resumesAt: Instant?
+
+        fileprivate init(_ caller: Token, storedID: UInt64) {
+            (token, self.storedID) = (caller.limited(to: caller.terms.workPerSecond), storedID)
+        }
+
+        fileprivate var isIdle: Bool { runningCount == 0 && waiting.isEmpty }
+
+        fileprivate mutating func takeLimit(of current: Token) {
+            let rate = current.terms.workPerSecond
+            if rate != token.terms.workPerSecond { token = token.limited(to: rate) }
+        }
+
+        fileprivate mutating func serve(_ caller: Token) {
+            takeLimit(of: caller)
+            isRecent = true
+        }
     }
 
-    /// Has a lane for each limited token that this core has served, until it is revoked.
+    /// Has a lane for each limited token that this core has served, until it is revoked. That of a
+    /// subject stays only while it is in use.
     var lanes: [LaneID: Lane] = [:]
     /// The exchange that is being sent because its turn has come.
     var resumed: CommandExchange.Handle?
     /// The commits and range deletes across regions that have a place.
     var coordinated: [CommandExchange.Handle: LaneID] = [:]
-    private var due: [LaneID: Instant] = [:]
+    /// The lanes that are to be woken, with their slots in `timers`.
+    private var due: [LaneID: (slot: Int, time: Instant)] = [:]
+    private var timers = DeadlineHeap()
+    private var laneBySlot: [LaneID] = []
+    private var freeSlots: [Int] = []
     private(set) var nextDeadline = Instant.distantFuture
+    private var nextSweep = (time: Instant.origin, count: Throttle.sweepCountMin)
 
-    mutating func admit(_ token: Token) {
-        lanes[LaneID(token), default: Lane(token: token)].token = token
+    package init() {}
+
+    package var laneCount: Int { lanes.count }
+
+    /// Returns false if there is no room for another subject.
+    package mutating func admit(_ token: Token) -> Bool {
+        let id = LaneID(token)
+        if lanes.count >= Limits.subjectsPerCore, id.payer.isSubject, lanes[id] == nil {
+            return false
+        }
+        lanes[id, default: Lane(token, storedID: token.stored.id)].serve(token)
+        return true
+    }
+
+    package func needsSweep(at now: Instant) -> Bool {
+        lanes.count >= nextSweep.count && nextSweep.time <= now
+    }
+
+    /// Drops the lanes of idle subjects. Their debts stay in the meter.
+    package mutating func sweep(keeping active: Set<Payer>, at now: Instant) {
+        var unused: [LaneID] = []
+        var place = lanes.startIndex
+        while place != lanes.endIndex {
+            let (id, lane) = lanes[place]
+            let isInUse = !id.payer.isSubject || !lane.isIdle || active.contains(id.payer)
+            if !isInUse, !lane.isRecent { unused.append(id) }
+            lanes.values[place].isRecent = isInUse
+            place = lanes.index(after: place)
+        }
+        for id in unused { lanes[id] = nil }
+        let count = min(max(Self.sweepCountMin, lanes.count * 3 / 2), Limits.subjectsPerCore)
+        nextSweep = (now + Self.sweepPause, count)
     }
 
     mutating func wake(_ id: LaneID, at time: Instant) {
-        due[id] = min(due[id] ?? time, time)
-        nextDeadline = min(nextDeadline, time)
+        let old = due[id]
+        guard time < old?.time ?? .distantFuture else { return }
+        let slot = old?.slot ?? freeSlots.popLast() ?? laneBySlot.count
+        if slot == laneBySlot.count {
+            laneBySlot.append(id)
+            timers.addSlot()
+        }
+        (laneBySlot[slot], due[id]) = (id, (slot, time))
+        timers.set(time, of: slot)
+        nextDeadline = timers.earliest
     }
 
     mutating func takeDue(at now: Instant) -> [LaneID] {
         guard nextDeadline <= now else { return [] }
-        let woken = due.filter { $0.value <= now }.keys.sorted()
+        let slots = timers.takeDue(at: now, limit: .max)
+        let woken = slots.map { laneBySlot[$0] }.sorted()
         for id in woken { due[id] = nil }
-        nextDeadline = due.values.min() ?? .distantFuture
+        freeSlots += slots
+        nextDeadline = timers.earliest
         return woken
     }
 
@@ -91,10 +163,10 @@ struct Throttle: Sendable {
     mutating func limit(_ transaction: Bill) -> Bill {
         var (bill, requests) = (transaction, LaneID(transaction))
         requests.isOfCoordinator = false
-        guard let token = lanes[requests]?.token, token.terms.workPerSecond != nil else {
+        guard let own = lanes[requests], own.token.terms.workPerSecond != nil else {
             return bill
         }
-        lanes[LaneID(bill), default: Lane(token: token)].token = token
+        lanes[LaneID(bill), default: Lane(own.token, storedID: own.storedID)].serve(own.token)
         bill.isLimited = true
         return bill
     }
@@ -109,11 +181,11 @@ struct Throttle: Sendable {
     /// Applies changed limits to the reads that wait, and forgets revoked tokens.
     mutating func follow(_ table: TokenTable, at now: Instant) {
         for (id, lane) in lanes {
-            if let token = table[lane.token.name], token.id == lane.token.id {
-                lanes[id]?.token = token
+            if let token = table[lane.token.name], token.id == lane.storedID {
+                lanes[id]?.takeLimit(of: token)
                 lanes[id]?.resumesAt = nil
                 if !lane.waiting.isEmpty { wake(id, at: now) }
-            } else if lane.runningCount == 0, lane.waiting.isEmpty {
+            } else if lane.isIdle {
                 lanes[id] = nil
             }
         }
@@ -122,5 +194,13 @@ struct Throttle: Sendable {
     var heldSince: [Ledger.Handle: Instant] {
         Dictionary(
             lanes.values.flatMap(\.waiting).map { ($0.entry, $0.since) }, uniquingKeysWith: min)
+    }
+}
+
+extension Token {
+    fileprivate func limited(to workPerSecond: UInt64?) -> Token {
+        var terms = TokenTerms()
+        terms.workPerSecond = workPerSecond
+        return Token(id: id, name: name, digest: nil, terms: terms, createdAt: createdAt)
     }
 }

@@ -123,6 +123,8 @@ package struct Payer: Hashable, Sendable {
 
     @inlinable package var isClient: Bool { number > 0 }
     @inlinable package var isToken: Bool { number > 1 }
+    /// Only the id of a caller with a JWT has this bit.
+    @inlinable package var isSubject: Bool { number & 1 << 62 != 0 }
 
     /// The same token, marked as having a limit of work. No id reaches the highest bit.
     @inlinable package var limited: Payer { Payer(number: number | 1 << 63) }

@@ -52,10 +52,10 @@ import TokenRules
             for core in meters.indices {
                 if wait(&meters[core], limited, at: time) == nil { passed += 1 }
                 guard meters[core].nextDeadline <= now,
-                    let share = meters[core].share(isOpen: { _ in true }, at: now)
+                    let share = meters[core].share()
                 else { continue }
                 for other in meters.indices where other != core {
-                    meters[other].take(share, fromCore: core, at: now)
+                    meters[other].take(share, at: now)
                 }
             }
         }
@@ -65,19 +65,20 @@ import TokenRules
     @Test func streamsCountOnAllCoresUntilTheyEnd() throws {
         var (one, other) = (TokenMeter(cores: 2), TokenMeter(cores: 2))
         let (limited, now) = (token(streams: 2), accessTime(0).instant)
-        func opens(_ meter: inout TokenMeter, _ stream: Int32) -> Bool {
-            let exchange = ExchangeID(slot: 0, generation: 0, stream: stream)
-            return (try? meter.open(exchange, of: limited, isOpen: { _ in true }, at: now)) != nil
+        func opens(_ meter: inout TokenMeter) -> Bool {
+            (try? meter.openStream(of: limited, at: now)) != nil
         }
-        func share(areOpen: Bool) throws {
-            let share = one.share(isOpen: { _ in areOpen }, at: now)
-            other.take(try #require(share), fromCore: 0, at: now)
+        func share() throws {
+            let share = one.share()
+            other.take(try #require(share), at: now)
         }
-        #expect([opens(&one, 1), opens(&one, 2), opens(&one, 3)] == [true, true, false])
-        try share(areOpen: true)
-        #expect(opens(&other, 4) == false)
-        try share(areOpen: false)
-        #expect(opens(&other, 4) == true)
-        #expect(one.nextDeadline == .distantFuture)
+        #expect([opens(&one), opens(&one), opens(&one)] == [true, true, false])
+        try share()
+        #expect(opens(&other) == false)
+        #expect(one.nextDeadline == .distantFuture, "open streams cause no further work")
+        one.closeStream(of: limited.id, at: now)
+        #expect(one.nextDeadline == now + Limits.tokenUsePause)
+        try share()
+        #expect([opens(&other), opens(&other)] == [true, false])
     }
 }

@@ -20,6 +20,8 @@ package struct ReadShares: Sendable {
     /// By the index of the read's handle.
     private var reads: [Read?] = []
     private var droppableCounts: [Payer: Int] = [:]
+    /// No count is higher. A queue that many subjects fill evenly refuses reads without a search.
+    private var countMax = 0
     private var lastOrder: UInt64 = 0
 
     package init() {}
@@ -34,7 +36,11 @@ package struct ReadShares: Sendable {
         reads[place] = Read(
             token: token, order: lastOrder, canDrop: canDrop, payer: payer, name: name,
             region: region)
-        if canDrop { droppableCounts[payer, default: 0] += 1 }
+        func raise(_ count: inout Int) -> Int {
+            count += 1
+            return count
+        }
+        if canDrop { countMax = max(countMax, raise(&droppableCounts[payer, default: 0])) }
     }
 
     package mutating func remove(_ token: ReadToken) -> Read? {
@@ -46,8 +52,11 @@ package struct ReadShares: Sendable {
 
     /// Marks the newest read of the token with the most, unless this payer would then have more.
     package mutating func drop(for payer: Payer) -> ReadToken? {
+        let wanted = droppableCounts[payer, default: 0] + 1
+        guard countMax > wanted else { return nil }
         let most = droppableCounts.max { ($0.value, $0.key.number) < ($1.value, $1.key.number) }
-        guard let most, most.value > droppableCounts[payer, default: 0] + 1 else { return nil }
+        countMax = most?.value ?? 0
+        guard let most, most.value > wanted else { return nil }
         let own = reads.lazy.compactMap { $0 }.filter {
             $0.payer == most.key && $0.canDrop && !$0.isDropped
         }
