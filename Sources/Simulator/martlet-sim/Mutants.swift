@@ -144,7 +144,7 @@ struct Search: ParsableCommand {
 
     private func tryScenarios(_ verdict: inout BugSearch) throws {
         for scenario in verdict.bug.scenarioNames where !verdict.isKilled {
-            let file = "\(options.scenarios)/\(scenario).txt"
+            let file = "\(options.scenarios)/\(Scenario.path(of: scenario))"
             let output = try SimProcess.run(["scenario", "--bug", name, file])
             let found = output.split(separator: "\n").filter { $0.hasPrefix("FOUND ") }
                 .compactMap { CheckerName(rawValue: String($0.dropFirst(6))) }

@@ -8,11 +8,19 @@ import Simulation
 import Testing
 
 @Suite struct ClusterScenarioTests {
-    static let folder = URL(filePath: #filePath).deletingLastPathComponent()
+    private static let folder = URL(filePath: #filePath).deletingLastPathComponent()
         .appending(path: "Scenarios")
 
+    static func file(_ name: String) -> URL { folder.appending(path: Scenario.path(of: name)) }
+
+    @Test func everyFileIsPlayed() throws {
+        let found = try FileManager.default.subpathsOfDirectory(atPath: Self.folder.path)
+        let listed = Scenario.names.map { Scenario.path(of: $0) }
+        #expect(found.filter { $0.hasSuffix(".txt") }.sorted() == listed.sorted())
+    }
+
     @Test(arguments: Scenario.names) func scenario(_ name: String) throws {
-        let file = Self.folder.appending(path: name + ".txt")
+        let file = Self.file(name)
         let written = try String(contentsOf: file, encoding: .utf8)
         let scenarios = Scenario.split(file: written)
         let played = scenarios.map { Scenario.play($0) }
@@ -111,7 +119,7 @@ import Testing
         ])
         func aBugIsFound(_ name: String, _ fileName: String) throws {
             let bug = try #require(KnownBug.all.first { "\($0)" == name })
-            let file = Self.folder.appending(path: fileName + ".txt")
+            let file = Self.file(fileName)
             let scenarios = Scenario.split(file: try String(contentsOf: file, encoding: .utf8))
             #expect(scenarios.contains { !Scenario.play($0, bug: bug).checkers.isEmpty })
         }

@@ -12,7 +12,7 @@ import Testing
 
     @Test(arguments: KnownBug.all.filter(\.isOfQuotas)) func aScenarioFinds(_ bug: KnownBug) throws
     {
-        let file = ClusterScenarioTests.folder.appending(path: "quotas.txt")
+        let file = ClusterScenarioTests.file("quotas")
         let scenarios = Scenario.split(file: try String(contentsOf: file, encoding: .utf8))
         #expect(scenarios.contains { !Scenario.play($0, bug: bug).checkers.isEmpty })
     }

@@ -18,7 +18,7 @@ import Testing
     /// A release build has only the bug of the host.
     @Test(arguments: KnownBug.all.filter(\.isOfTokens)) func aScenarioFinds(_ bug: KnownBug) throws
     {
-        let file = ClusterScenarioTests.folder.appending(path: "tokens.txt")
+        let file = ClusterScenarioTests.file("tokens")
         let scenarios = Scenario.split(file: try String(contentsOf: file, encoding: .utf8))
         #expect(scenarios.contains { Scenario.play($0, bug: bug).checkers.contains(.access) })
     }

@@ -75,14 +75,31 @@ package struct Scenario {
         shape.electionMilliseconds = 300
     }
 
-    /// The names of the scenario files.
-    package static let names = [
-        "elections", "replication", "snapshots", "membership", "reads", "partitions",
-        "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
-        "costs", "shortcuts", "quotas", "names",
-        "regions", "distributed", "async", "placement", "merges", "watches", "backups", "tokens",
-        "followers", "open", "distance", "zones", "indexes", "sharing",
+    /// The scenario files of each folder. No two files have the same name.
+    private static let folders: KeyValuePairs<String, [String]> = [
+        "consensus": [
+            "elections", "replication", "snapshots", "membership", "reads", "partitions", "disks",
+            "clocks",
+        ],
+        "transactions": [
+            "transactions", "versions", "isolation", "idempotency", "open", "sharing",
+        ],
+        "commits": ["commits", "costs", "shortcuts", "names", "distributed", "async"],
+        "regions": ["regions", "placement", "merges", "followers", "distance", "zones"],
+        "services": ["watches", "backups", "indexes"],
+        "access": ["tokens", "quotas"],
     ]
+
+    /// The names of the scenario files.
+    package static let names = folders.flatMap { $0.value }
+
+    /// The path of a file within the directory of the scenarios.
+    package static func path(of name: String) -> String {
+        guard let folder = folders.first(where: { $0.value.contains(name) }) else {
+            fatalError("add the scenario file \(name) to Scenario.folders")
+        }
+        return "\(folder.key)/\(name).txt"
+    }
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
     package static func split(file text: String) -> [String] {

@@ -89,7 +89,7 @@ import Testing
     /// The keys of the scenarios are in three regions with different leaders.
     @Test(arguments: ["transactions", "isolation", "idempotency"])
     func scenariosAlsoHoldAcrossRegions(_ name: String) throws {
-        let file = ClusterScenarioTests.folder.appending(path: name + ".txt")
+        let file = ClusterScenarioTests.file(name)
         let splits = ["b", "y"].map { "split kv:\($0)\nawait splits\nawait regions\n" }.joined()
         let setup = "lead 1\nrun 50\n" + splits + "lead 3 of kv:a\nlead 2 of kv:x\n"
         for scenario in Scenario.split(file: try String(contentsOf: file, encoding: .utf8)) {
@@ -101,7 +101,7 @@ import Testing
 
     @Test(arguments: ["transactions", "isolation", "versions", "idempotency"])
     func scenariosAlsoHoldInTwoPhases(_ name: String) throws {
-        let file = ClusterScenarioTests.folder.appending(path: name + ".txt")
+        let file = ClusterScenarioTests.file(name)
         for scenario in Scenario.split(file: try String(contentsOf: file, encoding: .utf8)) {
             let played = Scenario.play("set part-keys 1\n" + scenario)
             #expect(played.checkers.isEmpty, "\(played.text)")

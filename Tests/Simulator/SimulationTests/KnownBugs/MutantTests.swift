@@ -43,7 +43,7 @@ import Testing
         }
         verdict.tryScripts()
         for name in bug.scenarioNames where !verdict.isKilled {
-            let file = ClusterScenarioTests.folder.appending(path: name + ".txt")
+            let file = ClusterScenarioTests.file(name)
             for text in Scenario.split(file: try String(contentsOf: file, encoding: .utf8)) {
                 verdict.add(script: name, Scenario.play(text, bug: bug).checkers)
             }
