@@ -15,6 +15,7 @@ struct RunScenarios: ParsableCommand {
         UInt64 = 0
     @Flag(help: "Generate scenarios in which regions split.") var splits = false
     @Flag(help: "Generate scenarios in which tokens are created and revoked.") var tokens = false
+    @Flag(help: "Generate scenarios in which subjects sign in with JWTs.") var signIn = false
     @Flag(help: "Print every event and effect.") var trace = false
     @Argument(help: "A file of scenarios, as in Tests/Simulator/SimulationTests/Scenarios.")
     var file: String?
@@ -38,15 +39,18 @@ struct RunScenarios: ParsableCommand {
         if found { throw ExitCode(1) }
     }
 
+    private func generate(seed: UInt64) -> String {
+        if tokens { return GeneratedTokens.text(seed: seed) }
+        if signIn { return GeneratedSignIn.text(seed: seed) }
+        return splits ? GeneratedSplits.text(seed: seed) : GeneratedScenario.text(seed: seed)
+    }
+
     private func runGenerated(_ known: KnownBug?) throws {
         CrashMessage.prepare()
         var bad = 0
         for seed in drawn..<drawn + max(1, count) {
             CrashMessage.set("generated scenario \(seed): a broken invariant")
-            let text =
-                tokens
-                ? GeneratedTokens.text(seed: seed)
-                : splits ? GeneratedSplits.text(seed: seed) : GeneratedScenario.text(seed: seed)
+            let text = generate(seed: seed)
             let played = Scenario.play(text, bug: known, trace: trace ? { print($0) } : nil)
             if !played.checkers.isEmpty { bad += 1 }
             if !played.checkers.isEmpty || count == 0 { print(played.text + "\n") }

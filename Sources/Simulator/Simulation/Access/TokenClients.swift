@@ -42,11 +42,12 @@ struct TokenClients {
     var lastStatus = 0
     private var count: Int32 = 0
 
-    /// Whether an effect is about tokens, or answers one of these clients.
+    /// Whether an effect is about tokens, or answers one of these clients or a subject.
     static func concerns(_ effect: Effect) -> Bool {
         switch effect {
         case .access: true
-        case .respond(let exchange, _, _), .stream(let exchange, _, _): exchange.slot == slot
+        case .respond(let exchange, _, _), .stream(let exchange, _, _):
+            exchange.slot == slot || exchange.slot == SubjectClients.slot
         default: false
         }
     }
@@ -71,7 +72,9 @@ struct TokenClients {
             let right = #"{"space":"kv","prefix":"\#(use.owner)/","read":true,"write":true}"#
             let terms =
                 use.owner == TokenRights.admin ? #""role":"admin""# : #""rights":[\#(right)]"#
-            let body = #"{\#(terms),"secret_sha256":"\#(digest(use.owner).hex)"}"#
+            let body =
+                SimIssuer.terms(ofToken: use.owner)
+                ?? #"{\#(terms),"secret_sha256":"\#(digest(use.owner).hex)"}"#
             request = Self.request(.put, "/v1/tokens/\(use.owner)", body)
         case .revoke: request = Self.request(.delete, "/v1/tokens/\(use.owner)")
         case .get: request = Self.request(.get, "/v1/kv/\(use.owner)/1")

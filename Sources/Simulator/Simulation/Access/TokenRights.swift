@@ -59,6 +59,11 @@ package struct TokenRights: Sendable {
         revocations[name] = Change(answeredAt: now, pending: pending, grace: grace)
     }
 
+    /// The tokens whose revocation binds a store.
+    func revoked(for store: StoreID, at time: Instant) -> Set<String> {
+        Set(revocations.filter { $0.value.binds(store, at: time) }.keys)
+    }
+
     package mutating func noteNamed(_ use: Use) {
         named[[use.token ?? "", use.owner], default: 0] += 1
     }

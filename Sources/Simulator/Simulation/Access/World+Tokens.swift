@@ -18,6 +18,7 @@ extension World {
 
     func execute(tokenEffects: [Effect], of core: SimCore, on node: SimNode) {
         for effect in tokenEffects {
+            execute(signInEffect: effect, at: node.place(core.index))
             switch effect {
             case .access(.draw(let ticket)):
                 let text = "peers \(events.now.nanoseconds)"

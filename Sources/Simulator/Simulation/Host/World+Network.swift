@@ -7,6 +7,7 @@ internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
+internal import TokenRules
 
 extension World {
     /// Sends an envelope to another store.
@@ -38,7 +39,7 @@ extension World {
         switch envelope.body {
         case .placement(let message): shipPlacement(message, link)
         case .access(let message):
-            guard nodes[target].level >= .release3 else { break }
+            guard nodes[target].level >= message.level else { break }
             shipToCoordinator(.access(message), link, mayDouble: false)
         case .raft(let message): shipRaft(message, link)
         case .request(let request):

@@ -1,5 +1,6 @@
 /// The host's part of placement: destruction and erasure, the file with the cluster's state, the
 /// sizes of regions, and the time that compactions use.
+internal import API
 internal import Base
 internal import ClusterAdmin
 internal import Node
@@ -18,6 +19,8 @@ enum HostTask: Sendable {
     case keep(ClusterState)
     /// The table reaches its file.
     case saveTokens(TokenTable)
+    /// The watch of a subject may have outlived its JWT.
+    case checkWatch(ExchangeID)
     case measure
     case raiseFormat, raiseIndexFormat
     case readPart(RegionDescriptor)
@@ -78,6 +81,7 @@ extension World {
         case .keep(let state):
             if state.revision >= node.disk.cluster?.revision ?? 0 { node.disk.cluster = state }
         case .saveTokens(let table): save(table, on: node)
+        case .checkWatch(let exchange): checkWatch(exchange)
         case .raiseFormat: raiseFormat(of: node)
         case .raiseIndexFormat:
             arrives(node.place(0), .shard(.placement(.indexFormatRaised(isDone: true))))

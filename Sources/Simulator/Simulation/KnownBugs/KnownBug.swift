@@ -69,17 +69,6 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Whether the bug needs tokens, which only scenarios create.
-    package var isOfTokens: Bool {
-        if case .node(let mutation) = self { return mutation.isOfTokens }
-        return self == .hostOfCluster(.clientsPassAsStores)
-    }
-
-    /// Whether the bug needs quotas, which only scenarios set.
-    package var isOfQuotas: Bool {
-        self == .node(.quotaStopsCommit) || self == .node(.partialSurveyClearsQuota)
-    }
-
     /// Whether the bug needs a split.
     package var isOfRegions: Bool {
         switch self {
@@ -129,7 +118,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// Whether a world that shows the bug takes many times as long as others.
     package var hasSlowWorlds: Bool {
         isOfPlacement || isOfWatches || isOfBackups || isOfTokens || isOfReplicaReads || isOfOpen
-            || isOfIndexes
+            || isOfIndexes || isOfSignIn
     }
 
     /// The scenario files that may find the bug.
@@ -138,6 +127,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         if case .shortcut = self, !isOfOpen { return ["distance", "names"] }
         if isOfIndexes { return ["indexes"] }
         if isOfTokens { return ["tokens"] }
+        if isOfSignIn { return ["sign-in"] }
         if isOfQuotas { return ["quotas"] }
         if isOfOpen { return ["open"] }
         if isOfMerges { return ["merges"] }
@@ -274,9 +264,7 @@ package struct Trial: Sendable {
         _ bug: KnownBug, seed: UInt64, sink: ((CheckerName) -> Void)? = nil
     ) -> Trial {
         var trial = Trial(seed: seed)
-        guard !bug.isOfTokens, !bug.isOfQuotas else {
-            let scenario =
-                bug.isOfTokens ? GeneratedTokens.text(seed: seed) : GeneratedQuotas.text(seed: seed)
+        if let scenario = bug.generatedScenario(seed: seed) {
             trial.checkers = Scenario.play(scenario, bug: bug, sink: sink).checkers
             return trial
         }

@@ -10,6 +10,8 @@ extension AccessEffect {
         case .draw: "draw secrets"
         case .audit(_, let note): "audit \(note.token ?? "-") at \(note.route.template)"
         case .screen(let copy): "screen by the tokens of \(copy.table.revision)"
+        case .verify(_, _, let table): "verify a JWT by the tokens of \(table.revision)"
+        case .fetchKeys: "fetch the keys of an issuer"
         case .save(let table): "save the tokens of \(table.revision)"
         }
     }
@@ -34,6 +36,7 @@ extension TokenAnswer {
     var shown: String {
         switch self {
         case .done(_, _, let pending): "token changed, \(pending.count) stores pending"
+        case .fetchFailed(let reason): "keys not fetched: \(reason)"
         case .refused(let refusal, _): "token not changed: \(refusal)"
         }
     }

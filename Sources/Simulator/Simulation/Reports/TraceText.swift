@@ -36,6 +36,7 @@ extension GatewayEvent {
         case .scraped: "scraped"
         case .failpoints: "failpoints"
         case .stores: "stores"
+        case .jwtVerified: "verdict on a JWT"
         case .secretsDrawn: "drew secrets"
         case .removed(let reason): "removed: \(reason)"
         case .outside(let claim): claim.map { "outside: \($0.reason)" } ?? "inside"
@@ -67,6 +68,7 @@ extension ShardEvent {
         case .snapshotEnded(_, let id, let index):
             "snapshot for replica \(id) ended \(index.map { "at \($0)" } ?? "with a failure")"
         case .placement(let event): event.shown
+        case .keysFetched: "fetch of keys ended"
         case .tokensSaved(let revision):
             revision.map { "saved the tokens of \($0)" } ?? "saved no tokens"
         case .peerLost(let store): "store \(store) is lost"

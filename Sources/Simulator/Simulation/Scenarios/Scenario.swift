@@ -37,6 +37,7 @@
 ///     flush 1                its data is on disk, and its log may be cut
 ///     cancel 1               an operator cancels all running requests of that node
 ///     token grant a at 1     see `World+Tokens`
+///     jwt issue a 5          see `World+SignIn`
 ///     quota set a 10 at 1    see `World+QuotaScenario`
 ///     health 1               what that node says about the failures that are tolerated
 ///     expect written         a violation unless the last line of the output ends with these words
@@ -87,7 +88,7 @@ package struct Scenario {
         "commits": ["commits", "costs", "shortcuts", "names", "distributed", "async"],
         "regions": ["regions", "placement", "merges", "followers", "distance", "zones"],
         "services": ["watches", "backups", "indexes"],
-        "access": ["tokens", "quotas"],
+        "access": ["tokens", "sign-in", "quotas"],
     ]
 
     /// The names of the scenario files.
@@ -162,6 +163,7 @@ package struct Scenario {
                 return true
             }
             if verb == "token" { return world.playTokens(words) }
+            if verb == "jwt" { return world.playSignIn(words) }
             if verb == "quota" { return world.playQuotas(words) }
             if ["txn", "past", "ahead", "commit", "outcome"].contains(verb) {
                 return world.submit(verb, words)
@@ -320,9 +322,11 @@ package struct Scenario {
         guard let world else { return }
         world.recorder.end()
         world.closeTokenCalls()
+        world.closeSubjectCalls(where: \.isStreaming)
         world.finishScenario()
         world.checkIndexes()
         world.checkTokensWork()
+        world.checkSignIn()
         for violation in world.violations { lines.append("  VIOLATION \(violation)") }
         checkers.formUnion(world.violations.map(\.checker))
     }

@@ -46,6 +46,7 @@ package final class World {
     let crossNodeReader: CrossNodeReader?
     var bank: Bank
     var tokens = TokenClients()
+    var subjects = SubjectClients()
     var versioned: VersionedClients
     var watchers: Watchers
     var backups: BackupClients
