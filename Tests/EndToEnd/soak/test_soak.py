@@ -2,6 +2,7 @@
 
 Three encrypted nodes with tokens, quotas and delayed links serve transfers, patches, locks,
 indexes, a watch and pgbench, while an archive follows them, nodes are killed and regions split.
+The locks and the watch sign in with JWTs that expire within seconds.
 Then all nodes are destroyed, and new clusters get two moments of the archive.
 
 The first node is never killed, because a restart would hide a leak. The report shows that node.
@@ -31,6 +32,7 @@ from harness.network import Network
 from loads import Ballast
 from servers import Server, private_folder
 from sessions import Session
+from signin.issuer import Issuer
 from soak_clients import (
     FailoverLoad,
     FullTenant,
@@ -41,6 +43,7 @@ from soak_clients import (
     require_equal,
 )
 from soak_indexes import WRITERS, Members
+from soak_sign_in import SignIn
 
 MINUTES = float(os.environ.get("MINUTES") or 60)
 RATE = float(os.environ.get("RATE") or 300)
@@ -76,6 +79,7 @@ def encrypted_cluster(folder: Path) -> Network:
 
 
 def urls(cluster: Cluster) -> str:
+    """Clients ask the last node first, which will be killed."""
     return ",".join(node.url for node in reversed(cluster.nodes))
 
 
@@ -84,7 +88,6 @@ def new_token(cluster: Cluster, name: str, **terms: object) -> str:
 
 
 def connect(cluster: Cluster) -> martlet.Client:
-    """The client asks the last node first, which will be killed."""
     token = new_token(cluster, f"client-{secrets.token_hex(4)}", rights=[right("kv", "")])
     return martlet.Client(urls(cluster), token=token, timeout=WAIT_SECONDS)
 
@@ -158,7 +161,7 @@ class Soak:
         self.members.declare(self.admin)
         self.archive = Archive(cluster, programs)
 
-    def run(self, db: martlet.Client) -> endurance.Report:
+    def run(self, db: martlet.Client, sign_in: SignIn) -> endurance.Report:
         """The first client that fails stops the others."""
         load, mirror = FailoverLoad(self.cluster.nodes, self.cluster[:1]), Mirror(db)
         # Each workload with its number of clients and its share of the requests.
@@ -175,7 +178,7 @@ class Soak:
         tasks = [
             *((load.run, workload, index, clients / (RATE * share))
               for workload, clients, share in mix for index in range(clients)),
-            *((work, load.stop) for work in (mirror.run, self.run_sql, self.disturb)),
+            *((work, load.stop) for work in (mirror.run, self.run_sql, self.disturb, sign_in.run)),
             *[(self.locks.run, db, load.stop)] * 3,
             (self.members.run, self.admin, load.stop),
         ]
@@ -195,6 +198,8 @@ class Soak:
         print(f"{self.kills} kills, {self.splits} splits, {self.sql_commits} SQL commits, "
               f"{mirror.commits} watched commits, {self.tenant.refusals} refusals by the quota")
         print(f"{self.members.duplicates} refused duplicates, {self.members.builds} built indexes")
+        print(f"{sign_in.renewals} renewed JWTs, {sign_in.visitors} visitors, "
+              f"{sign_in.rotations} changes of the issuer's keys")
         return report
 
     def run_sql(self, stop: threading.Event) -> None:
@@ -245,7 +250,7 @@ class Soak:
 
 
 @pytest.mark.long
-def test_all_parts_together(tmp_path: Path) -> None:
+def test_all_parts_together(tmp_path: Path, issuer: Issuer) -> None:
     require(MINUTES >= 1 and RATE >= 50, "MINUTES has to be at least 1, and RATE at least 50")
     print(f"The logs and the archive are in {tmp_path}.")
     # The end of this block kills the archive's writer and the nodes, and deletes the stores.
@@ -256,8 +261,10 @@ def test_all_parts_together(tmp_path: Path) -> None:
         connect(cluster) as db,
     ):
         soak = Soak(cluster, sql, programs)
-        report = soak.run(db)
-        assert soak.kills and soak.splits
+        sign_in = SignIn(cluster, urls(cluster), issuer)
+        with sign_in.connect(token=sign_in.jwt_of_service) as service:
+            report = soak.run(service, sign_in)
+        assert soak.kills and soak.splits and sign_in.rotations
         moments = {"busy": lasting_keys(db, soak.busy_version), "last": lasting_keys(db)}
         soak.check(cluster, sql)
         soak.archive.await_present()
