@@ -72,6 +72,7 @@ info:
     Bearer SECRET`, or as the password of Basic. Any operation may then respond with 401
     `unauthenticated`, 403 `permission_denied` or 429 `rate_limited`. Only `/`, `/livez`, `/readyz`
     without `verbose`, `/v1/limits`, `/problems/` and this document stay open.
+    A JWT takes the place of the secret if a token has `jwt`.
 
     Web pages of other origins can only use a node that was started with `--allow-origin
     https://app.example`. Pages of this origin may then read everything and write keys.
@@ -1454,6 +1455,7 @@ paths:
         the request again to any node: a commit takes effect once. A transaction without writes and
         locks leaves no record, so its repeated commit may get 410 `txn_expired`. A second commit
         with another body gets 409 `txn_ended`, and writes nothing.
+        A JWT that may not write all keys of the transaction gets 403, and the transaction stays open.
       parameters:
         - { $ref: '#/components/parameters/TxnId' }
         - { $ref: '#/components/parameters/LockWaitSeconds' }
@@ -2557,6 +2559,10 @@ paths:
         then on every request needs a token, and earlier versions of Martlet cannot run in the cluster.
         The name `anonymous` has no secret and applies to requests without a token. It may be created
         before the first token.
+
+        A token with `jwt` has no secret, and does not count as the admin that must remain. The first one
+        needs every store too. The response is 400 if its keys cannot be fetched, or if a PUT would
+        add `jwt` to a token or remove it.
       parameters:
         - { $ref: '#/components/parameters/TokenName' }
         - { $ref: '#/components/parameters/TokenIsNew' }
@@ -2607,7 +2613,7 @@ paths:
       operationId: getOwnToken
       tags: [Access]
       summary: The token of this request
-      description: Responds with 404 while requests need no token.
+      description: Responds with 404 while requests need no token. For a JWT it has the `subject`, the expanded rights and the expiry.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
       responses:
@@ -2714,8 +2720,8 @@ paths:
         default: { $ref: '#/components/responses/Problem' }
 components:
   securitySchemes:
-    bearer: { type: http, scheme: bearer, description: The secret of a token. }
-    basic: { type: http, scheme: basic, description: 'Any user name, and the secret of a token as the password.' }
+    bearer: { type: http, scheme: bearer, description: 'The secret of a token, or a JWT.' }
+    basic: { type: http, scheme: basic, description: 'Any user name, and the secret of a token or a JWT as the password.' }
   parameters:
     PathKey:
       name: key
@@ -4740,6 +4746,19 @@ components:
         token_name_bytes: { type: integer, format: int64 }
         token_rights: { type: integer, format: int64 }
         token_prefix_bytes: { type: integer, format: int64 }
+        token_claims: { type: integer, format: int64 }
+        token_jwt_text_bytes: { type: integer, format: int64 }
+        jwks_bytes: { type: integer, format: int64 }
+        ca_pem_bytes: { type: integer, format: int64 }
+        jwt_bytes: { type: integer, format: int64 }
+        jwt_rights: { type: integer, format: int64 }
+        subject_bytes: { type: integer, format: int64 }
+        subject_streams_default: { type: integer, format: int64 }
+        subject_open_txns: { type: integer, format: int64 }
+        subject_open_txn_bytes: { type: integer, format: int64 }
+        subject_history_seconds: { type: integer, format: int64 }
+        subjects_per_core: { type: integer, format: int64 }
+        waiting_jwts_per_core: { type: integer, format: int64 }
         restores: { type: integer, format: int64 }
         records_listed: { type: integer, format: int64 }
         conflicts_listed: { type: integer, format: int64 }
@@ -5162,6 +5181,7 @@ components:
           type: array
           description: The stores whose load is not included, because they are down or run an earlier program.
           items: { type: string }
+        subjects: { type: array, description: The 100 subjects of JWTs with the most work. Absent if there are none., items: { $ref: '#/components/schemas/SubjectLoad' } }
       example:
         seconds: 5
         regions: [{ region_id: '2', reads: 6000, writes: 150 }]
@@ -5186,6 +5206,16 @@ components:
         requests: { type: integer, format: int64 }
         work: { type: integer, format: int64, description: One unit is about 4 µs of reading from memory. }
       example: { name: shop, requests: 40, work: 125000 }
+    SubjectLoad:
+      type: object
+      description: With very many subjects, the counts are lower bounds.
+      required: [name, token, requests, work]
+      properties:
+        name: { type: string, description: The `sub` of its JWTs. }
+        token: { type: string, description: The name of the token that they prove. }
+        requests: { type: integer, format: int64 }
+        work: { type: integer, format: int64 }
+      example: { name: u17, token: users, requests: 40, work: 125000 }
     RequestList:
       type: object
       required: [requests, missing_stores]
@@ -5213,6 +5243,7 @@ components:
         region_id: { type: string, description: The region of the slowest or the awaited call. }
         region_store_id: { type: string, description: The store of that call. }
         status: { type: integer, format: int32, description: Absent while it runs; 499 if its client has left. }
+        subject: { type: string, description: 'The `sub` of its JWT, if it has one.' }
       example:
         id: 2-mvc3k1ab-0-1z141z7
         request_id: 7QK2M9XA-0000004F
@@ -5545,7 +5576,9 @@ components:
       type: object
       additionalProperties: false
       required: [space]
-      description: Allows `read`, `write` or both for the keys of one space that have a prefix.
+      description: |
+        Allows `read`, `write` or both for the keys of one space that have a prefix. In a token with
+        `jwt`, the prefix may name up to two claims, each followed by a slash, as in `users/{sub}/`.
       properties:
         space: { type: string, pattern: '^(raw|kv)$' }
         prefix: { type: string, description: 'Up to 1024 bytes; empty for all keys. One of the pair is required.' }
@@ -5580,7 +5613,42 @@ components:
           pattern: '^[0-9a-fA-F]{64}$'
           description: The hash of a secret that the client has drawn. The node then draws none.
         rotate: { type: boolean, description: Replace the secret of a token that exists. }
+        jwt: { $ref: '#/components/schemas/JwtSetting' }
       example: { role: monitor, ttl_seconds: 86400 }
+    JwtSetting:
+      type: object
+      additionalProperties: false
+      required: [issuer, audience]
+      description: |
+        The JWTs that prove a token, whose limits then apply to each subject. Without `jwks_url` and
+        `jwks`, the keys come from OpenID discovery. docs/reference/sign-in.md has all rules.
+      properties:
+        issuer: { type: string, description: '`iss` must equal it.' }
+        audience: { type: string, description: '`aud` must equal or contain it.' }
+        claims:
+          type: object
+          additionalProperties: { type: string }
+          description: |
+            Up to 16 claims, each of which must equal its text or be a list that contains it. A name
+            that begins with a slash is a JSON Pointer. Null is refused as a text.
+        any_subject: { type: boolean, description: Must be true exactly if there are no `claims`. It excludes a role. }
+        jwks_url: { type: string, description: 'The address of the key set. It needs HTTPS, except on loopback.' }
+        jwks: { type: object, additionalProperties: {}, description: The set of public keys itself (RFC 7517). It excludes `jwks_url` and `ca_pem`. }
+        ca_pem: { type: string, description: The certificates that a fetch trusts instead of those of the system. }
+      example: { issuer: 'https://login.example', audience: notes, claims: { groups: oncall } }
+    JwtRule:
+      type: object
+      required: [issuer]
+      description: The `JwtSetting` of a token. getOwnToken shows only `issuer`.
+      properties:
+        issuer: { type: string }
+        audience: { type: string }
+        claims: { type: object, additionalProperties: { type: string } }
+        any_subject: { type: boolean }
+        jwks_url: { type: string }
+        jwks: { type: object, additionalProperties: {}, description: The usable keys of the given set. }
+        ca_pem: { type: string }
+      example: { issuer: 'https://login.example', audience: notes, any_subject: true }
     Token:
       type: object
       required: [name, id, rights, audit, created_at]
@@ -5595,7 +5663,7 @@ components:
         streams: { type: integer, format: int64 }
         audit: { type: boolean }
         created_at: { type: string, format: date-time }
-        expires_at: { type: string, format: date-time }
+        expires_at: { type: string, format: date-time, description: 'For a JWT, at most 30 seconds after its `exp`.' }
         secret:
           type: string
           description: Only in the response to the PUT for which the node has drawn it. It is not stored.
@@ -5605,6 +5673,9 @@ components:
           description: |
             Only in the response to a PUT: the stores that have not confirmed the change. They use
             their earlier copy for a minute at most.
+        jwt: { $ref: '#/components/schemas/JwtRule' }
+        fetched_jwks: { type: object, additionalProperties: {}, description: The usable keys of the last fetch that succeeded. getOwnToken leaves them out. }
+        subject: { type: string, description: 'Only from getOwnToken: the `sub` of the JWT.' }
       example:
         name: shop
         id: '1798276380000000'

@@ -6,6 +6,7 @@ import sys
 
 from client_versioned import client, fails, same
 from martlet_client import AccessApi, ApiClient, Configuration, KVApi, models
+from signin.issuer import Issuer
 
 
 def holder(**credential):
@@ -46,4 +47,18 @@ same(admin.revoke_token("shop").pending_stores, [])
 fails(401, "unauthenticated", KVApi(holder(access_token="chosen")).get_value, "shop/1")
 fails(404, "token_not_found", admin.get_token, "shop")
 fails(409, "last_admin", admin.revoke_token, "root")
+
+with Issuer() as issuer:
+    home = models.TokenRight(space="kv", prefix="users/{sub}/", read=True, write=True)
+    claims = {"/realm/roles": "user"}
+    rule = models.JwtSetting(issuer=issuer.url, audience="notes", claims=claims)
+    users = admin.put_token("users", models.TokenSetting(rights=[home], jwt=rule))
+    same((users.jwt.claims, users.secret), (claims, None))
+    rule.jwks = issuer.jwks()
+    given = admin.put_token("users", models.TokenSetting(rights=[home], jwt=rule))
+    same((given.jwt.jwks, given.fetched_jwks), (users.fetched_jwks, None))
+    user = holder(access_token=issuer.sign("u17", realm={"roles": ["user"]}))
+    caller = AccessApi(user).get_own_token()
+    same((caller.subject, caller.jwt.issuer), ("u17", issuer.url))
+    KVApi(user).put_value(caller.rights[0].prefix + "draft", b"one")
 print("tokens")

@@ -102,6 +102,13 @@ SETTINGS |= {"move_bytes_per_second": 1 << 24, "async_outcomes": True}
 TOKEN: Json = {"role": "monitor", "streams": 9, "audit": True, "secret_sha256": "ab" * 32} | TTL
 TOKEN |= {f"{unit}_per_second": 100_000 for unit in ("requests", "bytes", "work")}
 TOKEN |= {"rights": [{"space": "kv", "prefix": "b/", "read": True, "write": True}], "rotate": False}
+# A node may call an issuer, so this is its own address.
+ISSUER: Json = {"issuer": "$url", "audience": "notes"}
+GIVEN = ISSUER | {"claims": {"groups": "oncall"}, "any_subject": False}
+GIVEN |= {"jwks": {"keys": [{"kty": "OKP", "crv": "Ed25519", "x": "E" * 43}]}}
+FETCHED = ISSUER | {"claims": {"groups": "oncall"}, "jwks_url": "$url/jwks"}
+FETCHED |= {"ca_pem": "-----BEGIN CERTIFICATE-----"}
+TAKEN_NAME = {"name": "admin", "If-None-Match": "*"}
 
 SAMPLES: dict[str, list[Sample]] = {
     "rawGetValue": given(key="a", type="text", Range="bytes=0-1"),
@@ -166,6 +173,7 @@ SAMPLES: dict[str, list[Sample]] = {
     "mergeRegions": bodies(KEY | {"space": "kv"}),
     "moveRegion": [Sample({"from_store_id": "1", "to_store_id": "2"}, code="store_not_found")],
     "transferLeader": bodies({"store_id": "1"}),
-    "putToken": bodies(TOKEN, name="shop"),
+    "putToken": bodies(TOKEN, {"role": "monitor", "jwt": GIVEN}, name="shop")
+    + [Sample({"role": "admin", "jwt": FETCHED}, TAKEN_NAME, "precondition_failed")],
     "setFailpoint": bodies({"actions": "off"}),
 }
