@@ -64,7 +64,8 @@ extension Token {
 extension JWTClaims {
     private static let toleranceSeconds = UInt64(Limits.jwtTolerance.components.seconds)
 
-    fileprivate var acceptedUntil: WallTime { expiresAt.adding(seconds: Self.toleranceSeconds) }
+    /// `exp` with the tolerance.
+    package var acceptedUntil: WallTime { expiresAt.adding(seconds: Self.toleranceSeconds) }
 
     /// Refuses a JWT that has expired, or is not valid yet.
     package func checkPeriod(at wall: WallTime) throws(JWTFault) {
