@@ -152,6 +152,7 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
             "role", "rights", "read", "write", "requests_per_second", "bytes_per_second",
             "work_per_second", "streams",
             "audit", "secret_sha256", "rotate",
+            "jwt", "issuer", "audience", "claims", "any_subject", "jwks_url", "jwks", "ca_pem",
         ]
         let ofRestores = [
             "replace", "with_tokens", "with_settings", "ignore_clock", "more", "restore_id",
