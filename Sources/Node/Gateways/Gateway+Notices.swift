@@ -30,7 +30,7 @@ extension Gateway {
         case .tokens(let copy): adopt(copy, at: now, into: &effects)
         case .tokenAnswer(let ticket, let answer):
             finishChange(ticket, answer, at: now, into: &effects)
-        case .tokensUsed(let share): meter.take(share, fromCore: core, at: now.instant)
+        case .tokensUsed(let share): meter.take(share, at: now.instant)
         case .gateway(let message): receive(message, fromCore: core, at: now, into: &effects)
         case .moreWork:
             watchWork.isContinuing = false

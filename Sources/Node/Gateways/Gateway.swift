@@ -9,6 +9,7 @@
 ///
 ///     Requests/       requests in progress, their deadlines, and the budget of a turn
 ///     Access/         the check of each request by its token, and the routes of tokens
+///     SignIn/         known JWTs, and the requests that wait for a verification
 ///     Costs/          the time and work of each request, and the limits of work
 ///     Routing/        regions and leaders, and the delivery of commands to them
 ///     Coordinators/   commits, range deletes and runs that span regions
@@ -44,6 +45,9 @@ package struct Gateway {
     let rules: GatewayRules
 
     var access: AccessControl
+    var knownJWTs: KnownJWTs
+    var waitingJWTs = WaitingJWTs()
+    var keyRefreshes = KeyRefreshes()
     var meter: TokenMeter
     var ledger = Ledger()
     var throttle = Throttle()
@@ -97,6 +101,7 @@ package struct Gateway {
         self.cores = cores
         self.info = info
         access = AccessControl(tokens, mutations: mutations)
+        knownJWTs = KnownJWTs(mutations: mutations)
         meter = TokenMeter(cores: cores)
         router = Router(hasFailpoints: info.hasFailpoints)
         rules = GatewayRules(mutations: mutations)
@@ -161,6 +166,8 @@ package struct Gateway {
         case .stores(let token, let result): stores(token, result, at: now, into: &effects)
         case .secretsDrawn(let ticket, let secret, let digest, let peerSecret):
             continueChange(ticket, secret: secret, digest, peerSecret, into: &effects)
+        case .jwtVerified(let digest, let revision, let verdict):
+            finishVerification(of: digest, by: revision, verdict, at: now, into: &effects)
         case .diskSpace(let disk): health.note(.disk(disk.space))
         case .storeFailed(let error): health.note(.storeFailed(error))
         case .removed(let reason): health.note(.removed(reason: reason))

@@ -49,6 +49,7 @@ package struct GatewayCounters: Sendable {
     var commits = CommitCounters()
     var watchDelay = Histogram(.requestDuration)
     var watchCommits: UInt64 = 0
+    var jwts: (accepted: UInt64, refused: UInt64) = (0, 0)
 
     init() {}
 
@@ -91,6 +92,8 @@ package struct GatewayCounters: Sendable {
         commits.measure(into: &scrape)
         scrape.add(.watchDelay, watchDelay)
         scrape.add(.watchCommits, watchCommits)
+        scrape.add(.jwtVerifications, jwts.accepted, ["accepted"])
+        scrape.add(.jwtVerifications, jwts.refused, ["refused"])
         scrape.add(.overloaded, answersRefused, [Refusal.Resource.largeAnswers.label])
     }
 }

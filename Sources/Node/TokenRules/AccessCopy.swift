@@ -74,12 +74,22 @@ package struct AccessCopy: Sendable {
 
     /// Why a credential without a token is refused.
     func refusal(of credential: Credential, at now: Instant) -> Problem {
-        let isCurrent = confirmedAt.map { now.since($0) <= Limits.tokenConfirmation } ?? false
-        guard case .secret = credential else {
+        guard credential != .none, credential != .malformed else {
             // A joining store does not know yet whether there is an `anonymous`.
             return table.revision == 0 ? outdated(at: now) : .unauthenticated(credential)
         }
-        return isCurrent ? .unauthenticated(credential) : outdated(at: now)
+        return isCurrent(at: now) ? .unauthenticated(credential) : outdated(at: now)
+    }
+
+    package func refusal(of fault: JWTFault, at now: Instant) -> Problem {
+        // A malformed JWT may be a new secret with two dots.
+        let mayBeValid = if case .malformed = fault { true } else { fault.dependsOnTable }
+        return mayBeValid && !isCurrent(at: now) ? outdated(at: now) : fault.problem
+    }
+
+    /// Whether it has every token whose creation has been answered.
+    package func isCurrent(at now: Instant) -> Bool {
+        confirmedAt.map { now.since($0) <= Limits.tokenConfirmation } ?? false
     }
 
     /// Why the body of a request is not worth reading; nil if it may be. The gateway checks every

@@ -26,12 +26,17 @@ package struct AccessControl: Sendable {
     private struct Lasting: Sendable {
         let context: ExchangeContext
         let demands: [Demand]
+        /// The end of its JWT. The end of a token changes the table.
+        let expiresAt: WallTime?
+
+        func hasExpired(at wall: WallTime) -> Bool { expiresAt.map { $0 <= wall } ?? false }
     }
 
     /// nil while the cluster has never been asked for a token.
     package private(set) var copy: AccessCopy?
     /// What every request reads of the copy, so that it touches no shared reference count for that.
     private var state: (isEnforced: Bool, outdatedAt: Instant)?
+    private(set) var revision: UInt64
     /// Also from before the first token, oldest first. It may contain streams that have ended.
     private var lasting: [Lasting] = []
     /// The count at which `lasting` is cleared of those.
@@ -41,30 +46,41 @@ package struct AccessControl: Sendable {
     /// The revision that the gateway confirms at the end of that check.
     private var unconfirmed: UInt64?
     /// When the copy becomes too old; in the far future once that has been handled.
+    private var agesAt = Instant.distantFuture
+    /// The earliest end of a JWT in `lasting`, and when it is next compared with the clock.
+    private var firstExpiry: WallTime?
+    private var expiryDueAt = Instant.distantFuture
+    /// The earlier one of `agesAt` and `expiryDueAt`.
     package private(set) var nextDeadline = Instant.distantFuture
-    private let rules: AccessRules
+    let rules: AccessRules
 
     private static let lastingLimitMin = 64
+    /// Milliseconds between two searches for expired JWTs, each of which visits all streams. The
+    /// wall clock is read at least as often, because it may jump.
+    private static let expiryPause: UInt64 = 1_000
 
     /// - Parameter table: the copy from before the start, which counts as old.
     package init(_ table: TokenTable?, mutations: Mutations = Mutations()) {
         rules = AccessRules(mutations: mutations)
         copy = rules.copyAtStart(table).map { AccessCopy($0, confirmedAt: nil) }
         state = copy.map { ($0.table.head.isEnforced, $0.outdatedAt) }
+        revision = copy?.table.revision ?? 0
     }
 
     /// Returns whether the tokens have changed.
     package mutating func adopt(_ new: AccessCopy) -> Bool {
         defer { copy = new }
         state = (new.table.head.isEnforced, new.outdatedAt)
-        nextDeadline = new.confirmedAt == nil ? .distantFuture : new.outdatedAt
+        revision = new.table.revision
+        agesAt = new.confirmedAt == nil ? .distantFuture : new.outdatedAt
+        nextDeadline = min(agesAt, expiryDueAt)
         return new.table.revision != copy?.table.revision
     }
 
     /// Returns whether the copy has become too old since the last call.
     package mutating func hasAged(at now: Instant) -> Bool {
-        guard nextDeadline <= now else { return false }
-        nextDeadline = .distantFuture
+        guard agesAt <= now else { return false }
+        (agesAt, nextDeadline) = (.distantFuture, expiryDueAt)
         return true
     }
 
@@ -124,7 +140,8 @@ package struct AccessControl: Sendable {
             case .commands(var request) = operation, request.isNamed,
             rules.outcomesBelongToTokens
         else { return }
-        try request.assign(to: token)
+        rules.injectBug(in: &request, of: token)
+        try request.assign(to: rules.outcomesBelongToSubjects ? token : token.stored)
         routed.result = .success(.commands(request))
     }
 
@@ -171,10 +188,17 @@ package struct AccessControl: Sendable {
 
     /// Why a request that has begun may not go on; nil if it may. One that began without a token
     /// counts as `anonymous`.
+    ///
+    /// It has a deadline, and so outlasts the expiry of its JWT. History otherwise: (1) a write is
+    /// proposed, (2) its JWT expires, (3) any other token changes, (4) its outcome is unknown.
     package func objection(
         to context: ExchangeContext, _ operation: Operation, at now: Now
     ) -> Problem? {
-        objection(to: context, staleness: operation.staleness, at: now) {
+        var now = now
+        if let end = context.caller?.signIn?.jwt.claims.acceptedUntil {
+            now.wall = min(now.wall, WallTime(milliseconds: end.milliseconds - 1))
+        }
+        return objection(to: context, staleness: operation.staleness, at: now) {
             operation.forEachDemand($0)
         }
     }
@@ -183,10 +207,9 @@ package struct AccessControl: Sendable {
         to context: ExchangeContext, staleness: UInt32?, at now: Now,
         demands: ((Demand) -> Void) -> Void
     ) -> Problem? {
-        let sender = Sender(context.caller?.digest.map { .secret($0) } ?? .none)
         var context = context
         do throws(Problem) {
-            context.caller = try caller(sender, of: context.route, context.method, at: now)
+            context.caller = try currentCaller(of: context, at: now)
             try check(context, staleness: staleness, at: now.instant, demands: demands)
             return nil
         } catch {
@@ -194,10 +217,49 @@ package struct AccessControl: Sendable {
         }
     }
 
+    private func currentCaller(of context: ExchangeContext, at now: Now) throws(Problem) -> Token? {
+        guard let jwt = context.caller?.signIn?.jwt, let copy else {
+            let sender = Sender(context.caller?.digest.map { .secret($0) } ?? .none)
+            return try caller(sender, of: context.route, context.method, at: now)
+        }
+        do {
+            return try copy.table.caller(for: jwt, at: now.wall)
+        } catch {
+            throw copy.refusal(of: error, at: now.instant)
+        }
+    }
+
     package mutating func remember(_ operation: Operation, _ context: ExchangeContext) {
         var demands: [Demand] = []
         operation.forEachDemand { demands.append($0) }
-        lasting.append(Lasting(context: context, demands: demands))
+        let end = context.caller?.signIn?.jwt.claims.acceptedUntil
+        lasting.append(Lasting(context: context, demands: demands, expiresAt: end))
+        guard let end, rules.streamsEndWithJWTs else { return }
+        if firstExpiry == nil { setExpiryDue(at: context.startedAt) }
+        firstExpiry = min(end, firstExpiry ?? end)
+    }
+
+    private mutating func setExpiryDue(at due: Instant) {
+        (expiryDueAt, nextDeadline) = (due, min(agesAt, due))
+    }
+
+    /// Returns whether `checkExpired` has to follow.
+    mutating func reachExpiry(at now: Now) -> Bool {
+        guard expiryDueAt <= now.instant, let end = firstExpiry else { return false }
+        let left = end > now.wall ? end.milliseconds - now.wall.milliseconds : .max
+        setExpiryDue(at: now.instant + .milliseconds(min(left, Self.expiryPause)))
+        return end <= now.wall
+    }
+
+    /// Adds the streams of expired JWTs to the check. One in progress does not begin again, because
+    /// a revocation waits for its end. They stay in `lasting` until they have ended, because the
+    /// clock may step back before their turn.
+    mutating func checkExpired(at wall: WallTime, isOpen: (ExchangeID) -> Bool) {
+        lasting.removeAll { $0.hasExpired(at: wall) && !isOpen($0.context.exchange) }
+        let expired = lasting.filter { $0.hasExpired(at: wall) }
+        unchecked = (unchecked ?? []) + expired[...]
+        firstExpiry = lasting.lazy.compactMap(\.expiresAt).min()
+        if firstExpiry == nil { setExpiryDue(at: .distantFuture) }
     }
 
     /// Whether `forgetStreams` is worth its time.
@@ -214,6 +276,12 @@ package struct AccessControl: Sendable {
     package mutating func beginCheck(confirming revision: UInt64?) {
         unchecked = rules.rechecksStreams ? lasting[...] : []
         unconfirmed = revision ?? unconfirmed
+    }
+
+    /// The number of rights that the next check has to expand.
+    var nextExpansion: Int {
+        guard let caller = unchecked?.first?.context.caller, caller.signIn != nil else { return 0 }
+        return caller.terms.rights.count
     }
 
     /// The next stream, and the reason if it has to end; nil after the last one.

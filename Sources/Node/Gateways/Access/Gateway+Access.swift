@@ -9,7 +9,7 @@ internal import TokenRules
 internal import Transactions
 
 extension Gateway {
-    /// Returns nil if the request has been refused.
+    /// Returns nil if the request has been refused, or waits for the verification of its JWT.
     // Hot path: every request.
     @inline(__always)
     mutating func admit(
@@ -20,13 +20,19 @@ extension Gateway {
         noteTime(now)
         do throws(Problem) {
             if access.hasTokens() {
-                context.caller = try access.caller(
-                    sender, of: context.route, context.method, at: now)
+                if case .jwt(let digest) = sender.credential {
+                    let isDecided = try signIn(
+                        digest, routed, &context, from: sender, headers, at: now, into: &effects)
+                    guard isDecided else { return nil }
+                } else {
+                    context.caller = try access.caller(
+                        sender, of: context.route, context.method, at: now)
+                }
             }
             openRecord(of: &context, from: sender, headers)
             let permitted = try access.permit(routed, context, at: now)
             if context.caller != nil {
-                try count(permitted, bodyBytes: context.bodyBytes, at: now.instant)
+                try count(permitted, bodyBytes: context.bodyBytes, at: now)
             }
             if context.caller != nil || context.route == .token
                 || context.route.isRecorded(context.method)
@@ -41,32 +47,48 @@ extension Gateway {
             sample(context.bill, headers)
             return permitted
         } catch {
-            if !context.bill.hasClient { openRecord(of: &context, from: sender, headers) }
-            let isDenied = error.code == .unauthenticated || error.code == .permissionDenied
-            if isDenied || context.caller?.terms.isAudited == true {
-                effects.append(.access(.audit(context.exchange, context.note(from: sender))))
-            }
-            // A refusal is not charged, so that a client that retries gets through in the end.
-            context.caller = nil
-            refuse(context, with: routed.refusal(error), at: now, into: &effects)
+            deny(routed, context, from: sender, headers, error, at: now, into: &effects)
             return nil
         }
     }
 
+    /// Answers a request that is not admitted.
+    @inline(never)
+    mutating func deny(
+        _ routed: Routed, _ context: ExchangeContext, from sender: Sender,
+        _ headers: RequestHeaders, _ problem: Problem, at now: Now, into effects: inout Effects
+    ) {
+        var context = context
+        if !context.bill.hasClient { openRecord(of: &context, from: sender, headers) }
+        let isDenied = problem.code == .unauthenticated || problem.code == .permissionDenied
+        if isDenied || context.caller?.terms.isAudited == true {
+            effects.append(.access(.audit(context.exchange, context.note(from: sender))))
+        }
+        // A refusal is not charged, so that a client that retries gets through in the end.
+        context.caller = nil
+        refuse(context, with: routed.refusal(problem), at: now, into: &effects)
+    }
+
+    /// Applies the limits of the caller. A subject always has one for its streams.
     private mutating func count(
-        _ permitted: borrowing Permitted, bodyBytes: Int, at now: Instant
+        _ permitted: borrowing Permitted, bodyBytes: Int, at now: Now
     ) throws(Problem) {
         let context = permitted.context
         guard let token = context.caller, token.terms.isLimited,
             context.route.need(context.method) != .nothing
         else { return }
-        if context.bill.isLimited { try checkWork(of: token, on: context.route, at: now) }
+        if context.bill.isLimited { try checkWork(of: token, on: context.route, at: now.instant) }
         guard case .success(let operation) = permitted.routed.result else {
-            return try meter.admit(token, weight: 1, byteCount: bodyBytes, at: now)
+            return try meter.admit(token, weight: 1, byteCount: bodyBytes, at: now.instant)
         }
-        try meter.admit(token, weight: operation.weight, byteCount: bodyBytes, at: now)
+        if context.route != .rawValue, case .commands(let request) = operation,
+            let oldest = request.versionLimit(exceededBy: token, at: time.earliest(at: now))
+        {
+            throw request.misreadVersion(at: now.wall) ?? .tooOldForSubject(oldest: oldest)
+        }
+        try meter.admit(token, weight: operation.weight, byteCount: bodyBytes, at: now.instant)
         guard operation.isLasting else { return }
-        try meter.open(context.exchange, of: token, isOpen: isOpen, at: now)
+        try countStream(of: token, on: context.bill, at: now.instant)
     }
 
     /// Changes by operators are recorded also before requests need a token.
@@ -130,7 +152,7 @@ extension Gateway {
     mutating func adopt(_ copy: AccessCopy, at now: Now, into effects: inout Effects) {
         health.note(.tokensConfirmed(copy.confirmedAt != nil))
         effects.append(.access(.screen(copy)))
-        meter.tidy(isOpen: isOpen, at: now.instant)
+        meter.tidy(at: now.instant)
         guard access.adopt(copy) else { return }
         endForbidden(confirming: copy.table.revision, at: now, into: &effects)
         throttle.follow(copy.table, at: now.instant)
@@ -139,9 +161,11 @@ extension Gateway {
 
     mutating func reachAccessDeadline(at now: Now, into effects: inout Effects) {
         if access.hasAged(at: now.instant) { endForbidden(at: now, into: &effects) }
-        guard meter.nextDeadline <= now.instant,
-            let share = meter.share(isOpen: isOpen, at: now.instant)
-        else { return }
+        if access.reachExpiry(at: now) {
+            access.checkExpired(at: now.wall, isOpen: isOpen)
+            watchWork.isWanted = true
+        }
+        guard meter.nextDeadline <= now.instant, let share = meter.share() else { return }
         for core in 0..<cores where core != address.core {
             tell(core, .tokensUsed(share), into: &effects)
         }
@@ -175,6 +199,7 @@ extension Gateway {
     mutating func checkStreams(at now: Now, into effects: inout Effects) -> Int {
         var visits = 0
         while visits < watches.limits.visitsPerStep {
+            visits += access.nextExpansion
             guard let (exchange, problem) = access.checkNext(at: now) else {
                 if let revision = access.endCheck() {
                     tellAccess(.tokensAdopted(revision: revision), into: &effects)
@@ -200,9 +225,11 @@ extension Gateway {
 
 extension ExchangeContext {
     fileprivate func note(from sender: Sender) -> AuditNote {
-        AuditNote(
+        var note = AuditNote(
             token: caller?.name, address: sender.address, method: method, route: route,
             requestID: requestID)
+        note.callerSubject = caller?.signIn?.subject
+        return note
     }
 }
 

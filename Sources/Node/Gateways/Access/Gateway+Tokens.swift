@@ -32,6 +32,9 @@ extension Gateway {
                 let problem = TokenAnswer.Refusal.storeOutdated.problem(of: change.name, store)
                 return refuse(context, problem, at: now, into: &effects)
             }
+            if let problem = obstacleToSignIn(change) {
+                return refuse(context, problem, at: now, into: &effects)
+            }
             let question = TokenQuestion(change: change, pretty: pretty)
             let ticket = askHost(.token(question), context, within: timeout, at: now)
             return effects.append(.access(.draw(ticket)))
@@ -58,6 +61,14 @@ extension Gateway {
         answer(context, response, at: now, into: &effects)
     }
 
+    /// An earlier program that leads region 1 would skip `jwt`.
+    func obstacleToSignIn(_ change: TokenChange) -> Problem? {
+        guard change.needsSignIn, let store = routing.levels.store(below: .release7) else {
+            return nil
+        }
+        return TokenAnswer.Refusal.signInNeedsStore.problem(of: change.name, store)
+    }
+
     mutating func continueChange(
         _ ticket: ScrapeToken, secret: String, _ digest: SecretDigest, _ peerSecret: PeerSecret,
         into effects: inout Effects
@@ -66,13 +77,16 @@ extension Gateway {
         guard let exchange = requests.remove(scrape: ScrapeExchange.Handle(number: ticket)),
             case .token(var question) = exchange.question
         else { return }
-        if question.change.digest == nil, question.change.name != Token.anonymousName {
+        if question.change.digest == nil, question.change.name != Token.anonymousName,
+            !question.change.needsSignIn
+        {
             (question.change.digest, question.secret) = (digest, secret)
         }
         let waiting = ScrapeExchange(
             context: exchange.context, question: .token(question), deadline: exchange.deadline)
-        let request = TokenRequest(
-            question.change, caller: exchange.context.caller?.digest, peerSecret: peerSecret)
+        let caller = exchange.context.caller
+        var request = TokenRequest(question.change, caller: caller?.digest, peerSecret: peerSecret)
+        request.signedInAs = caller?.signIn?.token.id
         tellAccess(.tokenRequest(requests.add(scrape: waiting).number, request), into: &effects)
     }
 
@@ -81,7 +95,7 @@ extension Gateway {
     ) {
         guard let exchange = requests.remove(scrape: ScrapeExchange.Handle(number: ticket)),
             case .token(let question) = exchange.question
-        else { return }
+        else { return finishRefresh(ticket, result, at: now, into: &effects) }
         let (change, requestID) = (question.change, exchange.context.requestID)
         guard exchange.context.route != .restore else {
             let client = exchange.context.exchange
@@ -100,6 +114,7 @@ extension Gateway {
                 )
             case .refused(let refusal, let store):
                 Response(refusal.problem(of: change.name, store), requestID: requestID)
+            case .fetchFailed(let reason): Response(.fetchFailed(reason), requestID: requestID)
             }
         answer(exchange.context, response, at: now, into: &effects)
     }
@@ -118,6 +133,15 @@ extension TokenTable {
             byteCount += token.byteCount
         }
         return (page, page.count < rest.count ? page.last?.name : nil)
+    }
+}
+
+extension Problem {
+    static func fetchFailed(_ reason: String) -> Problem {
+        Problem(
+            .invalidArgument,
+            "The leader of region 1 could not fetch the keys of the issuer: \(reason). Nothing was "
+                + "done. Check issuer, jwks_url and ca_pem, or give the keys themselves as jwks.")
     }
 }
 
@@ -166,6 +190,16 @@ extension TokenAnswer.Refusal {
                 .unauthenticated,
                 "The tokens have changed since this request arrived, and it has none of the role "
                     + "admin. Nothing was done. Repeat it with such a token.")
+        case .otherKind:
+            return Problem(
+                .invalidArgument,
+                "The token \(name) cannot change between a secret and jwt. Nothing was done. Give "
+                    + "jwt only and always if it has one, or revoke it first.")
+        case .signInNeedsStore:
+            return Problem(
+                .membershipConflict,
+                "A token with jwt needs every store, and store \(store) is down or runs an earlier "
+                    + "version of Martlet. Nothing was done. Start, upgrade or remove it first.")
         case .storeAbsent:
             return Problem(
                 .membershipConflict,

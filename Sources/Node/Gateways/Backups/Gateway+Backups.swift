@@ -133,6 +133,10 @@ extension Gateway {
                     backups.note(isTokenAdded: false, by: client)
                     continue
                 }
+                if let problem = obstacleToSignIn(change) {
+                    return failJob(
+                        client, problem.stopping(at: change.name), at: now, into: &effects)
+                }
                 let question = TokenQuestion(change: change, pretty: false)
                 let ticket = askHost(.token(question), job.context, within: job.timeout, at: now)
                 effects.append(.access(.draw(ticket)))
@@ -165,8 +169,10 @@ extension Gateway {
         case .refused(.exists, _), .refused(.secretInUse, _):
             backups.note(isTokenAdded: false, by: client)
         case .refused(let refusal, let store):
-            var problem = refusal.problem(of: name, store)
-            problem.detail = "The restore has stopped at the token \(name): \(problem.detail)"
+            let problem = refusal.problem(of: name, store).stopping(at: name)
+            return failJob(client, problem, at: now, into: &effects)
+        case .fetchFailed(let reason):
+            let problem = Problem.fetchFailed(reason).stopping(at: name)
             return failJob(client, problem, at: now, into: &effects)
         }
         continueJob(client, at: now, into: &effects)
@@ -317,5 +323,13 @@ extension HostedBackups.Job {
             }
             return .abandoned(restore, requestID: context.requestID)
         }
+    }
+}
+
+extension Problem {
+    fileprivate func stopping(at token: String) -> Problem {
+        var problem = self
+        problem.detail = "The restore has stopped at the token \(token): \(detail)"
+        return problem
     }
 }

@@ -159,7 +159,7 @@ package struct CommandExchange: Sendable {
     }
 }
 
-/// A request that the host answers: metrics, failpoints or stores.
+/// A request that waits for the host: metrics, failpoints, stores, tokens or its JWT.
 package struct ScrapeExchange: Sendable {
     package typealias Handle = Slab<ScrapeExchange>.Handle
 
@@ -169,12 +169,15 @@ package struct ScrapeExchange: Sendable {
         /// `changes` is true for a change, which continues even if the client leaves.
         case stores(pretty: Bool, changes: Bool)
         indirect case token(TokenQuestion)
+        /// The request is not admitted yet, and has a place in `WaitingJWTs`.
+        indirect case signIn(LargeTransaction.Parsed)
 
         /// The problem to report when the deadline passes.
         var expired: Problem {
             if case .token(let question) = self {
                 return TokenAnswer.Refusal.unknown.problem(of: question.change.name)
             }
+            if case .signIn = self { return .jwtUnverified }
             guard case .stores(_, changes: true) = self else {
                 return Problem(Refusal.deadlineExceeded)
             }

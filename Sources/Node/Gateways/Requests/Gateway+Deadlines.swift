@@ -70,7 +70,10 @@ extension Gateway {
             case .scrape(let handle):
                 guard let exchange = requests.remove(scrape: handle) else { continue }
                 let (context, problem) = (exchange.context, exchange.question.expired)
-                if context.route == .restore {
+                if case .signIn(let request) = exchange.question {
+                    waitingJWTs.remove(handle.number)
+                    deny(request, context, problem, at: now, into: &effects)
+                } else if context.route == .restore {
                     failJob(context.exchange, problem, at: now, into: &effects)
                 } else {
                     refuse(context, problem, at: now, into: &effects)
@@ -89,6 +92,7 @@ extension Gateway {
         switch place {
         case .commands(let handle): abandon(handle, at: now, into: &effects)
         case .scrape(let handle):
+            waitingJWTs.remove(handle.number)
             if let left = requests.remove(scrape: handle) { release(left.context, into: &effects) }
         }
     }

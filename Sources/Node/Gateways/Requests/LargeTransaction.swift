@@ -8,6 +8,7 @@ internal import Telemetry
 internal import Transactions
 
 package struct LargeTransaction: Sendable {
+    /// A request of any size has this form while it waits for the verification of its JWT.
     package struct Parsed: Sendable {
         let method: Method
         let sender: Sender
@@ -17,6 +18,8 @@ package struct LargeTransaction: Sendable {
         let plan: CommitPlan?
         /// The request's timeout counts from this time.
         let arrival: Now
+        /// Whether `plan` has been computed.
+        var isPlanned = true
     }
 
     let request: Request
@@ -67,7 +70,7 @@ extension Gateway {
         }
         question.deadline = deadline(routed.timeout, at: parsed.arrival)
         // The plan has the name of the outcome from before the token's id was added.
-        guard question.context.caller == nil || !question.request.isNamed else {
+        guard parsed.isPlanned, question.context.caller == nil || !question.request.isNamed else {
             return ask(question, at: now, into: &effects)
         }
         ask(question, plan: parsed.plan, at: now, into: &effects)

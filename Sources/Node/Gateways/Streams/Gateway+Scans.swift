@@ -11,12 +11,22 @@ internal import Replication
 internal import Transactions
 
 extension Gateway {
+    /// The default of `streams` alone would let one subject take all scans of a core.
+    private static let scansPerSubject = Limits.scanStreamsPerCore / 4
+
     /// - Returns: the reason if the scan is refused.
     mutating func openScan(
         _ scan: any PagedStream, _ context: ExchangeContext, at now: Now,
         into effects: inout Effects
     ) -> Problem? {
         guard !health.isStopping else { return .streamOfStoppingNode }
+        if let caller = context.caller, caller.signIn != nil, caller.stored.terms.streams == nil,
+            scans.keys.count(where: { streams[$0]?.context.caller?.id == caller.id })
+                >= Self.scansPerSubject
+        {
+            let limit = UInt64(Self.scansPerSubject)
+            return .rateLimited(caller, "streamed reads of a subject on a core", limit, wait: .zero)
+        }
         if scans.count >= Limits.scanStreamsPerCore,
             let idle = streams.idlest(of: scans.keys, at: now.instant)
         {
@@ -65,6 +75,12 @@ extension Gateway {
         let (context, exchange) = (page.context, page.context.exchange)
         var outcomes = page.batch.outcomes
         conceal(&outcomes, from: context)
+        // A slow client would otherwise hold its version for as long as its JWT lasts.
+        if let caller = context.caller,
+            let oldest = page.request.versionLimit(exceededBy: caller, at: time.earliest(at: now))
+        {
+            outcomes[0] = .refused(.versionExpired(oldest: oldest))
+        }
         let outcome = outcomes[0]
         if watches[exchange] != nil {
             return finishSnapshot(outcome, of: exchange, at: now, into: &effects)
