@@ -77,6 +77,12 @@ package struct TokenRequest: Hashable, Sendable {
     package init(_ change: TokenChange, caller: SecretDigest?, peerSecret: PeerSecret) {
         (self.change, self.caller, self.peerSecret) = (change, caller, peerSecret)
     }
+
+    /// It is refused while so many calls wait. Any client can cause refreshes, which must not keep
+    /// out a revocation.
+    package var waitingMax: Int {
+        Limits.tokenChangesWaiting / (change.action == .refreshKeys ? 2 : 1)
+    }
 }
 
 package enum TokenAnswer: Hashable, Sendable {

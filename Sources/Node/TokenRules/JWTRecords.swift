@@ -1,6 +1,7 @@
 /// The parts of a stored token that belong to sign-in. See `access.proto`.
 internal import API
 internal import Base
+internal import Replication
 
 extension JWTRule {
     func appendFields(to bytes: inout Bytes) {

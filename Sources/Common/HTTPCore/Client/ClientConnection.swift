@@ -284,8 +284,8 @@ package final class ClientConnection: ChannelInboundHandler {
         case .http2:
             session = .http2(.init(origin: origin, receiver: receiver, options: options))
         case .http1:
-            session = .http1(
-                HTTP1ClientSession(authority: origin.authority, receiver: receiver))
+            let authority = options.hostField ?? origin.authority
+            session = .http1(HTTP1ClientSession(authority: authority, receiver: receiver))
         }
         receiver.connected(self)
         ready.succeed()

@@ -90,6 +90,8 @@ package struct ClientOptions: Sendable {
     package var peerContext: TLSContext?
     /// The value of an `Authorization` field for every request that has none of its own.
     package var authorization: String?
+    /// The `Host` field of HTTP/1.1; nil for the host and the port of the origin.
+    package var hostField: String?
     /// Maximum time for name lookup, connection and TLS handshake together.
     package var connectTimeout = Duration.seconds(5)
     package var responseTimeout = Duration.seconds(30)

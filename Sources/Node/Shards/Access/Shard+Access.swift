@@ -35,6 +35,7 @@ struct StoreAccess: Sendable {
     /// The age of the copy at the last end of a turn, for the metrics.
     var age = Duration.zero
     var startedAt: Instant?
+    var keyFetches: (ok: UInt64, failed: UInt64) = (0, 0)
 
     init(_ table: TokenTable?, cores: Int) {
         reporter = TokenReporter(table, cores: cores)
@@ -47,6 +48,9 @@ struct StoreAccess: Sendable {
         scrape.add(.tokens, UInt64(table?.count ?? 0))
         scrape.add(.tokensEnforced, table?.head.isEnforced == true ? 1 : 0)
         scrape.add(.tokenCopyAge, age.wholeNanoseconds / 1_000_000_000)
+        scrape.add(.keyFetches, keyFetches.ok, ["ok"])
+        scrape.add(.keyFetches, keyFetches.failed, ["failed"])
+        scrape.add(.keySourcesFailing, UInt64(seat?.keeper.failingSourceCount ?? 0))
     }
 }
 
@@ -141,6 +145,15 @@ extension Shard {
 
     // MARK: The keeper
 
+    mutating func finish(_ fetch: KeyFetch, _ result: FetchedKeys, at now: Now) {
+        if case .keys = result { access.keyFetches.ok += 1 } else { access.keyFetches.failed += 1 }
+        guard state.failure == nil else { return }
+        access.deadline = .origin
+        followFirstRegion(at: now)
+        followKeeper(at: now)
+        if access.seat != nil { stepKeeper(.fetched(fetch, result), at: now) }
+    }
+
     /// The copy saves the read of all tokens, unless it lags.
     private mutating func seatKeeper() {
         guard let term = placement.seat?.term else { return }
@@ -192,6 +205,7 @@ extension Shard {
         for effect in effects {
             switch effect {
             case .send(let message, let store): send(access: message, to: store)
+            case .fetch(let fetch): state.effects.append(.access(.fetchKeys(fetch)))
             case .write(let batch):
                 var proposal: ProposalID?
                 withFirst(at: now) { proposal = $0.proposeAlone(batch, at: $1, on: &$2) }

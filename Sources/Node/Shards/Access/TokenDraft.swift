@@ -4,6 +4,9 @@ package import Base
 package import TokenRules
 
 package struct TokenDraft: Sendable {
+    /// New keys fit also into a full table, but an issuer cannot make it larger than this.
+    private static let refreshedTableBytes = 2 * Limits.tokenTableBytes
+
     package private(set) var table: TokenTable
     private let base: UInt64
     private let wall: WallTime
@@ -44,14 +47,40 @@ package struct TokenDraft: Sendable {
         table.head.guardsPeers = true
     }
 
+    /// Gives the keys to the tokens of this source. Without room for them, it only removes the
+    /// withdrawn keys, and returns false.
+    package mutating func adopt(_ keys: [JWTKey], from source: KeySource) -> Bool {
+        let tokens = table.tokens(ofIssuer: source.issuer)
+            .filter { $0.terms.jwt?.source == source && $0.fetchedKeys != keys }
+        let growth = tokens.reduce(0) { $0 + $1.with(fetchedKeys: keys).byteCount - $1.byteCount }
+        let hasRoom = growth <= 0 || table.byteCount + growth <= Self.refreshedTableBytes
+        let published = Set(keys)
+        for token in tokens {
+            let kept = hasRoom ? keys : token.fetchedKeys.filter(published.contains)
+            if kept != token.fetchedKeys { set(token.name, to: token.with(fetchedKeys: kept)) }
+        }
+        return hasRoom
+    }
+
+    /// Carries the change out, unless the answer is a refusal.
+    mutating func answer(_ request: TokenRequest, fetchedKeys: [JWTKey]? = nil) -> TokenAnswer {
+        do throws(TokenAnswer.Refusal) {
+            let (token, isNew) = try carryOut(request, fetchedKeys: fetchedKeys)
+            return .done(token, isNew: isNew, pending: [])
+        } catch {
+            return .refused(error)
+        }
+    }
+
     /// Returns the token after the change, and whether it is new.
     package mutating func carryOut(
-        _ request: TokenRequest
+        _ request: TokenRequest, fetchedKeys: [JWTKey]? = nil
     ) throws(TokenAnswer.Refusal) -> (token: Token?, isNew: Bool) {
-        guard isAuthorized(request.caller) else { throw .unauthorized }
+        guard isAuthorized(request) else { throw .unauthorized }
         let change = request.change
         let old = table[change.name]
-        let new = try token(after: change, replacing: old)
+        var new = try token(after: change, replacing: old)
+        if let fetchedKeys { new = new?.with(fetchedKeys: fetchedKeys) }
         if let digest = new?.digest, digest != old?.digest {
             guard table[digest] == nil, digest != table.head.peerSecret.digest else {
                 throw .secretInUse
@@ -74,9 +103,12 @@ package struct TokenDraft: Sendable {
         return (new, old == nil)
     }
 
-    private func isAuthorized(_ caller: SecretDigest?) -> Bool {
+    private func isAuthorized(_ request: TokenRequest) -> Bool {
         guard table.head.isEnforced else { return true }
-        guard let caller else { return false }
+        if let id = request.signedInAs {
+            return table.jwtTokens.contains { $0.id == id && $0.has(.admin) }
+        }
+        guard let caller = request.caller else { return false }
         return caller == table.head.peerSecret.digest || table[caller]?.has(.admin) == true
     }
 
@@ -87,8 +119,12 @@ package struct TokenDraft: Sendable {
         case .revoke:
             guard old != nil else { throw .notFound }
             return nil
+        case .refreshKeys:
+            guard let old else { throw .notFound }
+            return old
         case .rotate:
             guard let old else { throw .notFound }
+            guard old.terms.jwt == nil else { throw .otherKind }
             return Token(
                 id: old.id, name: old.name, digest: change.digest, terms: old.terms,
                 createdAt: old.createdAt, expiresAt: old.expiresAt)
@@ -98,11 +134,15 @@ package struct TokenDraft: Sendable {
                 guard old.digest != nil, old.digest == change.digest else { throw .exists }
                 return old
             }
+            // History: (1) an earlier command reads a token without its `jwt`, (2) and puts it
+            // back, (3) the token gets a secret, and its placeholders become literal.
+            if let old, (old.terms.jwt == nil) != (terms.jwt == nil) { throw .otherKind }
+            let keys = old?.terms.jwt?.source == terms.jwt?.source ? old?.fetchedKeys : nil
             return Token(
                 id: old?.id ?? Self.revision(after: table.revision, at: wall), name: change.name,
                 digest: change.replacesSecret ? change.digest : old?.digest ?? change.digest,
                 terms: terms, createdAt: old?.createdAt ?? wall,
-                expiresAt: timeToLive.map { wall.adding(seconds: $0) })
+                expiresAt: timeToLive.map { wall.adding(seconds: $0) }, fetchedKeys: keys ?? [])
         }
     }
 

@@ -25,6 +25,7 @@ package struct TokenKeeper: Sendable {
         case received(AccessMessage, from: StoreID)
         /// The last `write` has ended. If it was not applied, it never will be.
         case written(isApplied: Bool)
+        case fetched(KeyFetch, FetchedKeys)
         case deadlineReached
         /// The leadership has ended, and no event follows.
         case deposed
@@ -35,6 +36,8 @@ package struct TokenKeeper: Sendable {
         case write(WriteBatch)
         /// The receiver may be this store.
         case send(AccessMessage, to: StoreID)
+        /// Ask the issuer, and report `fetched`.
+        case fetch(KeyFetch)
     }
 
     /// All stores of the cluster, with the levels of those that are connected.
@@ -48,7 +51,12 @@ package struct TokenKeeper: Sendable {
         var answer = TokenAnswer.refused(.notLeader)
         /// The revision that the stores have to confirm.
         var revision: UInt64 = 0
+        var keys = KeyWait()
+        /// A refresh of keys waits only for the store that has asked.
+        var isRefresh = false
     }
+
+    private typealias Undecided = (call: Call, request: TokenRequest)
 
     /// The changes that a store may lack before it gets the whole table.
     private static let recentMax = 64
@@ -62,7 +70,7 @@ package struct TokenKeeper: Sendable {
     /// A copy that is newer than the table, and is written next.
     private var offered: TokenTable.Changes?
     private var recent: Deque<TokenTable.Changes> = []
-    private var undecided: [(call: Call, request: TokenRequest)] = []
+    private var undecided: [Undecided] = []
     private var writing: (changes: TokenTable.Changes, calls: [Call])?
     private var confirming: [Call] = []
     private var confirmed: [StoreID: UInt64] = [:]
@@ -70,14 +78,20 @@ package struct TokenKeeper: Sendable {
     private var nudgeAt = Instant.origin
     /// No token expires earlier.
     private var firstExpiry: WallTime? = WallTime(milliseconds: 0)
+    private var schedule: KeySchedule
     private let rules: AccessRules
 
     package init(_ table: TokenTable?, mutations: Mutations = Mutations()) {
         self.table = table
+        schedule = KeySchedule(table)
         rules = AccessRules(mutations: mutations)
     }
 
-    package var nextDeadline: Instant { isWaiting ? nudgeAt : .distantFuture }
+    package var nextDeadline: Instant {
+        min(isWaiting ? nudgeAt : .distantFuture, schedule.nextDeadline)
+    }
+
+    package var failingSourceCount: Int { schedule.failingCount }
 
     private var isWaiting: Bool { !undecided.isEmpty || !confirming.isEmpty }
 
@@ -103,8 +117,9 @@ package struct TokenKeeper: Sendable {
             if whole.base == 0, whole.head.revision > newest { offered = whole }
         case .received(.ask(let number, let request), let store):
             let until = now.instant + Limits.tokenConfirmation
-            let call = Call(store: store, number: number, until: until)
-            guard undecided.count + confirming.count < Limits.tokenChangesWaiting else {
+            var call = Call(store: store, number: number, until: until)
+            call.isRefresh = request.change.action == .refreshKeys
+            guard undecided.count + confirming.count < request.waitingMax else {
                 return send(.refused(.busy), for: call, into: &effects)
             }
             undecided.append((call, request))
@@ -114,12 +129,14 @@ package struct TokenKeeper: Sendable {
             (call.answer, call.revision) = (.done(nil, isNew: false, pending: []), revision)
             confirming.append(call)
         case .received, .deadlineReached: break
+        case .fetched(let fetch, let result): schedule.finish(fetch, result)
         case .written(isApplied: true): finishWrite(at: now.instant)
         // What is still needed is written again with the next report, not at once.
-        case .written(isApplied: false): return dropWrite(into: &effects)
+        case .written(isApplied: false): return dropWrite(at: now.instant, into: &effects)
         case .deposed: return resign(among: members, into: &effects)
         }
         if writing == nil { decide(among: members, at: now, into: &effects) }
+        for fetch in schedule.takeFetches(at: now.instant) { effects.append(.fetch(fetch)) }
         answerConfirmed(among: members, at: now.instant, into: &effects)
         nudge(members, at: now.instant, into: &effects)
     }
@@ -139,30 +156,43 @@ package struct TokenKeeper: Sendable {
             draft.removeExpired()
             self.firstExpiry = draft.table.tokens.compactMap(\.expiresAt).min()
         }
+        let fetched = schedule.takeResults(into: &draft, at: now.instant)
         guard !undecided.isEmpty || draft.changes != nil else { return }
         let absent = rules.storeThatBlocksFirstToken(unconfirmed(table.revision, among: members))
         var decided: [Call] = []
-        var waiting: [(call: Call, request: TokenRequest)] = []
+        var waiting: [Undecided] = []
         for (original, request) in undecided {
-            var call = original
+            var (call, answer) = (original, nil as TokenAnswer?)
+            let name = request.change.name
             let isEarly = !draft.table.head.isEnforced && (absent != nil || !table.head.guardsPeers)
             if request.change.limitsWork,
                 let outdated = members.filter({ $0.value ?? .release6 < .release6 }).keys.min()
             {
-                call.answer = .refused(.storeOutdated, outdated)
+                answer = .refused(.storeOutdated, outdated)
+            } else if call.isRefresh {
+                answer = call.keys.refresh(draft.table[name], fetched, &schedule, at: now.instant)
+            } else if request.change.needsSignIn {
+                answer = call.keys.put(
+                    request, on: &draft, among: members, fetched, &schedule, at: now.instant)
             } else if !isEarly || !Self.enforces(request, on: draft) {
-                call.answer = Self.carryOut(request, on: &draft)
+                answer = draft.answer(request)
             } else if let absent, call.until <= now.instant {
-                call.answer = .refused(.storeAbsent, absent)
-            } else {
-                if absent == nil {
-                    draft.guardPeers()
-                    call.until = now.instant + Limits.tokenConfirmation
-                }
+                answer = .refused(.storeAbsent, absent)
+            } else if absent == nil {
+                draft.guardPeers()
+                call.until = now.instant + Limits.tokenConfirmation
+            }
+            guard let answer else {
                 waiting.append((call, request))
                 continue
             }
+            call.answer = answer
             decided.append(call)
+            switch answer {
+            case .done, .refused(.notFound, _):
+                if !call.isRefresh { refuse(&waiting, overtakenAt: name, into: &effects) }
+            case .refused, .fetchFailed: break
+            }
         }
         undecided = waiting
         if let changes = draft.changes { return write(changes, for: decided, into: &effects) }
@@ -177,7 +207,7 @@ package struct TokenKeeper: Sendable {
                 revision: TokenDraft.revision(after: 0, at: now.wall),
                 peerSecret: request.peerSecret, isEnforced: false)
             var trial = TokenDraft(TokenTable(head), at: now.wall)
-            var answer = Self.carryOut(request, on: &trial)
+            var answer = trial.answer(request)
             if case .done = answer {
                 guard let obstacle = rules.obstacleToFirstStep(Self.obstacle(among: members)) else {
                     return write(TokenTable.Changes(base: 0, head: head), for: [], into: &effects)
@@ -198,18 +228,22 @@ package struct TokenKeeper: Sendable {
 
     private static func enforces(_ request: TokenRequest, on draft: TokenDraft) -> Bool {
         var trial = draft
-        _ = carryOut(request, on: &trial)
+        _ = trial.answer(request)
         return trial.table.head.isEnforced
     }
 
-    private static func carryOut(_ request: TokenRequest, on draft: inout TokenDraft) -> TokenAnswer
-    {
-        do throws(TokenAnswer.Refusal) {
-            let (token, isNew) = try draft.carryOut(request)
-            return .done(token, isNew: isNew, pending: [])
-        } catch {
-            return .refused(error)
+    /// History: (1) a PUT waits for a slow issuer, (2) its client gives up and revokes the name,
+    /// (3) the keys arrive, and the PUT creates the token.
+    private func refuse(
+        _ waiting: inout [Undecided], overtakenAt name: String, into effects: inout [Effect]
+    ) {
+        func isOvertaken(_ entry: Undecided) -> Bool {
+            entry.call.keys.isFetching && !entry.call.isRefresh && entry.request.change.name == name
         }
+        for entry in waiting where isOvertaken(entry) {
+            send(.refused(.busy), for: entry.call, into: &effects)
+        }
+        waiting.removeAll(where: isOvertaken)
     }
 
     private mutating func write(
@@ -219,7 +253,8 @@ package struct TokenKeeper: Sendable {
         effects.append(.write(changes.batch))
     }
 
-    private mutating func dropWrite(into effects: inout [Effect]) {
+    private mutating func dropWrite(at now: Instant, into effects: inout [Effect]) {
+        if let changes = writing?.changes { schedule.lose(changes, at: now) }
         let calls = (writing.take()?.calls ?? []) + undecided.map(\.call)
         for call in calls { send(.refused(.notLeader), for: call, into: &effects) }
         (undecided, firstExpiry) = ([], WallTime(milliseconds: 0))
@@ -230,10 +265,17 @@ package struct TokenKeeper: Sendable {
         if changes.base == 0 {
             (table, recent) = (TokenTable(whole: changes), [])
         } else {
+            let hadJWTs = table?.hasJWTs == true
             table?.apply(changes)
             recent.append(changes)
             if recent.count > Self.recentMax { recent.removeFirst() }
+            // Earlier programs may return after the last token with `jwt`, and cannot read it.
+            if hadJWTs, table?.hasJWTs == false { recent = [] }
+            // New keys may rewrite most of the table.
+            let byteCount = changes.tokens.reduce(0) { $0 + $1.byteCount }
+            if changes.hasJWTs, byteCount > Self.smallTableBytes { recent = [changes] }
         }
+        if let table { schedule.follow(changes, to: table, at: now) }
         firstExpiry = (changes.tokens.compactMap(\.expiresAt) + [firstExpiry].compactMap(\.self))
             .min()
         confirm(calls, at: now)
@@ -260,6 +302,8 @@ package struct TokenKeeper: Sendable {
     private mutating func confirm(_ calls: [Call], at now: Instant) {
         for var call in calls {
             if case .done = call.answer { call.revision = table?.revision ?? 0 }
+            // The store may lack the keys of the previous fetch.
+            if call.isRefresh { call.revision = table?.revision ?? 0 }
             call.until = now + Limits.tokenConfirmation
             confirming.append(call)
         }
@@ -275,8 +319,11 @@ package struct TokenKeeper: Sendable {
         var waiting: [Call] = []
         for call in confirming {
             let pending = unconfirmed(call.revision, among: members)
+                .filter { !call.isRefresh || $0 == call.store }
             if pending.isEmpty || call.until <= now {
-                send(call.answer.lacking(pending), for: call, into: &effects)
+                let lacksKeys = call.isRefresh && !pending.isEmpty
+                let answer = lacksKeys ? .refused(.busy) : call.answer.lacking(pending)
+                send(answer, for: call, into: &effects)
             } else {
                 waiting.append(call)
             }
@@ -295,7 +342,10 @@ package struct TokenKeeper: Sendable {
     private mutating func resign(among members: Members, into effects: inout [Effect]) {
         for (call, _) in undecided { send(.refused(.notLeader), for: call, into: &effects) }
         for call in writing?.calls ?? [] { send(.refused(.unknown), for: call, into: &effects) }
-        for call in confirming {
+        for call in confirming where call.isRefresh {
+            send(.refused(.notLeader), for: call, into: &effects)
+        }
+        for call in confirming where !call.isRefresh {
             let answer = call.answer.lacking(unconfirmed(call.revision, among: members))
             effects.append(
                 .send(

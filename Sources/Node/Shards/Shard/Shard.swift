@@ -164,6 +164,7 @@ package struct Shard {
             state.tell(group, .snapshotEnded(group, to: id, at: index))
         case .placement(let event): handle(event, at: now)
         case .tokensSaved(let revision): stepReporter(.saved(revision: revision), at: now)
+        case .keysFetched(let fetch, let result): finish(fetch, result, at: now)
         case .storeFailed(let error): fail(error, at: now)
         }
         endStep(at: now, &effects)

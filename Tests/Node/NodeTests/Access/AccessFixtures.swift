@@ -30,7 +30,8 @@ extension Token {
         _ name: String, _ terms: TokenTerms, id: UInt64 = 1, expiresAt: WallTime? = nil
     ) -> Token {
         Token(
-            id: id, name: name, digest: name == anonymousName ? nil : .of(name), terms: terms,
+            id: id, name: name,
+            digest: name == anonymousName || terms.jwt != nil ? nil : .of(name), terms: terms,
             createdAt: WallTime(milliseconds: 1), expiresAt: expiresAt)
     }
 }
@@ -54,13 +55,17 @@ extension TokenRequest {
     ) -> Self {
         let change = TokenChange(
             .put(terms, timeToLive: timeToLive, mustBeNew: mustBeNew), of: name,
-            digest: name == Token.anonymousName ? nil : .of(name))
+            digest: name == Token.anonymousName || terms.jwt != nil ? nil : .of(name))
         return TokenRequest(change, caller: caller.map { .of($0) }, peerSecret: .sample)
     }
 
     static func rotate(_ name: String, to secret: String) -> Self {
         let change = TokenChange(.rotate, of: name, digest: .of(secret), replacesSecret: true)
         return TokenRequest(change, caller: .of("root"), peerSecret: .sample)
+    }
+
+    static func refresh(_ name: String) -> Self {
+        TokenRequest(TokenChange(.refreshKeys, of: name), caller: nil, peerSecret: .sample)
     }
 
     static func revoke(_ name: String) -> Self {

@@ -154,6 +154,21 @@ struct FirstRegionCallsTests {
         #expect(host.revoke() == [.answerGateway(core: 1, 3, .refused(.storeOutdated, StoreID(2)))])
     }
 
+    @Test func anEarlierLeaderIsNotAskedAboutSignIn() {
+        host.keeper = (StoreID(2), .release6)
+        #expect(host.calls.begin(.refresh("a"), core: 1, ticket: 3, at: host.now) == nil)
+        let refusal = TokenAnswer.refused(.signInNeedsStore, StoreID(2))
+        #expect(host.next() == [.answerGateway(core: 1, 3, refusal)])
+    }
+
+    @Test func refreshesOfKeysLeaveRoomForARevocation() {
+        for _ in 0..<Limits.tokenChangesWaiting {
+            _ = host.calls.begin(.refresh("a"), core: 1, ticket: 3, at: host.now)
+        }
+        #expect(host.calls.begin(.refresh("a"), core: 1, ticket: 3, at: host.now) != nil)
+        #expect(host.calls.begin(.revoke("a"), core: 1, ticket: 3, at: host.now) == nil)
+    }
+
     @Test func onlyAChangeHasAnUnknownOutcome() {
         let join = AdminRequest.join(address: "http://a", nonce: nil)
         #expect(AdminAnswer.unanswered.problem(of: .overview).code == .noLeader)

@@ -78,7 +78,7 @@ package struct FirstRegionCalls: Sendable {
     package mutating func begin(
         _ request: TokenRequest, core: Int, ticket: ScrapeToken, at now: Now
     ) -> Effect? {
-        guard tokenCallCount < Limits.tokenChangesWaiting else {
+        guard tokenCallCount < request.waitingMax else {
             return .answerGateway(core: core, ticket, .refused(.busy))
         }
         add(.tokens(request, core: core, applied: nil), ticket, Limits.leaderWait, at: now)
@@ -139,8 +139,10 @@ package struct FirstRegionCalls: Sendable {
             calls[place].dueAt = now.instant + (keeper == nil ? Self.keeperPause : Self.keeperWait)
             guard let (store, level) = keeper else { return nil }
             if level < .release3 { return end(place, with: .refused(.storeOutdated, store)) }
+            let ask = AccessMessage.ask(number: number, request)
+            if level < ask.level { return end(place, with: .refused(.signInNeedsStore, store)) }
             calls[place].receiver = store
-            guard let applied else { return .askKeeper(.ask(number: number, request), on: store) }
+            guard let applied else { return .askKeeper(ask, on: store) }
             return .askKeeper(.confirm(number: number, revision: applied.revision), on: store)
         }
     }

@@ -1,0 +1,65 @@
+/// Decides a request that may need the keys of an issuer: the PUT of a token with `jwt`, or the
+/// refresh for an unknown key. The keeper asks at each of its decisions until it has an answer,
+/// so a slow issuer delays no other change.
+internal import API
+internal import Base
+internal import Replication
+internal import TokenRules
+
+struct KeyWait: Sendable {
+    /// `isOwn`: the fetch has begun after the request.
+    private var awaited: (source: KeySource, isOwn: Bool)?
+
+    var isFetching: Bool { awaited != nil }
+
+    /// Only `done` lets a gateway conclude that a key does not exist.
+    mutating func refresh(
+        _ token: Token?, _ results: [KeySource: FetchedKeys], _ schedule: inout KeySchedule,
+        at now: Instant
+    ) -> TokenAnswer? {
+        guard let source = token?.terms.jwt?.source else { return .refused(.notFound) }
+        guard let awaited else {
+            self.awaited = (source, schedule.refresh(source, at: now))
+            return schedule.isRunning(source) ? nil : .refused(.busy)
+        }
+        switch results[awaited.source] {
+        case nil: return nil
+        case .failed(let reason)?: return .fetchFailed(reason)
+        case .keys?:
+            let isConclusive = awaited.isOwn && awaited.source == source
+            return isConclusive ? .done(nil, isNew: false, pending: []) : .refused(.busy)
+        }
+    }
+
+    /// The change is tried before the fetch, so that only an admin can make the cluster call an
+    /// address, and again after it.
+    mutating func put(
+        _ request: TokenRequest, on draft: inout TokenDraft, among members: TokenKeeper.Members,
+        _ results: [KeySource: FetchedKeys], _ schedule: inout KeySchedule, at now: Instant
+    ) -> TokenAnswer? {
+        var keys: [JWTKey]?
+        if let awaited {
+            switch results[awaited.source] {
+            case nil: return nil
+            case .failed(let reason)?: return .fetchFailed(reason)
+            case .keys(let fetched)?: keys = fetched
+            }
+        }
+        var trial = draft
+        let answer = trial.answer(request, fetchedKeys: keys)
+        guard case .done(let token?, _, _) = answer else { return answer }
+        // An absent store may return with a program that cannot read the token.
+        let unfit = members.filter { $0.value ?? .release1 < .release7 }
+        if !draft.table.hasJWTs, let store = unfit.keys.min() {
+            return .refused(.signInNeedsStore, store)
+        }
+        if let source = token.terms.jwt?.source, keys == nil, !request.change.isRestored,
+            source != draft.table[token.name]?.terms.jwt?.source
+        {
+            awaited = (source, schedule.fetch(source, at: now))
+            return schedule.isRunning(source) ? nil : .refused(.busy)
+        }
+        draft = trial
+        return answer
+    }
+}
