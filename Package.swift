@@ -111,6 +111,7 @@ add(
     .target(name: "CArguments"),
     .target(name: "CProfiler"),
     .target(name: "CSealing", linkerSettings: [.linkedLibrary("crypto")]),
+    .target(name: "CSignatures", linkerSettings: [.linkedLibrary("crypto")]),
     // What RocksDB's C interface lacks. It calls CSealing, which RocksStorage links too.
     .target(
         name: "CRocksExtras",
@@ -179,6 +180,7 @@ add(
 add(
     in: "Sources/Host",
     library("Injection", ["Failpoints"]),
+    library("JOSE", ["TokenRules", "CSignatures"]),
     library(
         "RocksStorage",
         ["Sealing", "Replication", "Injection", "CHugePages", "CRocksDB", "CRocksExtras"]),
@@ -191,8 +193,8 @@ add(
     library(
         "Runtime",
         [
-            "Settings", "Terminal", "ClusterAdmin", "Peers", "RocksStorage", "HTTP", "CMalloc",
-            "CProfiler", log, collections, nio("NIOCore"), nio("NIOPosix"),
+            "Settings", "Terminal", "ClusterAdmin", "Peers", "RocksStorage", "HTTP", "JOSE",
+            "CMalloc", "CProfiler", log, collections, nio("NIOCore"), nio("NIOPosix"),
         ]),
 )
 
@@ -211,7 +213,7 @@ add(
     library("BackupFiles", ["RocksStorage", "CommandSupport", "CCurl", arguments]),
     library(
         "Subcommands",
-        ["LoadGenerator", "DataImport", "BackupFiles", "CReaper", arguments, histogram],
+        ["LoadGenerator", "DataImport", "BackupFiles", "JOSE", "CReaper", arguments, histogram],
         settings: strict + [.unsafeFlags(["-Onone"])]),
     program("martlet", ["Runtime", "Subcommands", "CBuild", log, arguments, nio("NIOCore")]),
 )
@@ -270,6 +272,7 @@ add(
             nio("NIOPosix"), nio("NIOEmbedded"), nio("NIOHTTP1"),
         ]),
     tests("InjectionTests", ["Injection", "ProcessSupport"]),
+    tests("JOSETests", ["JOSE"]),
     tests(
         "RocksStorageTests",
         ["RocksStorage", "EngineSuite", "LogSuite", "ProcessSupport", "CRocksDB"]),

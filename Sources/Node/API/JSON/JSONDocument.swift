@@ -123,6 +123,18 @@ package struct JSONValue {
         }
     }
 
+    /// The first member of an object with this name.
+    package subscript(wanted: String) -> JSONValue? {
+        guard kind == .object else { return nil }
+        var name = at(index + 1)
+        while let text = name.text {
+            let value = at(name.index + 1)
+            if text.elementsEqual(wanted.utf8) { return value }
+            name = at(value.indexAfter)
+        }
+        return nil
+    }
+
     /// Visits the elements of an array in order; does nothing for other values.
     package func forEachElement(
         _ body: (JSONValue) throws(Problem) -> Void

@@ -106,13 +106,14 @@ package struct JWTClaims: Hashable, Sendable {
 
     /// The values of a claim. A name that begins with a slash is a JSON Pointer.
     package func texts(of name: Bytes) -> [Bytes] {
-        guard let path = Self.path(of: name) else { return [] }
-        let all = JWTClaim.object(members)
-        // Many issuers let a user enter any address.
-        if path.first == Bytes("email".utf8), all["email_verified"] != JWTClaim(text: "true") {
-            return []
-        }
-        return path.reduce(Optional(all)) { $0?.child($1) }?.texts ?? []
+        guard let path = Self.path(of: name), !isUnverifiedEmail(name) else { return [] }
+        return path.reduce(Optional(JWTClaim.object(members))) { $0?.child($1) }?.texts ?? []
+    }
+
+    /// Such a claim counts as missing, because many issuers let a user enter any address.
+    package func isUnverifiedEmail(_ name: Bytes) -> Bool {
+        Self.path(of: name)?.first == Bytes("email".utf8)
+            && members[Bytes("email_verified".utf8)] != JWTClaim(text: "true")
     }
 
     /// The steps to a claim; nil for a pointer with an invalid escape (RFC 6901 §3).

@@ -54,7 +54,7 @@ package enum JWTFault: Error, Hashable, Sendable {
         }
     }
 
-    private var advice: String {
+    package var advice: String {
         switch self {
         case .malformed, .signature: "Send a signed JWT exactly as its issuer has made it."
         case .algorithm(let name):

@@ -34,6 +34,9 @@ package struct JWTKey: Hashable, Comparable, Sendable {
     static let modulusBits = 2_048...8_192
     /// A verification takes longer with each bit of the exponent, which is nearly always 65,537.
     static let exponentBits = 2...32
+    package static let usableKinds =
+        "RSA with \(modulusBits.lowerBound) to \(modulusBits.upperBound) bits, P-256, P-384 or "
+        + "Ed25519"
 
     /// The `kid`; empty if the key has none.
     package var id: Bytes
@@ -53,6 +56,16 @@ package struct JWTKey: Hashable, Comparable, Sendable {
         self.algorithm = algorithm
         self.material = material
         self.exponent = exponent
+    }
+
+    /// False for an RSA key that is weak, slow or invalid.
+    package var hasUsableNumbers: Bool {
+        func isOdd(_ number: Bytes, bits: ClosedRange<Int>) -> Bool {
+            guard let last = number.last, last & 1 == 1 else { return false }
+            return bits.contains(8 * number.count - number[0].leadingZeroBitCount)
+        }
+        return kind != .rsa
+            || isOdd(material, bits: Self.modulusBits) && isOdd(exponent, bits: Self.exponentBits)
     }
 
     package func allows(_ wanted: JWTAlgorithm) -> Bool {
@@ -75,6 +88,7 @@ package struct JWTKey: Hashable, Comparable, Sendable {
     /// The usable keys of a set: sorted, distinct, and at least one. Others are skipped (RFC 7517
     /// §5), but a private key that an admin has given is refused. No error quotes the set.
     package static func all(in set: JSONValue, isGiven: Bool) throws(Problem) -> [JWTKey] {
+        // The error about a repeated member would quote it.
         guard case .list(let entries)? = (try? JWTClaim(set))?["keys"] else {
             throw Problem(
                 .invalidArgument,
@@ -90,9 +104,8 @@ package struct JWTKey: Hashable, Comparable, Sendable {
         guard !keys.isEmpty else {
             throw Problem(
                 .invalidArgument,
-                "The key set has no usable key. It needs a public key for signatures: RSA with "
-                    + "\(modulusBits.lowerBound) to \(modulusBits.upperBound) bits, P-256, P-384 "
-                    + "or Ed25519.")
+                "The key set has no usable key. It needs a public key for signatures: "
+                    + "\(usableKinds).")
         }
         return keys
     }
@@ -138,10 +151,8 @@ package struct JWTKey: Hashable, Comparable, Sendable {
             guard algorithm?.keyKind == kind else { return nil }
         }
         guard let size = kind.curve?.byteCount else {
-            guard let n = entry.oddNumber("n", bits: Self.modulusBits),
-                let e = entry.oddNumber("e", bits: Self.exponentBits)
-            else { return nil }
-            (material, exponent) = (n, e)
+            (material, exponent) = (entry.number("n") ?? [], entry.number("e") ?? [])
+            guard hasUsableNumbers else { return nil }
             return
         }
         if kind == .ed25519 {
@@ -178,16 +189,12 @@ extension JWTKey.Kind {
 
 extension JWTClaim {
     fileprivate func decoded(_ name: String) -> Bytes? {
+        // A key with invalid base64 is skipped.
         self[name]?.text.flatMap { try? Base64.decode($0) }
     }
 
     /// A big-endian number without leading zeros, which some issuers add and others leave out.
     fileprivate func number(_ name: String) -> Bytes? {
         decoded(name).map { Bytes($0.drop { $0 == 0 }) }
-    }
-
-    fileprivate func oddNumber(_ name: String, bits: ClosedRange<Int>) -> Bytes? {
-        guard let number = number(name), let last = number.last, last & 1 == 1 else { return nil }
-        return bits.contains(8 * number.count - number[0].leadingZeroBitCount) ? number : nil
     }
 }

@@ -1,0 +1,64 @@
+/// Checks the form and the signature of a JWT, on any thread. The gateway checks its times and
+/// claims, because that result changes while the JWT is cached.
+package import API
+package import Base
+private import CSignatures
+package import TokenRules
+
+package enum JWTVerifier {
+    /// The most keys that are tried for one JWT. Only a missing or repeated `kid` needs several.
+    package static let attemptsMax = 4
+
+    package static func verify(
+        _ text: Bytes, by table: TokenTable, at wall: WallTime
+    ) -> Result<VerifiedJWT, JWTFault> {
+        Result { () throws(JWTFault) in
+            let jwt = try SignedJWT(text)
+            let tokens = table.tokens(ofIssuer: jwt.claims.issuer)
+            guard !tokens.isEmpty else { throw .unknownIssuer(jwt.claims.issuer) }
+            do throws(JWTFault) {
+                return try verify(jwt, by: tokens.lazy.flatMap { $0.keys })
+            } catch {
+                // History: (1) a client is idle while its JWT expires and the key is withdrawn,
+                // (2) it gets 503 because no fetch is possible, (3) it renews only after a 401.
+                if case .unknownKey = error { try jwt.claims.checkPeriod(at: wall) }
+                throw error
+            }
+        }
+    }
+
+    /// Tries the keys with the JWT's `kid` first. If either has no `kid`, they may fit too.
+    package static func verify(
+        _ jwt: SignedJWT, by keys: some Sequence<JWTKey>
+    ) throws(JWTFault) -> VerifiedJWT {
+        var (named, others) = ([JWTKey](), [JWTKey]())
+        var isKnown = false
+        func add(_ key: JWTKey, to list: inout [JWTKey]) {
+            guard list.count < attemptsMax, key.allows(jwt.algorithm) else { return }
+            if !list.contains(where: key.hasSameSigner) { list.append(key) }
+        }
+        for key in keys {
+            if key.id == jwt.keyID {
+                isKnown = !key.id.isEmpty
+                add(key, to: &named)
+            } else if key.id.isEmpty || jwt.keyID.isEmpty {
+                add(key, to: &others)
+            }
+        }
+        for key in (named + others).prefix(attemptsMax) where key.verifies(jwt) {
+            return VerifiedJWT(claims: jwt.claims, key: key, owner: owner(of: jwt.claims))
+        }
+        throw isKnown ? .signature : .unknownKey(issuer: jwt.claims.issuer, id: jwt.keyID)
+    }
+
+    private static func owner(of claims: JWTClaims) -> SecretDigest {
+        var pair = Bytes()
+        pair.appendUInt64(UInt64(claims.issuer.count))
+        pair += claims.issuer + claims.subject
+        var hash = Bytes(repeating: 0, count: SecretDigest.byteCount)
+        guard martlet_sha256(pair, pair.count, &hash), let digest = SecretDigest(hash) else {
+            fatalError("OpenSSL has no SHA-256")
+        }
+        return digest
+    }
+}
