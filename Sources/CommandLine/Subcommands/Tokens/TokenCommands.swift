@@ -25,7 +25,7 @@ struct TokenSubcommands: ParsableCommand {
         subcommands: [
             CreateTokenCommand.self, ListTokensCommand.self, ShowTokenCommand.self,
             UpdateTokenCommand.self, RotateTokenCommand.self, RevokeTokenCommand.self,
-            RecoverTokenCommand.self,
+            RecoverTokenCommand.self, CheckTokenCommand.self,
         ])
 }
 
@@ -40,6 +40,12 @@ struct CreateTokenCommand: AsyncParsableCommand {
               martlet token create shop --read kv:shop/ --write kv:shop/ --file shop.token
               martlet token create prometheus --role monitor --file prometheus.token
               martlet token create anonymous --read raw:public/
+
+            With --issuer, the token has no secret either, and JWTs prove it. In its prefixes,
+            {sub} or another claim in braces stands for the value in each JWT.
+
+              martlet token create users --issuer https://login.example --audience notes \\
+                --any-subject --read 'kv:users/{sub}/' --write 'kv:users/{sub}/'
             """)
 
     @Argument(help: "The name of the token.") var name: String
@@ -51,13 +57,19 @@ struct CreateTokenCommand: AsyncParsableCommand {
         if name == TokenSubmission.anonymous, secret.file != nil {
             throw ValidationError("The token anonymous has no secret for --file.")
         }
+        if terms.jwt.issuer != nil, secret.file != nil {
+            throw ValidationError("A token with --issuer has no secret for --file.")
+        }
     }
 
     func run() async throws {
-        var change = TokenSubmission(name, try terms.body(), at: try connection.connect())
+        let (body, server) = (try terms.body(), try connection.connect())
+        var change = TokenSubmission(name, body, at: server)
         change.isCreation = true
-        guard name == TokenSubmission.anonymous else { return try await change.send(with: secret) }
+        let hasSecret = name != TokenSubmission.anonymous && terms.jwt.issuer == nil
+        if hasSecret { return try await change.send(with: secret) }
         try await change.send()
+        if terms.jwt.issuer != nil { await server.warnOfSharedSubjects(with: name) }
     }
 }
 
@@ -66,7 +78,8 @@ struct UpdateTokenCommand: AsyncParsableCommand {
         commandName: "update",
         abstract: "Replace the role, rights, limits and expiry of a token. Its secret stays.",
         discussion: """
-            What the options leave out is removed from the token.
+            What the options leave out is removed from the token. A token for JWTs needs its
+            --issuer and the related options again.
 
               martlet token update shop --read kv:shop/ --requests-per-second 500
             """)
@@ -81,6 +94,7 @@ struct UpdateTokenCommand: AsyncParsableCommand {
         // The request would create a token that does not exist.
         _ = try await server.call("GET", TokenSubmission.target(name))
         try await TokenSubmission(name, body, at: server).send()
+        if terms.jwt.issuer != nil { await server.warnOfSharedSubjects(with: name) }
     }
 }
 

@@ -21,16 +21,13 @@ struct ListTokensCommand: AsyncParsableCommand {
     func run() async throws {
         let server = try connection.connect()
         var tokens: [AnswerObject] = []
-        var cursor: String?
         var isEnforced = true
-        repeat {
-            let target = "/v1/tokens" + (cursor.map { "?cursor=\(percentEncoded($0))" } ?? "")
-            let body = try await server.call("GET", Bytes(target.utf8), json: output.isJSON).body
-            let page = try AnswerObject(body, of: server.origin)
-            if output.isDocument { try output.emitDocument(body, isFirst: cursor == nil) }
+        try await server.forEachTokenPage(json: output.isJSON) {
+            body, page throws(CommandFailure) in
+            if output.isDocument { try output.emitDocument(body, isFirst: tokens.isEmpty) }
             tokens += page.objects("tokens")
-            (cursor, isEnforced) = (page.text("next_cursor"), page.flag("enforced") != false)
-        } while cursor != nil
+            isEnforced = page.flag("enforced") != false
+        }
         if !output.isDocument { show(tokens, output) }
         guard !isEnforced else { return }
         let warning = Diagnosis(
@@ -62,6 +59,34 @@ struct ShowTokenCommand: AsyncParsableCommand {
     }
 }
 
+extension NodeClient {
+    func forEachTokenPage(
+        json: Bool, _ visit: (Bytes, AnswerObject) throws(CommandFailure) -> Void
+    ) async throws(CommandFailure) {
+        var cursor: String?
+        repeat {
+            let target = "/v1/tokens" + (cursor.map { "?cursor=\(percentEncoded($0))" } ?? "")
+            let body = try await call("GET", Bytes(target.utf8), json: json).body
+            let page = try AnswerObject(body, of: origin)
+            try visit(body, page)
+            cursor = page.text("next_cursor")
+        } while cursor != nil
+    }
+}
+
+/// The claims that a token demands, or the issuer and subject of the command's own JWT.
+private func claims(of token: AnswerObject) -> String {
+    guard let rule = token.object("jwt") else { return "-" }
+    var pairs = [
+        ("iss", rule.text("issuer")), ("aud", rule.text("audience")),
+        ("sub", token.text("subject")),
+    ]
+    if let claims = rule.object("claims") {
+        pairs += claims.members.map { ($0.name, claims.text($0.name)) }
+    }
+    return pairs.compactMap { name, value in value.map { "\(name)=\($0)" } }.joined(separator: " ")
+}
+
 /// Rights and limits are written as the options of `martlet token create`.
 private func show(_ tokens: [AnswerObject], _ output: OutputOptions) {
     guard !tokens.isEmpty else { return }
@@ -83,6 +108,9 @@ private func show(_ tokens: [AnswerObject], _ output: OutputOptions) {
             TextTable.printable(cell(token.text("role"))),
             cell(prefixes("read")), cell(prefixes("write")), cell(limits.joined(separator: " ")),
             TextTable.printable(token.text("expires_at") ?? "never"))
+    }
+    if tokens.contains(where: { $0["jwt"] != nil }) {
+        table.append(columns: ["jwt"]) { [claims(of: tokens[$0])] }
     }
     emit(Bytes(table.text(aligned: output.isAligned).utf8))
 }

@@ -45,10 +45,14 @@ struct TokenOptions: ParsableArguments {
 
     @Flag(help: "Log each request of this token.") var audit = false
     @Flag(help: "The prefixes are base64.") var base64 = false
+    @OptionGroup(title: "Sign-in with JWTs") var jwt: JWTOptions
 
     func validate() throws {
         if role == nil, read.isEmpty, write.isEmpty {
             throw ValidationError("Give --read, --write or --role, as in --read kv:shop/.")
+        }
+        if role != nil, jwt.anySubject {
+            throw ValidationError("--role needs --claim in place of --any-subject.")
         }
         for right in read + write where !right.hasPrefix("kv:") && !right.hasPrefix("raw:") {
             throw ValidationError(
@@ -74,6 +78,7 @@ struct TokenOptions: ParsableArguments {
         if let workPerSecond { body.add("work_per_second", workPerSecond) }
         if let streams { body.add("streams", streams) }
         if audit { body.add("audit", true) }
+        if let rule = try jwt.rule() { body.addRaw("jwt", rule.text) }
         return body
     }
 
