@@ -585,6 +585,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'martlet_jwt_key_sources_failing{job="martlet",instance="a"}', values: "1x9 0x30"}
+      - {series: 'martlet_jwt_key_sources_failing{job="martlet",instance="b"}', values: "0x10 1x9 0x19"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: MartletIssuerKeysStale, exp_alerts: []}
+      - eval_time: 18m
+        alertname: MartletIssuerKeysStale
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "the keys of an issuer of JWTs cannot be fetched"
+              runbook: "Run martlet events --event key_fetch_failed. The stored keys stay valid, but new and withdrawn ones go unnoticed."
+      - {eval_time: 25m, alertname: MartletIssuerKeysStale, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
       - {series: 'martlet_store_links_slow{job="martlet",instance="a"}', values: "1x60"}
     alert_rule_test:
       - {eval_time: 20m, alertname: MartletLinksSlow, exp_alerts: []}

@@ -359,6 +359,15 @@ groups:
           summary: "the history of events on node {{ $labels.instance }} has gaps"
           runbook: "Check the disk and the folder events in the data directory, and keep the log of the node."
 
+      # Only the leader of region 1 fetches, so the alert has to outlast a change of the node.
+      - alert: MartletIssuerKeysStale
+        expr: max by (job) (max_over_time(martlet_jwt_key_sources_failing[2m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the keys of an issuer of JWTs cannot be fetched"
+          runbook: "Run martlet events --event key_fetch_failed. The stored keys stay valid, but new and withdrawn ones go unnoticed."
+
       - alert: MartletSpansDropped
         expr: sum by (instance) (rate(martlet_spans_dropped_total{reason!="rate"}[5m])) > 0
         for: 15m
