@@ -12,7 +12,8 @@ import { openCreation } from "./token.js";
  * @typedef {{space: string, read?: boolean, write?: boolean}} Right
  * @typedef {{name: string, role?: string, rights: Right[], requests_per_second?: number,
  *   bytes_per_second?: number, work_per_second?: number, streams?: number, audit: boolean,
- *   expires_at?: string}} Token
+ *   expires_at?: string, jwt?: Rule}} Token
+ * @typedef {{issuer: string, audience: string, claims?: Record<string, string>}} Rule
  */
 
 const TOKENS_PER_PAGE = 100;
@@ -24,6 +25,15 @@ function rightOf(right) {
   return html("span", { class: "bound wide", title: prefix },
     html("span", { class: "tag" }, right.space),
     prefix ? html("code", {}, prefix) : "all keys", html("span", { class: "size" }, actions));
+}
+
+/** @param {Rule} rule */
+function ruleOf({ issuer, audience, claims = {} }) {
+  const demands = Object.entries(claims);
+  const lines = [["iss", issuer], ["aud", audience], ...demands].map(([name, text]) =>
+    html("span", { class: "bound wide", title: `${name}=${text}` },
+      html("span", { class: "tag" }, name), html("code", {}, text)));
+  return html("div", {}, lines, !demands.length && note("JWTs of any subject"));
 }
 
 /** @param {Token} token */
@@ -101,7 +111,8 @@ export class Access {
   draw() {
     const [page, cursors, next] = [this.#page, this.#cursors, this.#page?.next_cursor];
     const rows = (page?.tokens ?? []).map((token) => [
-      html("code", {}, token.name), capitalised(token.role ?? "–"),
+      [html("code", {}, token.name), token.jwt && ruleOf(token.jwt)],
+      capitalised(token.role ?? "–"),
       token.rights.length ? token.rights.map(rightOf) : token.role === "admin" ? "All keys" : "–",
       limitsOf(token), expiryOf(token),
       button("Revoke", () => openRevocation(token.name),

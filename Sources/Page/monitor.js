@@ -12,9 +12,9 @@ import { parseScrape, pointBetween, total } from "./metrics.js";
  *   bytes: Map<string, number>}} Activity
  * @typedef {{region_id: string, reads: number, writes: number}} Counts
  * @typedef {Counts & {space: import("./api.js").Space, range?: boolean}} BusyKey
- * @typedef {{name: string, requests: number, work: number}} Caller
+ * @typedef {{name: string, token?: string, requests: number, work: number}} Caller
  * @typedef {{seconds: number, regions: Counts[], keys: BusyKey[], tokens: Caller[],
- *   clients: Caller[], missing_stores: string[]}} Load
+ *   clients: Caller[], subjects?: Caller[], missing_stores: string[]}} Load
  */
 
 export const INTERVAL_MS = 2000;

@@ -79,6 +79,12 @@ export function table(titles, rows) {
     html("table", {}, html("thead", {}, html("tr", {}, heads)), html("tbody", {}, lines)));
 }
 
+/** @param {{token?: string, subject?: string, client?: string}} sender */
+export function caller({ token, subject, client }) {
+  return html("div", {}, [token, client].filter(Boolean).join(" · ") || "–",
+    subject && html("span", { class: "bound", title: subject }, html("code", {}, subject)));
+}
+
 /** @param {[string, Child][]} pairs */
 export function facts(pairs) {
   return html("dl", { class: "facts" }, pairs.map(([name, value]) =>

@@ -4,13 +4,13 @@ import { field, shown } from "./bytes.js";
 import { openDialog, showResult } from "./dialog.js";
 import { html, svg } from "./dom.js";
 import { clock, latency, named, short, whole } from "./format.js";
-import { bar, button, card, empty, note, notice, table } from "./parts.js";
+import { bar, button, caller, card, empty, note, notice, table } from "./parts.js";
 
 /**
  * @typedef {{id: string, request_id: string, store_id: string, started_at: string, method: string,
  *   route: string, token?: string, client?: string, duration_ms: number, work: number,
  *   phases_ms: Record<string, number>, region_id?: string, region_store_id?: string,
- *   status?: number}} Entry
+ *   status?: number, subject?: string}} Entry
  * @typedef {{requests: Entry[], missing_stores: string[], failure?: string}} List
  */
 
@@ -74,7 +74,7 @@ function cellsOf(entry) {
     html("code", { title: `${entry.request_id} at store ${entry.store_id}` },
       `${entry.method} ${entry.route}`),
     html("span", { class: "bound", title: key }, html("code", {}, key)),
-    [entry.token, entry.client].filter(Boolean).join(" · "),
+    caller(entry),
     latency(entry.duration_ms / 1000), phaseBar(entry),
     entry.region_id ? `${store}, region ${entry.region_id}` : store, whole(entry.work),
   ];
@@ -114,16 +114,19 @@ function listing(list, none, title, last) {
   ];
 }
 
-/** @param {import("./monitor.js").Monitor} monitor @param {"tokens" | "clients"} kind */
+/**
+ * @param {import("./monitor.js").Monitor} monitor @param {"tokens" | "clients" | "subjects"} kind
+ */
 function callers({ load, loadFailure }, kind) {
   if (!load) return empty(loadFailure || "Loading…");
-  const all = load[kind];
+  const all = load[kind] ?? [];
   if (!all.length) {
     return empty(`No requests${kind === "tokens" ? " with a token" : ""} in ${load.seconds} s.`);
   }
   const total = all.reduce((sum, { work }) => sum + work, 0);
   return table(["Name", "#Requests/s", "Work/s"], all.slice(0, CALLERS_LISTED).map((each) => [
-    html("code", {}, each.name), short(each.requests / load.seconds),
+    kind === "subjects" ? caller({ ...each, subject: each.name }) : html("code", {}, each.name),
+    short(each.requests / load.seconds),
     bar(each.work / total, short(each.work / load.seconds)),
   ]));
 }
@@ -146,7 +149,9 @@ export class Requests {
     return [
       html("div", { class: "halves callers" },
         card("by-token", "Tokens", null, callers(monitor, "tokens")),
-        card("by-client", "Addresses", null, callers(monitor, "clients"))),
+        card("by-client", "Addresses", null, callers(monitor, "clients")),
+        Boolean(monitor.load?.subjects?.length) &&
+          card("by-subject", "Subjects", null, callers(monitor, "subjects"))),
       card("slow", "Slow requests", null,
         listing(this.#slow, "No request has been slow.", "#Status", (entry) => `${entry.status}`)),
       card("running", "Running requests", null,

@@ -8,14 +8,15 @@ import { button, card, note } from "./parts.js";
 
 /** @param {string} secret */
 async function signIn(secret) {
-  if (!/^[!-~]+$/.test(secret)) throw new Error("A secret is one word, as in mlt_0a1b…");
+  if (!/^[!-~]+$/.test(secret)) throw new Error("Enter one word, as in mlt_0a1b… or eyJh…");
   const before = setToken(secret);
   let token;
   try {
     token = await request("GET", "v1/token");
   } catch (error) {
     setToken(before);
-    throw hasCode(error, "unauthenticated")
+    // For a JWT, the node says which check has failed.
+    throw hasCode(error, "unauthenticated") && secret.split(".").length !== 3
       ? new Error("The node does not know this token. It may be revoked or expired.")
       : new Error(messageOf(error));
   }
@@ -37,7 +38,10 @@ function openSignIn() {
   });
   openDialog({
     title: "Sign in", action: "Sign in", submit: () => signIn(input.value.trim()),
-    content: [labelled("The secret of a token", input), note("It is kept until this tab closes.")],
+    content: [
+      labelled("The secret of a token, or a JWT", input),
+      note("It is kept until this tab closes. The page cannot renew a JWT."),
+    ],
   });
 }
 

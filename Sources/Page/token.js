@@ -1,9 +1,9 @@
-// Creates a token. The node draws its secret, and the page shows it once.
+// Creates a token. Unless it is one for JWTs, the node draws a secret, which the page shows once.
 import { hasCode, request, setToken } from "./api.js";
 import { toBase64, typed } from "./bytes.js";
 import { labelled, openDialog, select, showResult } from "./dialog.js";
 import { html } from "./dom.js";
-import { named } from "./format.js";
+import { capitalised, named } from "./format.js";
 import { button, note, notice } from "./parts.js";
 
 const SECONDS_PER_DAY = 86400;
@@ -12,6 +12,12 @@ const ROLES = [
   ["operator", "Operator: also regions, stores and settings"],
   ["backup", "Backup: reads all keys in backups"], ["admin", "Admin: everything"],
 ];
+const PROOFS = [
+  ["", "A secret"], ["claim", "A JWT with a certain claim"],
+  ["any", "A JWT of any subject that gets this audience"],
+];
+const RULE_EXAMPLES =
+  { issuer: "https://login.example", audience: "notes", claim: "groups", value: "oncall" };
 const ACTIONS = [["read write", "Read and write"], ["read", "Read"], ["write", "Write"]];
 
 /** The rows of the form that each describe a right. */
@@ -42,6 +48,32 @@ class Rights {
 
   get values() {
     return [...this.#readers].map((read) => read());
+  }
+}
+
+/** The fields of the form that let JWTs prove a token. */
+class Proof {
+  #kind = select("proof", "Callers send", PROOFS);
+  #inputs = Object.entries(RULE_EXAMPLES).map(([name, placeholder]) =>
+    html("input", { name, placeholder, required: true, spellcheck: "false" }));
+  #labels = this.#inputs.map((input) => labelled(capitalised(input.name), input));
+  #fields = html("div", { class: "pair" });
+  choice = labelled("Callers send", this.#kind);
+
+  constructor() {
+    this.#kind.onchange = () => {
+      this.#fields.replaceChildren(...this.#labels.slice(0, this.#kind.value === "any" ? 2 : 4));
+      if (this.#kind.value) this.choice.after(this.#fields);
+      else this.#fields.remove();
+    };
+  }
+
+  /** The member `jwt` of the token. */
+  get rule() {
+    if (!this.#kind.value) return undefined;
+    const [issuer, audience, claim, value] = this.#inputs.map((input) => input.value.trim());
+    return this.#kind.value === "any" ? { issuer, audience, any_subject: true }
+      : { issuer, audience, claims: { [claim]: value } };
   }
 }
 
@@ -92,7 +124,7 @@ export function openCreation(isEnforced) {
   });
   const role = select("role", "Role", ROLES);
   role.value = isEnforced ? "" : "admin";
-  const rights = new Rights();
+  const [rights, proof] = [new Rights(), new Proof()];
   const days = html("input", { name: "days", type: "number", min: 1, placeholder: "never" });
   const rate = html("input", { name: "rate", type: "number", min: 1, placeholder: "no limit" });
   const work = html("input", { name: "work", type: "number", min: 1, placeholder: "no limit" });
@@ -103,6 +135,7 @@ export function openCreation(isEnforced) {
         "needs a token. This cannot be undone. To keep clients working, first create the token " +
         "anonymous with the rights that they need."),
       html("div", { class: "pair" }, labelled("Name", name), labelled("Role", role)),
+      isEnforced && proof.choice,
       rights.list, html("div", {}, button("Add a right to keys", () => rights.add())),
       html("div", { class: "pair" },
         labelled("Expires in (days)", days), labelled("Requests per second and node", rate),
@@ -111,13 +144,14 @@ export function openCreation(isEnforced) {
     submit: async () => {
       if (!role.value && !rights.values.length) throw new Error("Choose a role, or add a right.");
       const token = await create(name.value, {
-        role: role.value || undefined, rights: rights.values,
+        role: role.value || undefined, rights: rights.values, jwt: proof.rule,
         ttl_seconds: days.value ? Number(days.value) * SECONDS_PER_DAY : undefined,
         requests_per_second: rate.value ? Number(rate.value) : undefined,
         work_per_second: work.value ? Number(work.value) : undefined,
       });
       if (!token.secret) {
-        showResult(`Created ${token.name}. It applies to requests without a token.`);
+        showResult(`Created ${token.name}. It applies to ` +
+          (token.jwt ? `JWTs of ${token.jwt.issuer}.` : "requests without a token."));
         return;
       }
       // The secret is shown first, because a browser may refuse to store it.

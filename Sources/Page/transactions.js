@@ -7,7 +7,7 @@ import { openDialog, showResult } from "./dialog.js";
 import { html } from "./dom.js";
 import { clock, duration, whole } from "./format.js";
 import { valuesOf } from "./metrics.js";
-import { button, card, empty, facts, note, notice, state, table } from "./parts.js";
+import { button, caller, card, empty, facts, note, notice, state, table } from "./parts.js";
 
 /**
  * @typedef {{start_version: string, age_seconds: number, part: number, key_count: number,
@@ -76,7 +76,7 @@ function openTransactions(holders) {
     keyLink(holder, "first_key"), whole(holder.key_count), whole(holder.waiter_count),
     holder.waits_for ? keyLink(holder.waits_for, "key") : "–",
     holder.waits_for ? shortId(holder.waits_for.txn_id) : "–",
-    [holder.token, holder.client].filter(Boolean).join(" · ") || "–",
+    caller(holder),
     button("Roll back", () => openRollback(holder), { class: "risky" }),
   ]);
   return [

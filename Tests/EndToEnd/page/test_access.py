@@ -1,6 +1,7 @@
-"""Creating tokens. The suite access signs in with them and revokes one."""
+"""Creating tokens, and JWTs. The suite access signs in with secrets and revokes a token."""
 
-from harness import send, until
+from admin import Admin
+from harness import Client, send, until
 
 
 def status_of_put(node, key, secret):
@@ -50,3 +51,45 @@ def test_tokens_are_created_and_their_secrets_shown_once(page, start):
     assert "Never" not in page.texts("#tokens tr:nth-child(2)")[0]
     kept = page.run("return document.documentElement.outerHTML + JSON.stringify(sessionStorage)")
     assert shop not in kept
+
+
+def sign_in(page, text):
+    page.click("#sign-in button")
+    page.run("document.querySelector('dialog input').value = arguments[0]", text)
+    page.click("dialog button", "Sign in")
+
+
+def test_a_token_for_jwts_is_created_and_used(page, start, issuer):
+    node = start()
+    Admin(node).create("leads", role="admin", jwt=issuer.rule(claims={"groups": "<i>"}))
+    page.open(f"{node.url}/ui/#/access")
+    sign_in(page, issuer.sign("lead", groups=["<i>"], expires_in=-300))
+    page.wait("dialog .notice", lambda texts: "JWT" in str(texts) and "expired" in str(texts))
+    page.click("dialog button", "Cancel")
+    sign_in(page, issuer.sign("lead", groups=["<i>"]))
+    page.wait("#tokens td", f"leadsiss{issuer.url}audnotesgroups<i>")
+
+    for proof, fields, shown in [
+        ("claim", {"claim": "team", "value": "a"}, "teama"),
+        ("any", {}, "JWTs of any subject"),
+    ]:
+        begin(page, proof)
+        page.click(f"dialog [name=proof] [value={proof}]")
+        page.click("dialog button", "Add a right to keys")
+        fields |= {"issuer": issuer.url, "audience": "notes", "prefix": "users/{sub}/"}
+        for name, text in fields.items():
+            page.type(f"dialog [name={name}]", text)
+        page.click("dialog button", "Create")
+        page.wait("#tokens td", f"{proof}iss{issuer.url}audnotes{shown}")
+    page.wait("#toast", f"JWTs of {issuer.url}")
+
+    user = issuer.sign("<b>")
+    assert status_of_put(node, "users/%3Cb%3E/draft", user) == 200
+    with Client(node.url, user) as client, client.open("GET", "/v1/watch?prefix=users/%3Cb%3E/"):
+        page.click("nav a", "Requests")
+        page.wait("#running .bound", lambda texts: "<b>" in texts)
+        page.wait("#by-subject .bound", lambda texts: "<b>" in texts)
+    page.click("header button", "Sign out")
+    sign_in(page, user)
+    page.wait("main a[href*='key=']", "draft")
+    assert user not in page.run("return location.href + document.documentElement.outerHTML")
