@@ -49,10 +49,13 @@ def check_examples(page, url, folder, python=sys.executable, env=None):
     assert done.stdout == "".join(blocks(page, "text")) != ""
 
 
-def check_console(page, programs):
+def check_console(page, programs, replacements=()):
     """The `$` lines of the console blocks form one script, and the other lines are its output,
     with … for any text."""
     text = "".join(blocks(page, "console")).replace("http://127.0.0.1:7171", programs.url)
+    for old, new in replacements:
+        assert old in text, f"{page} lacks {old}"
+        text = text.replace(old, new)
     steps = CONSOLE_STEP.findall(text)
     assert steps
     script = "".join(f"{command}\necho '<end>'\n" for command, _ in steps)

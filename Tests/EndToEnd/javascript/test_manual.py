@@ -72,7 +72,9 @@ def test_the_web_application(start, site, chromium):
     node.kill()
     node.start()
     with martlet.Client(node.url, timeout=WAIT_SECONDS) as visitor:
-        visitor.insert("questions/", {"text": "Still there?", "votes": 2})
+        key = visitor.insert("talk/b/questions/", "Still there?").key.decode()
+        for voter in "ac":
+            visitor.put(f"talk/{voter}/votes/{key}", "")
     chromium.wait("li span", ["Still there?", *questions[::-1]])
     assert chromium.errors() == []
 
@@ -80,8 +82,9 @@ def test_the_web_application(start, site, chromium):
 def test_every_question_gets_its_votes_while_others_vote(start, site, chromium):
     node = start("--allow-origin", site.url)
     with martlet.Client(node.url, timeout=WAIT_SECONDS) as visitor:
-        keys = [visitor.insert("questions/", {"text": n, "votes": 1}).key for n in range(11)]
-        visitor.put("questions/junk", "no JSON")
+        keys = [visitor.insert("talk/a/questions/", str(n)).key for n in range(11)]
+        for junk in ("talk/a/junk", "talk/a/questions/junk", b"talk/a/votes/\xff"):
+            visitor.put(junk, b"\xff")
         open_questions(chromium, site, node)
         chromium.wait("li span", [str(number) for number in range(11)])
 
@@ -97,5 +100,5 @@ def test_every_question_gets_its_votes_while_others_vote(start, site, chromium):
         chromium.wait("#status", ["Live"])
         mouse({"type": "pointerUp", "button": 0})
         chromium.wait("li span", [str(number) for number in (10, *range(1, 10))])
-        assert visitor.get(keys[10]).json()["votes"] == 2
+        assert chromium.texts("li button")[:2] == ["▲ 1", "▲ 0"]
     assert chromium.errors() == []

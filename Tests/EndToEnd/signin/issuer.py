@@ -145,7 +145,8 @@ class Issuer(http.server.ThreadingHTTPServer):
     def rule(self, **members):
         """The member `jwt` of a token. Without `claims`, it admits any subject."""
         usual = {"issuer": self.url, "audience": AUDIENCE, "ca_pem": self.ca_pem}
-        return without_none(usual | ({} if "claims" in members else {"any_subject": True}) | members)
+        usual["any_subject"] = None if "claims" in members else True
+        return without_none(usual | members)
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -166,6 +167,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             body = (body if isinstance(body, str) else json.dumps(body)).encode()
         issuer.requests.append(self.path)
         issuer.responds.wait()
+        self.respond(status, body, headers)
+
+    def respond(self, status, body, headers):
         self.send_response(status)
         fields = {"Content-Type": "application/json", "Content-Length": len(body)}
         for name, value in (fields | {"Connection": "close"} | headers).items():
