@@ -11,7 +11,7 @@ SERVICE_STAGES := test-cluster test-sockets test-program test-operations test-re
 # Those of them that `make test` runs: about two minutes of real nodes, with kills and restores.
 QUICK_STAGES := test-watch test-transactions test-backup test-endurance
 GATE_STAGES := test-contract $(QUICK_STAGES) test-durability test-access test-signin test-released
-TOOL_STAGES := test-python test-postgres test-clients test-failures
+TOOL_STAGES := test-python test-postgres test-clients test-failures test-signin-long test-provider
 RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
     '$(MAKE) --no-print-directory \
     $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build build-tests)'
@@ -70,7 +70,8 @@ setup-tools:
 $(PYTHON_VENV)/installed: $(SUITES)/package/requirements.txt
 .build/tpch/installed: $(SUITES)/package/requirements-tpch.txt
 .build/sql/installed: $(SUITES)/postgres/requirements.txt
-.venv/installed $(PYTHON_VENV)/installed .build/tpch/installed .build/sql/installed:
+.build/provider/installed: $(SUITES)/signin/requirements.txt
+.venv/installed $(PYTHON_VENV)/installed $(patsubst %,.build/%/installed,tpch sql provider):
 	@echo Installing the packages of $^ into $(@D)
 	python3 -m venv $(@D)
 	$(@D)/bin/pip install --quiet --disable-pip-version-check -r $^
@@ -170,6 +171,12 @@ test-clients: setup-tools $(BUILT_PROGRAM)
 # One table of failures for the three clients. The Swift tests contain the driver of theirs.
 test-failures: setup-tools $(BUILT_PROGRAM)
 	$(call pytest,.venv,clients,not long)
+
+test-signin-long: setup-tools $(BUILT_PROGRAM)
+	$(call pytest,.venv,signin,long) --ignore $(SUITES)/signin/test_provider.py
+
+test-provider: setup-test .build/provider/installed $(BUILT_PROGRAM) ## sign in at a real issuer
+	$(call pytest,.build/provider,signin/test_provider.py,long)
 
 test-swift-failures: build-tests
 	$(call pytest,.venv,swift,not long)

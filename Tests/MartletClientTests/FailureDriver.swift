@@ -41,6 +41,16 @@ private let arguments = ProcessInfo.processInfo.environment["MARTLET_DRIVER_ARGU
         case "watch":
             let commit = try await db.watch("n", initial: true).first { _ in true }
             return commit?.changes.first?.entry?.text ?? "nothing"
+        case "collect":
+            return try await db.transact { transaction in
+                var seen = try await transaction.get("seen")?.text ?? ""
+                for try await commit in try await db.watch("n", initial: true) {
+                    guard let text = commit.changes.first?.entry?.text else { break }
+                    seen += text
+                }
+                try transaction.put("seen", seen)
+                return seen
+            }
         case "upload":
             try await db.put("n", String(repeating: "x", count: Self.largeBytes))
             return "\(Self.largeBytes)"

@@ -8,7 +8,18 @@ const file = process.env.DRIVER_FUNCTION_FILE;
 const credentials = file ? { token: () => readFile(file, "latin1") } : {};
 const db = new Client(addresses, { timeout: Number(timeout), ...credentials });
 
+async function collect(tx) {
+  let seen = (await tx.get("seen"))?.text ?? "";
+  for await (const { changes } of db.watch("n", { initial: true })) {
+    if (changes[0].kind !== "put") break;
+    seen += changes[0].text;
+  }
+  tx.put("seen", seen);
+  return seen;
+}
+
 async function run() {
+  if (operation === "collect") return db.transact(collect);
   if (operation === "get") return (await db.get("n")).text;
   if (operation === "watch") {
     for await (const { changes } of db.watch("n", { initial: true })) return changes[0].text;

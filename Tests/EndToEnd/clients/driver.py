@@ -1,5 +1,6 @@
 """Runs one operation of failure_table.py with the Python client."""
 
+import itertools
 import os
 import sys
 from pathlib import Path
@@ -7,7 +8,17 @@ from pathlib import Path
 import martlet
 
 
+def collect(db: martlet.Client) -> str:
+    with db.transaction(ttl=60) as tx, db.watch("n", initial=True) as watch:
+        tx.get("seen", lock=True)
+        seen = "".join(itertools.takewhile(bool, (commit.changes[0].text for commit in watch)))
+        tx.put("seen", seen)
+    return seen
+
+
 def run(db: martlet.Client, operation: str) -> object:
+    if operation == "collect":
+        return collect(db)
     if operation == "get":
         return db.get("n").text
     if operation == "watch":

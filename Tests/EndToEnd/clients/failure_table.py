@@ -6,6 +6,7 @@ have commas between them, and the timeout is in whole seconds. The operations us
 - `get` reads it, and `increment` adds 1.
 - `repeat` increments it, and passes an `outcome_unknown` to the client's `repeat` once.
 - `watch` takes its value from the initial entries of a watch, which first requests the version.
+- `collect` watches it until its deletion, within a transaction that writes all values to `seen`.
 
 The driver prints one line: `ok` and the value, or the code of the error. It prints `unreachable`
 if no node has responded, and `not_from_node` for a response without a node's problem document.
@@ -115,6 +116,7 @@ FINAL: dict[str, Reply] = {
 NOT_FINAL: dict[str, Reply] = {
     "election": NO_LEADER,
     "wrong token": WRONG_TOKEN,
+    "lost right": NO_RIGHT,
     "field of a later release": refusal(400, "unknown_field"),
     "operation of a later release": mistake_at("/then/0/op"),
     "merge of an earlier release": mistake_at("/then/0/value_base64"),

@@ -4,6 +4,7 @@ import os
 import subprocess
 
 import pytest
+from admin import Admin
 from harness import Client
 from servers import private_folder
 from sessions import Session
@@ -120,6 +121,26 @@ def test_tokens(start, schema):
         error = sql.error("DELETE FROM t")
         assert error.state == "42501"
         assert "mlt_" not in str(error) + str(sql.run("TABLE pg_foreign_server"))
+
+
+def test_a_transaction_outlasts_its_jwt(start, issuer, schema):
+    # The environment of the long tests lacks PyJWT.
+    from expiring import LIFE_SECONDS, TOLERANCE, ExpiringFile
+
+    admin = Admin(start())
+    file = ExpiringFile(admin, issuer, private_folder())
+    file.replace()
+    with Session() as sql:
+        sql.run(f"CALL martlet.attach('{schema}', '{admin.node.url}', token_file => '{file.path}')")
+        sql.run(f"CREATE TABLE {schema}.t (id int PRIMARY KEY, v int)")
+        sql.run(f"INSERT INTO {schema}.t VALUES (1, 0)")
+    with Session() as sql:
+        file.replace(expires_in=LIFE_SECONDS - TOLERANCE, padding="p" * 9000)
+        sql.run(f"SET search_path = {schema}; BEGIN; SELECT FROM t FOR UPDATE")
+        assert "txn_id" in admin.send("GET /v1/locks").text
+        file.renew()
+        sql.run("UPDATE t SET v = v + 1; COMMIT")
+        assert sql.value("SELECT v FROM t") == "1"
 
 
 def test_privileges_of_roles(sql, schema):

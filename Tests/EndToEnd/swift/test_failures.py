@@ -1,4 +1,4 @@
-"""The table of failures with the Swift library, and its large requests on a slow link.
+"""The table of failures with the Swift library, JWTs that expire, and uploads on a slow link.
 
 The driver is `FailureDriver` in Tests/MartletClientTests, which `make build-tests` builds.
 """
@@ -9,6 +9,8 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import pytest
+from admin import Admin
+from expiring import HISTORIES, SOURCES, ExpiringFile
 from failure_table import CASES, SHORT_SECONDS, Case, check
 from harness import MIB, ROOT, WAIT_SECONDS, Node, clean_environment
 from harness.relay import Link, Relay
@@ -26,6 +28,14 @@ UPLOAD_BYTES = 2 * MIB
 @pytest.mark.parametrize("case", CASES, ids=str)
 def test_swift(case: Case) -> None:
     check(case, DRIVER)
+
+
+@pytest.mark.parametrize("source", SOURCES)
+@pytest.mark.parametrize("history", HISTORIES)
+def test_a_jwt_expires(start, issuer, programs, history, source):
+    file = ExpiringFile(Admin(start()), issuer, programs.folder)
+    programs.variables[source] = str(file.path)
+    history(file, programs, DRIVER)
 
 
 def upload(addresses: Sequence[str], timeout: int, **variables: str) -> str:
