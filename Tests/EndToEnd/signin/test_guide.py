@@ -9,4 +9,4 @@ def test_the_commands_print_what_the_guide_shows(node, admin, issuer, programs, 
     (programs.folder / "user.jwt").write_text(issuer.sign("u17"))
     check_console("setup/sign-in.md", programs, [("https://login.example", issuer.url)])
     assert send(node, issuer.sign("u17", groups=["oncall"]), "GET /v1/regions").status == 200
-    assert "oncall" in shell("martlet token check < user.jwt").text
+    assert "oncall" in shell("martlet token check user.jwt").text
