@@ -4,6 +4,7 @@
 /// All kinds share one token bucket; otherwise an attacker could use several budgets. A normal
 /// client uses a few tokens per connection.
 internal import Base
+internal import CNghttp2
 
 struct GlitchBudget {
     private var tokens = Limits.glitchBurst
@@ -20,5 +21,50 @@ struct GlitchBudget {
         }
         tokens -= count
         return tokens >= 0
+    }
+}
+
+extension HTTP2Session {
+    /// Clients fill a frame of 16 KiB, or nearly so, before they continue a head.
+    private static let fullFrameBytesMin = 15 << 10
+
+    /// Charges the budget for a frame before nghttp2 reads it. Returns false if the connection has
+    /// to end.
+    func frameArrives(_ header: FrameScanner.Header) -> Bool {
+        switch UInt32(header.type) {
+        case NGHTTP2_HEADERS.rawValue:
+            isContinuationPaid = header.length >= Self.fullFrameBytesMin
+            return true  // charged later by its effect
+        case NGHTTP2_DATA.rawValue: return streamMayGoOn(header)
+        case NGHTTP2_PRIORITY.rawValue:
+            if header.stream == 0 {
+                // nghttp2 discards priorities without checking them (RFC 9113 §6.3).
+                failure = (NGHTTP2_PROTOCOL_ERROR.rawValue, .malformed)
+                return false
+            }
+            return spend(.priority)
+        case NGHTTP2_RST_STREAM.rawValue:
+            guard resetsPaid == 0 else {
+                resetsPaid -= 1
+                return true
+            }
+            return spend(.reset)
+        case NGHTTP2_SETTINGS.rawValue:
+            lastToAnswer = .settings
+            return spend(.settings)
+        case NGHTTP2_PING.rawValue:
+            lastToAnswer = .ping
+            return spend(.ping)
+        case NGHTTP2_CONTINUATION.rawValue:
+            defer { isContinuationPaid = false }
+            return isContinuationPaid || spend(.continuation)
+        case NGHTTP2_WINDOW_UPDATE.rawValue:
+            guard windowUpdatesPaid == 0 else {
+                windowUpdatesPaid -= 1
+                return true
+            }
+            return spend(.window)
+        default: return spend(.other)
+        }
     }
 }

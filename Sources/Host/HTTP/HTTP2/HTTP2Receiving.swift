@@ -8,42 +8,6 @@ internal import CNghttp2
 internal import Failpoints
 
 extension HTTP2Session {
-    /// Charges the budget for a frame before nghttp2 reads it. Returns false if the connection has
-    /// to end.
-    func frameArrives(_ header: FrameScanner.Header) -> Bool {
-        switch UInt32(header.type) {
-        case NGHTTP2_HEADERS.rawValue: return true  // charged later by its effect
-        case NGHTTP2_DATA.rawValue: return streamMayGoOn(header)
-        case NGHTTP2_PRIORITY.rawValue:
-            if header.stream == 0 {
-                // nghttp2 discards priorities without checking them (RFC 9113 §6.3).
-                failure = (NGHTTP2_PROTOCOL_ERROR.rawValue, .malformed)
-                return false
-            }
-            return spend(.priority)
-        case NGHTTP2_RST_STREAM.rawValue:
-            guard resetsPaid == 0 else {
-                resetsPaid -= 1
-                return true
-            }
-            return spend(.reset)
-        case NGHTTP2_SETTINGS.rawValue:
-            lastToAnswer = .settings
-            return spend(.settings)
-        case NGHTTP2_PING.rawValue:
-            lastToAnswer = .ping
-            return spend(.ping)
-        case NGHTTP2_CONTINUATION.rawValue: return spend(.continuation)
-        case NGHTTP2_WINDOW_UPDATE.rawValue:
-            guard windowUpdatesPaid == 0 else {
-                windowUpdatesPaid -= 1
-                return true
-            }
-            return spend(.window)
-        default: return spend(.other)
-        }
-    }
-
     func frameBegins(_ header: nghttp2_frame_hd) -> Int32 {
         guard header.type == UInt8(NGHTTP2_HEADERS.rawValue), header.stream_id % 2 == 1 else {
             return 0  // nghttp2 itself refuses even ids
@@ -63,7 +27,7 @@ extension HTTP2Session {
 
     /// Checks a HEADERS or DATA frame of an earlier stream. Returns false if the client had ended
     /// it.
-    private func streamMayGoOn(_ header: FrameScanner.Header) -> Bool {
+    func streamMayGoOn(_ header: FrameScanner.Header) -> Bool {
         guard header.stream <= history.newest,
             nghttp2_session_find_stream(session, header.stream) == nil
         else { return true }

@@ -47,6 +47,8 @@ package final class HTTP2Session {
     /// some streams (Go's client does if it does not read a response to its end). A client that
     /// only opens and resets requests (CVE-2023-44487) pays for each.
     var resetsPaid = 0
+    /// One CONTINUATION after a full frame costs nothing: each request with a long JWT has one.
+    var isContinuationPaid = false
     private var scanner = FrameScanner(prefaceBytes: Connection.preface.utf8CodeUnitCount)
 
     // The header block that is arriving. There is at most one.

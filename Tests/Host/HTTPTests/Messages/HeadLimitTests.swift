@@ -86,6 +86,16 @@ import Testing
                 == ["200"])
     }
 
+    @Test func headsOfTwoFramesAreNoFlood() throws {
+        let client = try EmbeddedHTTP2Client()
+        let jwt = "a.b." + String(repeating: "c", count: Limits.jwtBytes - 4)
+        let fields = Frames.fields() + [("authorization", "Bearer \(jwt)")]
+        for index in 0...Int32(Limits.glitchBurst) {
+            try client.send(Self.head(2 * index + 1, fields))
+            try #require(EmbeddedHTTP2Client.statuses(try client.take()) == ["200"])
+        }
+    }
+
     // MARK: Bodies
 
     /// A body never grows by doubling: one window is reserved at once, and then exactly the rest.
