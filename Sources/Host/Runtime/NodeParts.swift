@@ -72,7 +72,7 @@ struct NodeParts {
             settings, directory, engine, applied, cluster, group, switchboard, logger, receiver,
             threads, failpoints, tls, beginning.lineages, failed, using: &generator)
         peers.tokens = beginning.past.tokens?.head
-        tokens = KeptTokens(in: directory, logger: logger)
+        tokens = KeptTokens(beginning.past.tokens, in: directory, logger: logger)
         stores = StoreDirectory(
             identity: directory.identity, applied: applied, peers: peers, switchboard: switchboard,
             meter: SizeMeter(engine: engine, thread: threads.sizes, peers: peers),
@@ -88,7 +88,7 @@ struct NodeParts {
             applyAtOnce: workers.applyAtOnce,
             refusedForSpace: { engine.noteRefusal(awaitedBytes: $0) },
             readers: ReaderPool(threads: threads, engine: engine, failpoints: failpoints),
-            parserThread: threads.parser, mediumParsers: threads.mediumParsers,
+            parserThread: threads.parser, mediumParsers: threads.mediumParsers, jwts: threads.jwts,
             coreCount: settings.cores, clock: clock, failpoints: failpoints,
             access: AccessLog(logger: logger, control: settings.log, failpoints: failpoints),
             post: switchboard.post, scrape: scraper.scrape, peers: peers, stores: stores,
@@ -141,6 +141,7 @@ struct NodeParts {
                 replica: replicas.first, others: Array(replicas.dropFirst()),
                 past: beginning.past, settings: settings),
             services: services, accessHost: accessHost)
+        accessHost.jwts.core = core
         core.front.screenBodies(by: accessHost)
         core.front.serving = core
         return core
@@ -164,8 +165,9 @@ struct NodeParts {
                 incarnation: generator.next(), former: identity.former),
             created: identity.created, zone: settings.labels["zone"] ?? "",
             levelMin: {
-                if directory.identity.features.contains(.indexes) { return .release7 }
-                if directory.identity.features.contains(.outcomes) { return .release6 }
+                let features = directory.identity.features
+                if features.contains(.indexes) || features.contains(.jwt) { return .release7 }
+                if features.contains(.outcomes) { return .release6 }
                 if directory.allowsPlacement || cluster.state != nil { return .release3 }
                 return directory.allowsRegions ? .release2 : .release1
             },

@@ -34,12 +34,15 @@ struct NodeThreads: Sendable {
     /// Parse bodies of medium size, whose rate has to grow with the cores. They also encode and
     /// decode the largest replies between stores.
     let mediumParsers: NIOThreadPool
+    /// Verify the signatures of JWTs.
+    let jwts: NIOThreadPool
 
     init(cores: Int) {
         snapshots = SnapshotThreads(cores: cores)
         readers = startPool(.readers, threads: ReaderPool.threadCount(cores: cores))
         queries = startPool(.queries, threads: readers.numberOfThreads / 2)
         mediumParsers = startPool(.parser, threads: cores)
+        jwts = startPool(.jwts, threads: (cores - 1) / JWTHost.coresPerThread + 1)
         for pool in [log, data] {
             pool.submit { _ in EngineStatistics.countNothingOnThisThread() }
         }
@@ -48,7 +51,9 @@ struct NodeThreads: Sendable {
     /// Shuts down the pools in the order in which they pass work on. Work that a stopped pool drops
     /// is repeated at the next start.
     func shutDown() async throws {
-        for pool in [sizes, files, queries] + snapshots.all { try await pool.shutdownGracefully() }
+        for pool in [sizes, files, queries, jwts] + snapshots.all {
+            try await pool.shutdownGracefully()
+        }
         for pool in [parser, mediumParsers, upkeep, garbage, catchUp, regions, log, data, readers] {
             try await pool.shutdownGracefully()
         }

@@ -31,7 +31,7 @@ package enum PeerFault: Error, Hashable, Sendable {
     case lacksPlacement(StoreID)
     /// The cluster uses `async_outcomes`, which that program does not support.
     case lacksOutcomes(StoreID)
-    /// The cluster has had an index, which that program would not maintain.
+    /// The cluster has had an index, which that program would not maintain, or accepts JWTs.
     case lacksIndexes(StoreID)
     /// The clock rates differ by more than a leader's lease allows: the two durations passed at the
     /// same time.
@@ -125,8 +125,9 @@ package enum PeerFault: Error, Hashable, Sendable {
             "Store \(store) runs a version without async_outcomes, which this cluster uses. "
                 + "Restart that node with the version of the other nodes."
         case .lacksIndexes(let store):
-            "Store \(store) runs a version without indexes, which this cluster has used. Restart "
-                + "that node with the version of the other nodes."
+            "Store \(store) runs a version without indexes and sign-in with JWTs, and this "
+                + "cluster has used one of them. Restart that node with the version of the other "
+                + "nodes."
         case .clocks(let own, let theirs):
             "The clock rates differ too much: \(own) passed here while \(theirs) passed there."
         case .unauthenticated(let reason): "This peer is not trusted: \(reason)."

@@ -4,37 +4,62 @@ package import API
 package import Base
 
 package protocol BodyScreen: AnyObject {
-    /// Returns nil if the body may be read. The gateway checks the request in any case.
-    func refusal(
-        of method: Method, _ target: Bytes, from sender: Sender, requestID: () -> Bytes
-    ) -> Problem?
+    /// The gateway checks every request whose body is read.
+    func verdict(
+        on method: Method, _ target: Bytes, from sender: Sender, jwt: Bytes?,
+        requestID: () -> Bytes
+    ) -> BodyVerdict
+}
+
+package enum BodyVerdict {
+    case read
+    case refuse(Problem)
+    /// Only the gateway can judge the JWT. A core reads one such body at a time. A rate would not
+    /// bound their memory, because a slow body can stay for hours.
+    case undecided
 }
 
 extension FrontState {
-    /// - Parameter headers: gets the id under which a refusal is logged.
+    /// - Parameters:
+    ///   - headers: gets the id under which a refusal is logged.
+    ///   - follow: makes a function that tells whether the request is still open.
     fileprivate func screen(
         _ method: Method, _ target: Bytes, _ headers: inout RequestHeaders, from sender: Sender,
-        isLarge: Bool
+        isLarge: Bool, follow: () -> () -> Bool
     ) -> Problem? {
-        guard isLarge || headers[.contentEncoding] != nil else { return nil }
-        return bodyScreen?.refusal(of: method, target, from: sender) {
+        guard isLarge || headers[.contentEncoding] != nil, let bodyScreen else { return nil }
+        let verdict = bodyScreen.verdict(on: method, target, from: sender, jwt: headers.jwt) {
             if let id = RequestID.of(headers) { return id }
             let id = names.next()
             headers.append(.requestID, id)
             return id
         }
+        switch verdict {
+        case .read: return nil
+        case .refuse(let problem): return problem
+        case .undecided:
+            guard !hasUndecidedBody() else { return FrontProblems.unverifiedBody() }
+            hasUndecidedBody = follow()
+            return nil
+        }
     }
+}
 
-    func screen(_ head: inout HTTP1Head, from sender: Sender) -> Problem? {
+extension HTTP1Session {
+    func screen(_ head: inout HTTP1Head, as sequence: Int32) -> Problem? {
         let isLarge = head.hasLargeBody || head.expectsContinue
-        return screen(head.method, head.target, &head.headers, from: sender, isLarge: isLarge)
+        let (method, target) = (head.method, head.target)
+        return state.screen(method, target, &head.headers, from: sender, isLarge: isLarge) {
+            { [weak self] in self?.exchanges.contains { $0.sequence == sequence } == true }
+        }
     }
 }
 
 extension HTTP2Session {
     func takeCredential(_ field: UnsafeBufferPointer<UInt8>) {
         slab[headerStream].credential = credentials.read(
-            UnsafeRawBufferPointer(field), after: slab[headerStream].credential)
+            UnsafeRawBufferPointer(field), after: slab[headerStream].credential,
+            into: &slab[headerStream].headers)
     }
 
     func sender(of index: Int) -> Sender {
@@ -48,6 +73,9 @@ extension HTTP2Session {
         let isSmall = 1...Limits.unauthenticatedBodyBytes ~= slab[index].contentLength
         let isLarge = !isSmall || slab[index].expectation == .proceed
         let (method, target, sender) = (slab[index].method, slab[index].target, sender(of: index))
-        return state.screen(method, target, &slab[index].headers, from: sender, isLarge: isLarge)
+        let id = slab[index].id
+        return state.screen(method, target, &slab[index].headers, from: sender, isLarge: isLarge) {
+            { [weak self] in self?.index(of: id) != nil }
+        }
     }
 }

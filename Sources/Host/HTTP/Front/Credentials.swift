@@ -29,28 +29,54 @@ package enum Secrets {
 /// The credentials of one connection. It remembers the last field, so that a client's secret is
 /// hashed once. A proxy sends the fields of many clients, so the comparison takes constant time.
 package struct CredentialReader: Sendable {
-    /// A Basic credential with a long user name and the longest secret.
-    private static let fieldBytesMax = 1 << 10
+    /// No budget counts the memory of an idle connection, so a longer field is hashed each time.
+    private static let rememberedBytesMax = 4 << 10
 
     private var lastField: Bytes = []
-    private var last = Credential.malformed
+    private var last: (credential: Credential, jwt: Bytes?) = (.malformed, nil)
 
     package init() {}
 
-    /// - Parameter earlier: the credential of the request's fields so far.
+    /// - Parameters:
+    ///   - earlier: the credential of the request's fields so far.
+    ///   - headers: gets the text of a JWT.
     // Hot path: every request with a token.
     package mutating func read(
-        _ field: UnsafeRawBufferPointer, after earlier: Credential = .none
+        _ field: UnsafeRawBufferPointer, after earlier: Credential,
+        into headers: inout RequestHeaders
     ) -> Credential {
-        guard case .none = earlier, field.count <= Self.fieldBytesMax else { return .malformed }
-        if field.count == lastField.count,
-            CRYPTO_memcmp(field.baseAddress, lastField, field.count) == 0
-        {
-            return last
+        guard case .none = earlier else { return .malformed }
+        var found = last
+        if !lastField.withUnsafeBytes({ Self.areEqual($0, field) }) {
+            let bytes = Bytes(field)
+            found = Self.secret(in: bytes).map(Self.classify) ?? (.malformed, nil)
+            if bytes.count <= Self.rememberedBytesMax { (lastField, last) = (bytes, found) }
         }
-        lastField = Bytes(field)
-        last = Self.secret(in: lastField).map { .secret(Secrets.digest(of: $0)) } ?? .malformed
-        return last
+        if let jwt = found.jwt { headers.append(jwt: jwt) }
+        return found.credential
+    }
+
+    /// `CRYPTO_memcmp` goes byte by byte, which would add a tenth to a GET with a JWT.
+    private static func areEqual(_ a: UnsafeRawBufferPointer, _ b: UnsafeRawBufferPointer) -> Bool {
+        guard a.count == b.count else { return false }
+        let words = a.count / 8
+        var difference: UInt64 = 0
+        for word in 0..<words {
+            difference |=
+                a.loadUnaligned(fromByteOffset: word &* 8, as: UInt64.self)
+                ^ b.loadUnaligned(fromByteOffset: word &* 8, as: UInt64.self)
+        }
+        for index in (words * 8)..<a.count { difference |= UInt64(a[index] ^ b[index]) }
+        return difference == 0
+    }
+
+    /// Three parts may be a JWT. Its verification checks the rest of the form, and the size.
+    private static func classify(_ text: Bytes) -> (credential: Credential, jwt: Bytes?) {
+        if text.count(where: { $0 == UInt8(ascii: ".") }) == 2 {
+            return (.jwt(Secrets.digest(of: text)), text)
+        }
+        guard (1...Limits.secretBytes).contains(text.count) else { return (.malformed, nil) }
+        return (.secret(Secrets.digest(of: text)), nil)
     }
 
     /// Bearer (RFC 6750), or Basic with any user name (RFC 7617).
@@ -67,6 +93,6 @@ package struct CredentialReader: Sendable {
         } else if !equalIgnoringCase(words[0], "bearer".utf8) {
             return nil
         }
-        return (1...Limits.secretBytes).contains(secret.count) ? secret : nil
+        return secret
     }
 }

@@ -72,6 +72,13 @@ enum FrontProblems {
             "The request bodies in memory have reached their limit. Repeat the request later.")
     }
 
+    static func unverifiedBody() -> Problem {
+        Problem(
+            .overloaded,
+            "The JWT cannot be verified before this body is read. Repeat the request later, or "
+                + "send GET /v1/token on its connection first.")
+    }
+
     static func tooManyPeerStreams() -> Problem {
         Problem(
             .overloaded, "More than \(Limits.peerStreamsPerCore) streams of other stores are open.")

@@ -19,6 +19,8 @@ package final class FrontState {
     var names: RequestNames
     var log: RefusalLog
     package weak var bodyScreen: (any BodyScreen)?
+    /// Whether the last request that was read after `BodyVerdict.undecided` is still open.
+    var hasUndecidedBody: () -> Bool = { false }
     /// The counters have their own allocation for the same reason as `HTTP2Slab`: each request
     /// changes a dozen of them.
     private let counted = UnsafeMutablePointer<FrontCounters>.allocate(capacity: 1)

@@ -214,7 +214,8 @@ struct HTTP1Parser: Sendable {
         let (name, value) = try HTTP1Grammar.field(line)
         guard let field = WireField.recognise(name) else { return }
         guard case .authorization = field else { return head.take(field, value) }
-        head.credential = credentials.read(UnsafeRawBufferPointer(value), after: head.credential)
+        head.credential = credentials.read(
+            UnsafeRawBufferPointer(value), after: head.credential, into: &head.headers)
     }
 
     private mutating func count(_ line: UnsafeRawBufferPointer) throws(Failure) {

@@ -132,7 +132,7 @@ package final class HTTP1Session {
         var head = received
         sender.credential = head.credential
         var problem = head.problem(&state.origins, isNameProven: isNameProven)
-        if problem == nil, head.hasBody { problem = state.screen(&head, from: sender) }
+        if problem == nil, head.hasBody { problem = screen(&head, as: nextSequence) }
         var exchange = Exchange(
             sequence: nextSequence, isHead: head.method == .head, isVersion10: head.isVersion10,
             persists: head.persists && !isDraining)

@@ -26,15 +26,19 @@ extension DataDirectory {
         return table
     }
 
-    /// Raises the format first. Blocks.
-    package func writeTokens(_ table: Bytes, peerSecret: String) throws(StorageError) {
+    /// Raises the format first, and lowers it last. Blocks.
+    package func writeTokens(
+        _ table: Bytes, peerSecret: String, hasJWTs: Bool
+    ) throws(StorageError) {
         try allowServices()
+        if hasJWTs { try allow(.jwt) }
         let hasSecret = try readPeerSecret() == peerSecret
         try naming { () throws(SystemFailure) in
             if !hasSecret { try Self.write(peerSecret: peerSecret, in: path, keys: keys?.ring) }
             try SystemFiles.replace(
                 Self.tokensName, in: path, with: table + Self.checksum(of: table), keys: keys?.ring)
         }
+        if !hasJWTs { try drop(.jwt) }
     }
 
     /// Returns nil if the cluster has no tokens, as far as the store knows.

@@ -277,6 +277,15 @@ package final class DataDirectory: Sendable {
         }
     }
 
+    /// Lowers the format after the last content with the feature is gone. Blocks.
+    func drop(_ feature: StoreIdentity.Feature) throws(StorageError) {
+        try formatChange.withLock { _ throws(StorageError) in
+            var lowered = identity
+            guard lowered.features.remove(feature) != nil else { return }
+            try replaceIdentity(by: lowered)
+        }
+    }
+
     private func replaceIdentity(by identity: StoreIdentity) throws(StorageError) {
         do throws(DataDirectoryError) {
             try Self.write(identity, path)

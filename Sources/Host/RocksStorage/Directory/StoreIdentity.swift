@@ -33,13 +33,15 @@ package struct StoreIdentity: Hashable, Sendable {
         /// A conversion has begun, so only some files are encrypted.
         case encrypting, decrypting
         case indexes
+        /// Tokens that accept JWTs. It is removed with the last of them.
+        case jwt
 
         /// The earliest format that can state it. A new feature has `extensibleFormat`.
         var format: UInt64 {
             switch self {
             case .tokens: servicesFormat
             case .outcomes, .encrypted, .encrypting, .decrypting: featuresFormat
-            case .indexes: extensibleFormat
+            case .indexes, .jwt: extensibleFormat
             }
         }
     }

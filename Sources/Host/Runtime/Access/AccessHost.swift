@@ -13,6 +13,8 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
     private let core: Int
     private let loop: any EventLoop
     private let services: Core.Services
+    let jwts: JWTHost
+    private lazy var fetcher = KeyFetcher(logger: services.peers.logger)
     private var logger: Logger
     private var copy: AccessCopy?
     /// The audited requests that have no status yet.
@@ -28,6 +30,7 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
     /// - Parameter tokens: the store's copy from before the start.
     init(core: Int, loop: any EventLoop, services: Core.Services, tokens: TokenTable?) {
         (self.core, self.loop, self.services) = (core, loop, services)
+        jwts = JWTHost(loop: loop, threads: services.jwts)
         copy = tokens.map { AccessCopy($0, confirmedAt: nil) }
         logger = services.peers.logger
         // `--log-level` does not turn the audit off.
@@ -50,27 +53,36 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
         case .save(let table):
             // The hub shares this event loop, so it has followed before the store confirms.
             services.peers.later { $0.follow(tokens: table.head) }
-            services.tokens.save(table) { [post = services.post] revision in
+            services.tokens.save(table) { [post = services.post, hub = services.peers] revision in
+                hub.later { $0.tokensWereSaved() }
                 post(0, [.shard(.tokensSaved(revision: revision))])
+            }
+        case .verify(let digest, let text, let table): jwts.verify(text, digest, by: table)
+        case .fetchKeys(let fetch):
+            fetcher.fetch(fetch.source) { [post = services.post] keys in
+                post(0, [.shard(.keysFetched(fetch, keys))])
             }
         }
     }
 
-    func refusal(
-        of method: Method, _ target: Bytes, from sender: Sender, requestID: () -> Bytes
-    ) -> Problem? {
-        guard let copy else { return nil }
-        let route = Route(target: target)
-        guard let problem = copy.screen(method, route, from: sender, at: Clocks.now()) else {
-            return nil
+    func verdict(
+        on method: Method, _ target: Bytes, from sender: Sender, jwt: Bytes?,
+        requestID: () -> Bytes
+    ) -> BodyVerdict {
+        guard let copy else { return .read }
+        let (route, now) = (Route(target: target), Clocks.now())
+        guard let problem = copy.screen(method, route, from: sender, at: now) else { return .read }
+        var verdict = BodyVerdict.refuse(problem)
+        if case .jwt(let digest) = sender.credential, let jwt, copy.table.hasJWTs {
+            verdict = jwts.screen(jwt, digest, by: copy, at: now)
         }
-        if problem.code == .unauthenticated {
+        if case .refuse(let problem) = verdict, problem.code == .unauthenticated {
             let note = AuditNote(
                 token: nil, address: sender.address, method: method, route: route,
                 requestID: requestID())
             write(note, status: problem.code.status)
         }
-        return problem
+        return verdict
     }
 
     // MARK: The audit log
@@ -106,6 +118,7 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
             "status": "\(status)",
             "request_id": "\(String(decoding: note.requestID, as: UTF8.self))",
         ]
+        if let subject = note.callerSubject { metadata["caller_subject"] = "\(subject)" }
         if let subject = note.subject { metadata["subject"] = "\(subject)" }
         logger.notice("audit", metadata: metadata)
     }

@@ -17,9 +17,13 @@ final class KeptTokens: Sendable {
     /// Whether the last write has failed. Repetitions are not logged.
     private let isFailing = Atomic(false)
 
-    init(in directory: DataDirectory, logger: Logger) {
+    /// - Parameter table: the result of `read`.
+    init(_ table: TokenTable?, in directory: DataDirectory, logger: Logger) {
         self.directory = directory
         self.logger = logger
+        // A crash may have separated the change of the format from that of the file.
+        guard let table, table.revision > 0 else { return }
+        if table.hasJWTs != directory.identity.features.contains(.jwt) { save(table) { _ in } }
     }
 
     /// Does not block.
@@ -28,7 +32,8 @@ final class KeptTokens: Sendable {
         writer.async { [self] in
             do throws(StorageError) {
                 try directory.writeTokens(
-                    table.whole.encoded, peerSecret: table.head.peerSecret.text)
+                    table.whole.encoded, peerSecret: table.head.peerSecret.text,
+                    hasJWTs: table.hasJWTs)
                 isFailing.store(false, ordering: .relaxed)
                 done(table.revision)
             } catch {

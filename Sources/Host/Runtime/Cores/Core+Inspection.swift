@@ -1,4 +1,6 @@
 /// Lets the other parts of a node read the state of the units of a core.
+internal import API
+internal import Base
 internal import HTTP
 internal import NIOCore
 internal import Node
@@ -20,6 +22,11 @@ extension Core {
     /// from any thread.
     func inspectLater(_ read: @escaping @Sendable (borrowing Shard) -> Void) {
         loop.execute { self.enqueue { core, _ in core.inspect(read) } }
+    }
+
+    /// Whether the gateway has verified a JWT, and still accepts it. It cannot tell within a step.
+    func knows(jwt digest: SecretDigest, at wall: WallTime) -> Bool {
+        !isRunning && units.gateway.knows(jwt: digest, at: wall)
     }
 
     /// The metrics of this core's units and connections.

@@ -24,6 +24,8 @@ extension Core {
         var readers: ReaderPool
         var parserThread: NIOThreadPool
         var mediumParsers: NIOThreadPool
+        /// The threads that verify JWTs.
+        var jwts: NIOThreadPool
         var coreCount: Int
         var clock: CompactionClock
         var failpoints: FailpointRegistry

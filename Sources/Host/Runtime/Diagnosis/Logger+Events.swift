@@ -48,6 +48,7 @@ extension Logger {
             "route": "\(note.route.template)", "status": .stringConvertible(status),
         ]
         metadata["caller"] = note.token.map { "\($0)" }
+        metadata["caller_subject"] = note.callerSubject.map { "\($0)" }
         metadata["subject"] = note.subject.map { "\($0)" }
         if note.route == .settings, status == 200 {
             metadata["settings"] = "\(SupportReport.words(ofSettings: body))"

@@ -89,7 +89,7 @@ extension PeerHub {
         }
     }
 
-    private func refuseEarlierPrograms() {
+    func refuseEarlierPrograms() {
         table.levelMin = settings.levelMin()
         publishLevelMin()
         for (name, stream) in inbound {

@@ -8,8 +8,9 @@ import Testing
     private let abc = Credential.secret(Secrets.digest(of: Bytes("abc".utf8)))
 
     private func read(_ fields: String..., by reader: inout CredentialReader) -> Credential {
-        fields.reduce(.none) { earlier, field in
-            Bytes(field.utf8).withUnsafeBytes { reader.read($0, after: earlier) }
+        var headers = RequestHeaders()
+        return fields.reduce(.none) { earlier, field in
+            Bytes(field.utf8).withUnsafeBytes { reader.read($0, after: earlier, into: &headers) }
         }
     }
 
@@ -35,6 +36,34 @@ import Testing
             #expect(read("Bearer abd", by: &reader) != abc)
             for field in wrong { #expect(read(field, by: &reader) == .malformed, "\(field)") }
         }
+    }
+
+    /// Neighbours differ in one byte, at every position in a word and behind the last word.
+    @Test(arguments: [21, 1 << 10, 16 << 10])
+    func eachRequestOfAProxyGetsItsOwnJWT(byteCount: Int) {
+        var reader = CredentialReader()
+        let usual = Bytes("a.b.".utf8) + Bytes(repeating: UInt8(ascii: "c"), count: byteCount - 4)
+        for position in usual.indices.suffix(17) {
+            var other = usual
+            other[position] += 1
+            for text in [usual, other, other] {
+                var headers = RequestHeaders()
+                let credential = (Bytes("Bearer ".utf8) + text).withUnsafeBytes {
+                    reader.read($0, after: .none, into: &headers)
+                }
+                #expect(credential == .jwt(Secrets.digest(of: text)) && headers.jwt == text)
+            }
+        }
+    }
+
+    @Test func onlyTheTextOfAJWTReachesTheCore() throws {
+        let harness = FrontHarness()
+        let client = try harness.connect()
+        for field in ["Bearer a.b.c", "Bearer abc", "Basic dTphLmIuYw==", "Digest a.b.c"] {
+            try client.send("GET /a HTTP/1.1\r\nHost: localhost\r\nAuthorization: \(field)\r\n\r\n")
+        }
+        let jwt = Bytes("a.b.c".utf8)
+        #expect(harness.core.requests.map(\.headers.jwt) == [jwt, nil, jwt, nil])
     }
 
     @Test func secretsHave256BitsAndDiffer() {

@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test func tokensRaiseTheFormatAndKeepThatOfTheRegions() throws {
-        try take().writeTokens([1, 2], peerSecret: "mlp_a")
+        try take().writeTokens([1, 2], peerSecret: "mlp_a", hasJWTs: false)
         let directory = try take()
         #expect(directory.identity.hasServices && !directory.allowsRegions)
         try directory.allowRegions()
@@ -45,6 +45,14 @@ import Testing
         #expect(try mode(path + "/TOKENS") == 0o600 && mode(path + "/PEER_SECRET") == 0o600)
         try write("", "TOKENS")
         #expect(throws: StorageError.self) { try directory.readTokens() }
+    }
+
+    @Test func theFormatOfJWTsEndsWithTheirLastToken() throws {
+        for (hasJWTs, lines) in [(true, "7\nregions: 2\nfeatures: jwt tokens"), (false, "5")] {
+            try take().writeTokens([1], peerSecret: "mlp_a", hasJWTs: hasJWTs)
+            let identity = try String(contentsOfFile: path + "/IDENTITY", encoding: .utf8)
+            #expect(identity.contains("\nformat: \(lines)\n"))
+        }
     }
 
     @Test func furtherFeaturesAreNamedAndImplyNoTokens() throws {
