@@ -1,11 +1,13 @@
 """Which token the claims of a JWT prove, and which keys they give."""
 
+import json
+import re
 import time
 import uuid
 
 import pytest
 from admin import Admin, right, send
-from harness import SMALL, Node, target
+from harness import ROOT, SMALL, Node, target
 from signin.issuer import Issuer
 
 
@@ -119,6 +121,19 @@ def test_the_key_of_one_token_does_not_prove_another(site, issuer):
     jwt = issuer.sign("u", iss=site.issuer.url, groups="admins")
     assert send(site.node, jwt, "GET /v1/token").json()["name"] == "application"
     assert send(site.node, site.admin.secret, "DELETE /v1/tokens/admin").code == "last_admin"
+
+
+def test_the_examples_of_the_reference(site):
+    page = (ROOT / "docs/reference/sign-in.md").read_text("utf-8")
+    body = json.loads(re.search(r"(?s)```json(.*?)```", page)[1])
+    body["jwt"]["jwks"] = site.issuer.jwks()
+    site.admin.send("PUT /v1/tokens/staff", body)
+    assert site.prefixes(iss=body["jwt"]["issuer"], groups=["staff"]) == ["users/u/"]
+    rows = re.findall(r"(?m)^\| `(\S+)` \| `({\S+})` \| (.*) \|$", page)
+    assert rows
+    for prefix, claims, covered in rows:
+        site.create("users", prefix)
+        assert site.prefixes(**json.loads(claims)) == re.findall("`(.*?)`", covered)
 
 
 def guid(number):
