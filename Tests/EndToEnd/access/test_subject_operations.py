@@ -3,10 +3,12 @@
 import json
 import uuid
 
+import pytest
 from admin import right, send
 from operations import OPERATIONS, VERSION
 
 
+@pytest.mark.long
 def test_a_subject_reaches_only_its_own_keys_on_every_route(node, admin, issuer):
     rule = issuer.rule(jwks=issuer.jwks())
     admin.create("users", right("kv", "{sub}/"), right("raw", "{sub}/"), jwt=rule)
