@@ -46,8 +46,10 @@ package struct SupportReport: Sendable {
         id started_at method route token client duration_ms region_store_id status
 
         ts level event msg try error store region new_region region_store core count omitted caller
-        from subject settings version last_event_at phase quota free at ahead_ms not_after
+        from settings version last_event_at phase quota free at ahead_ms not_after
         """.split(whereSeparator: \.isWhitespace).map { Bytes($0.utf8) })
+    /// The subject of an event is what has changed. That of a request is a user, and part of keys.
+    private static let listedInEvents = listed.union([Bytes("subject".utf8)])
     /// Objects whose members are all copied.
     private static let listedWhole = Set(["labels", "phases_ms"].map { Bytes($0.utf8) })
 
@@ -73,7 +75,8 @@ package struct SupportReport: Sendable {
         ]
         var missing: [Bytes] = []
         for part in Part.allCases {
-            if let json = contents[part].flatMap(Self.text) {
+            let names = part == .events ? Self.listedInEvents : Self.listed
+            if let json = contents[part].flatMap({ Self.text(of: $0, keeping: names) }) {
                 members.append((part.rawValue, json))
             } else {
                 missing.append(Self.quoted(part.rawValue))
@@ -93,36 +96,38 @@ package struct SupportReport: Sendable {
         }.joined(separator: " ")
     }
 
-    private static func text(of content: Content) -> Bytes? {
+    private static func text(of content: Content, keeping names: Set<Bytes>) -> Bytes? {
         switch content {
         case .json(let object): object
         case .metrics(let scrape):
             JSONText(string: scrape.exposition(ExpositionFormat(accept: []))).bytes
         case .cluster(let report):
-            filter(Response.cluster(report, pretty: false, requestID: []).body)
-        case .findings(let findings): filter(join(findings.map(\.json), in: "[]"))
+            filter(Response.cluster(report, pretty: false, requestID: []).body, keeping: names)
+        case .findings(let findings): filter(join(findings.map(\.json), in: "[]"), keeping: names)
         }
     }
 
-    private static func filter(_ json: Bytes) -> Bytes? {
+    private static func filter(_ json: Bytes, keeping names: Set<Bytes>) -> Bytes? {
         // A part that cannot be read is named in `missing_parts`.
-        try? JSONValue.read(json) { (value) throws(Problem) in try copy(value, isWhole: false) }
+        try? JSONValue.read(json) { (value) throws(Problem) in try copy(value, names) }
     }
 
-    private static func copy(_ value: JSONValue, isWhole: Bool) throws(Problem) -> Bytes {
+    private static func copy(_ value: JSONValue, _ names: Set<Bytes>, isWhole: Bool = false)
+        throws(Problem) -> Bytes
+    {
         var items: [Bytes] = []
         switch value.kind {
         case .object:
             try value.forEachMember { (text, member) throws(Problem) in
                 let name = Bytes(text)
-                guard isWhole || listed.contains(name) || listedWhole.contains(name) else { return }
-                let json = try copy(member, isWhole: listedWhole.contains(name))
+                guard isWhole || names.contains(name) || listedWhole.contains(name) else { return }
+                let json = try copy(member, names, isWhole: listedWhole.contains(name))
                 items.append(JSONText(string: name).bytes + ":".utf8 + json)
             }
             return join(items, in: "{}")
         case .array:
             try value.forEachElement { (element) throws(Problem) in
-                items.append(try copy(element, isWhole: false))
+                items.append(try copy(element, names))
             }
             return join(items, in: "[]")
         case .string: return JSONText(string: value.text.map { Bytes($0) } ?? []).bytes
