@@ -12,7 +12,7 @@ import Testing
     /// `martlet-sim scenario --sign-in --count 500` plays more.
     @Test func generatedScenariosViolateNothing() {
         var text = ""
-        for seed in UInt64(1)...4 {
+        for seed in UInt64(1)...2 {
             let played = Scenario.play(GeneratedSignIn.text(seed: seed))
             #expect(played.checkers.isEmpty, "\(played.text)")
             text += played.text

@@ -85,15 +85,13 @@ struct SimIssuer {
     }
 
     /// Stands for `JWTVerifier`, and like it knows only the keys in the table.
-    func verify(_ text: Bytes, by table: TokenTable) -> Result<VerifiedJWT, JWTFault> {
+    func verify(
+        _ text: Bytes, by table: TokenTable, at wall: WallTime
+    ) -> Result<VerifiedJWT, JWTFault> {
         guard let jwt = issued[text] else { return .failure(.malformed("it was never issued")) }
         let (issuer, key) = (Bytes(Self.name.utf8), Self.key(jwt.key))
         let tokens = table.tokens(ofIssuer: issuer)
         guard !tokens.isEmpty else { return .failure(.unknownIssuer(issuer)) }
-        guard tokens.contains(where: { $0.keys.contains(key) }) else {
-            return .failure(.unknownKey(issuer: issuer, id: key.id))
-        }
-        guard jwt.forgery == nil else { return .failure(.signature) }
         let tolerance = UInt64(Limits.jwtTolerance.wholeMilliseconds)
         let claims = JWTClaims(
             issuer: issuer, subject: Bytes(jwt.subject.utf8),
@@ -103,6 +101,11 @@ struct SimIssuer {
                 Bytes("sub".utf8): JWTClaim(text: jwt.subject),
                 Bytes("groups".utf8): .list(jwt.groups.map { JWTClaim(text: $0) }),
             ])
+        guard tokens.contains(where: { $0.keys.contains(key) }) else {
+            do { try claims.checkPeriod(at: wall) } catch { return .failure(error) }
+            return .failure(.unknownKey(issuer: issuer, id: key.id))
+        }
+        guard jwt.forgery == nil else { return .failure(.signature) }
         let owner = TokenClients.digest(jwt.subject)
         return .success(VerifiedJWT(claims: claims, key: key, owner: owner))
     }

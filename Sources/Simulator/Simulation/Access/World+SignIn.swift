@@ -27,7 +27,7 @@ extension World {
     func execute(signInEffect effect: Effect, at place: CorePlace) {
         switch effect {
         case .access(.verify(let digest, let text, let table)):
-            let verdict = subjects.issuer.verify(text, by: table)
+            let verdict = subjects.issuer.verify(text, by: table, at: knowledge(at: place).wall)
             let event = GatewayEvent.jwtVerified(digest, revision: table.revision, verdict)
             events.schedule(
                 .arrives(place, .gateway(event)), at: events.now + subjects.verificationDelay)

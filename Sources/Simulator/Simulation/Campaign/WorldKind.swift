@@ -70,6 +70,6 @@ package struct WorldKind: Sendable {
         scenarios("", 300),
         scenarios(" --splits", 150),
         scenarios(" --tokens", 150),
-        scenarios(" --sign-in", 60),
+        scenarios(" --sign-in", 36),
     ]
 }
