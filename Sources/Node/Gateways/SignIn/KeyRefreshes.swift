@@ -51,8 +51,8 @@ struct KeyRefreshes: Sendable {
         guard !asked.isEmpty else { return .invalid }
         guard refreshes.reduce(0, { $0 + $1.callCount }) < Self.callsMax else { return .tryLater }
         lastNumber &+= 1
-        // No request has this ticket, because the first place of a `Slab` stays empty.
-        let ticket = ScrapeToken(lastNumber) << 32
+        // No request has this ticket, because no `Slab` reaches the highest index.
+        let ticket = ScrapeToken(lastNumber) << 32 | ScrapeToken(UInt32.max)
         refreshes.append(
             Refresh(
                 issuer: issuer, ticket: ticket, cause: digest, startedAt: now,

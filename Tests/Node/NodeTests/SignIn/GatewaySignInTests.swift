@@ -86,6 +86,19 @@ import TokenRules
         #expect(statuses(first, second) == [503, 200])
     }
 
+    @Test(arguments: 0..<4)
+    func theAnswerToARefreshEndsNoRequest(earlierRequests: Int) {
+        for _ in 0..<earlierRequests {
+            _ = node.get(with: "eve")
+            node.judge(.failure(.signature))
+        }
+        let request = node.get(with: "ann")
+        node.judge(.failure(unknownKey))
+        node.answerRefresh(fetched)
+        node.judge(.success(ann))
+        #expect(statuses(request) == [200])
+    }
+
     @Test func givenKeysNeedNoRefresh() {
         node.adopt(SignInGateway.table(areGiven: true, revision: 2))
         let request = node.get(with: "ann")
