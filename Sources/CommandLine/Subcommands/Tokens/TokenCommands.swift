@@ -41,8 +41,8 @@ struct CreateTokenCommand: AsyncParsableCommand {
               martlet token create prometheus --role monitor --file prometheus.token
               martlet token create anonymous --read raw:public/
 
-            With --issuer, the token has no secret either, and JWTs prove it. In its prefixes,
-            {sub} or another claim in braces stands for the value in each JWT.
+            With --issuer, the token has no secret either, and JWTs prove it. In its
+            prefixes, {sub} or another claim stands for the value in each JWT.
 
               martlet token create users --issuer https://login.example --audience notes \\
                 --any-subject --read 'kv:users/{sub}/' --write 'kv:users/{sub}/'
@@ -78,7 +78,7 @@ struct UpdateTokenCommand: AsyncParsableCommand {
         commandName: "update",
         abstract: "Replace the role, rights, limits and expiry of a token. Its secret stays.",
         discussion: """
-            What the options leave out is removed from the token. A token for JWTs needs its
+            What the options leave out is removed from the token. A token for JWTs needs
             --issuer and the related options again.
 
               martlet token update shop --read kv:shop/ --requests-per-second 500

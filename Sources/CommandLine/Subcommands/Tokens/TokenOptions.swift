@@ -45,7 +45,7 @@ struct TokenOptions: ParsableArguments {
 
     @Flag(help: "Log each request of this token.") var audit = false
     @Flag(help: "The prefixes are base64.") var base64 = false
-    @OptionGroup(title: "Sign-in with JWTs") var jwt: JWTOptions
+    @OptionGroup var jwt: JWTOptions
 
     func validate() throws {
         if role == nil, read.isEmpty, write.isEmpty {
