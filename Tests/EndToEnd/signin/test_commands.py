@@ -1,0 +1,128 @@
+"""`martlet token` with JWTs: its options, its warnings (J10), and `check`."""
+
+import json
+
+import pytest
+from admin import right, send
+from harness import ROOT
+from signin.issuer import Issuer, private_pem
+
+
+@pytest.fixture
+def token(admin, programs):
+    programs.variables["MARTLET_TOKEN_FILE"] = str(admin.file)
+    return lambda line, status=0: programs.run("martlet", "token", *line.split(), status=status)
+
+
+def terms(issuer, prefix="users/{sub}/"):
+    return f"--issuer {issuer} --audience notes --any-subject --read kv:{prefix}"
+
+
+@pytest.mark.long
+def test_each_source_of_keys(node, token, programs):
+    with Issuer(tls=True) as issuer:
+        kinds = ("PS256", "ES256", "ES384", "EdDSA")
+        files = {alg: issuer.public_pem(alg) for alg in kinds}
+        files |= {"ca": issuer.ca_pem, "set": json.dumps(issuer.jwks()), "jwt": issuer.sign("u")}
+        for name, text in files.items():
+            (programs.folder / name).write_text(text)
+        for verb, source, member in (
+            ("create", "--ca-pem ca", "ca_pem"),
+            ("update", " ".join(f"--public-key {alg}" for alg in kinds), "jwks"),
+            ("update", f"--ca-pem ca --jwks-url {issuer.jwks_url}", "jwks_url"),
+            ("update", "--jwks set", "jwks"),
+        ):
+            done = token(f"{verb} users {terms(issuer.url)} {source}")
+            assert (done.text, done.messages) == ("", "")
+            assert member in json.loads(token("show users --json").text)["jwt"]
+            for alg in kinds:
+                own = send(node, issuer.sign("u", alg=alg), "GET /v1/token").json()
+                assert own["rights"] == [right("kv", "users/u/", "r")]
+    assert token("list").text.endswith(f"\tnever\tiss={issuer.url} aud=notes\n")
+    assert token("show admin").text.endswith("\tnever\n")
+    assert token("show --token-file jwt").text.endswith(f"\tiss={issuer.url} sub=u\n")
+    for line in ("rotate users", "update users --read kv:"):
+        refused = token(line, status=65)
+        assert refused.text == "" and "jwt" in refused.messages.lower()
+
+
+@pytest.mark.long
+def test_mistakes_create_nothing(admin, issuer, token, programs):
+    usual = terms(issuer.url)
+    for line, word in (
+        ("--read kv: --claim a=b", "--issuer"),
+        (usual.replace("--any-subject", ""), "--any-subject"),
+        (usual.replace("--any-subject", "--claim a="), "a name and a value"),
+        (usual.replace("--any-subject", "--claim a=1 --claim a=2"), "once"),
+        (f"{usual} --role admin", "--claim"),
+        (f"{usual} --file new", "no secret"),
+        (f"{usual} --jwks a --public-key b", "exclude"),
+    ):
+        assert word in token(f"create users {line}", status=64).messages
+    private = private_pem(issuer.key()).decode()
+    for option, text in (
+        ("--public-key", private),
+        ("--public-key", issuer.public_pem() + issuer.public_pem("ES256")),
+        ("--ca-pem", private),
+        ("--jwks", private),
+        ("--jwks", json.dumps({"keys": [issuer.jwks()["keys"][0] | {"d": "AQ"}]})),
+    ):
+        (programs.folder / "keys").write_text(text)
+        refused = token(f"create users {usual} {option} keys", status=65)
+        assert "error[keys_unusable]" in refused.messages and "MII" not in refused.messages
+    assert len(admin.send("GET /v1/tokens").json()["tokens"]) == 1
+
+
+def test_users_that_could_be_confused_cause_a_warning(issuer, token, programs):
+    for alg in ("ES256", "EdDSA"):
+        (programs.folder / alg).write_text(issuer.public_pem(alg))
+
+    def warnings(start, name, prefix, key="ES256"):
+        return token(f"{start} {terms(name, prefix)} --read kv:all/ --public-key {key}").messages
+
+    assert warnings("create a", "one", "users/{sub}/") == ""
+    assert "[issuers_share_prefix]" in warnings("create b", "two", "users/{sub}/")
+    # The first issuer may have a user with the name two.
+    assert "[issuers_share_prefix]" in warnings("update b", "two", "users/two/{sub}/")
+    assert warnings("update a", "one", "users/one/{sub}/") == ""
+    assert warnings("create c", "one", "users/one/{sub}/") == ""
+    assert "[issuer_keys_differ]" in warnings("update c", "one", "c/{sub}/", "EdDSA")
+
+
+def test_check_explains_each_token_and_agrees_with_the_node(node, admin, issuer, token, programs):
+    cases = {
+        "all": ({}, "matches, but oncall comes first"),
+        "app": ({"jwks": {"keys": issuer.jwks()["keys"][1:]}}, "has no key"),
+        "billing": ({"audience": "b"}, 'needs aud "b", and the JWT has "notes"'),
+        "foreign": ({"issuer": "x", "jwks": issuer.jwks()}, 'needs iss "x"'),
+        "mail": ({"claims": {"email": "e"}}, "needs email_verified"),
+        "root": ({"claims": {"groups": "root"}}, 'needs groups "root", and the JWT has "cn=on"'),
+    }
+    for name, (members, _) in cases.items():
+        admin.create(name, right("kv", "a/"), jwt=issuer.rule(**members))
+    token(
+        f"create oncall --issuer {issuer.url} --audience notes --claim groups=cn=on --role operator"
+    )
+    text = issuer.sign("u", groups=["cn=on", "\x1b[2J"], email="e")
+    (programs.folder / "jwt").write_text(text + "\n")
+    shown = programs.run("sh", "-c", "martlet token check - < jwt").text
+    rows = dict(line.split("\t") for line in shown.splitlines())
+    assert rows["oncall"] == "applies" and "\x1b" not in shown
+    for name, (_, result) in cases.items():
+        assert rows[name].startswith(result)
+    chosen = json.loads(token("check jwt --json").text)["token"]
+    assert chosen == send(node, text, "GET /v1/token").json()["name"]
+    token("check jwt --token-file jwt", status=77)
+    assert text[-20:] not in token(f"check {text}", status=65).messages
+    for wrong in (issuer.sign("u", expires_in=-60), issuer.sign("u", aud="c"), "a.b.c"):
+        (programs.folder / "jwt").write_text(wrong)
+        reason = json.loads(token("check jwt --json", status=1).text)["reason"]
+        assert reason in send(node, wrong, "GET /v1/token").json()["detail"]
+        assert reason in token("check jwt", status=1).messages
+
+
+def test_the_example_of_the_reference(issuer, token, programs, shell):
+    shell((ROOT / "docs/reference/jwts.md").read_text().split("```")[1].removeprefix("sh"))
+    issuer.keys["EdDSA"] = (programs.folder / "private.pem").read_text()
+    (programs.folder / "jwt").write_text(issuer.sign("u", alg="EdDSA", iss="shop"))
+    assert token("check jwt").text == "users\tapplies\n"
