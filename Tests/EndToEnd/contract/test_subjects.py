@@ -1,9 +1,11 @@
 """The responses that name the subject of a JWT keep to openapi.yaml."""
 
+import pytest
 from admin import right
 from harness import Client, until
 
 
+@pytest.mark.long
 def test_tokens_requests_and_load(recorded, issuer):
     with recorded() as url, Client(url) as stranger:
         secret = stranger.succeed("PUT", "/v1/tokens/admin", {"role": "admin"})["secret"]
