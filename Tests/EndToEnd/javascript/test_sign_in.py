@@ -79,14 +79,14 @@ def test_two_users_share_questions_and_have_one_vote_each(admin, visit):
     def attempt(*call):
         return other.run(CONSOLE, admin.node.url, *call)
 
-    entries = admin.send("GET /v1/kv?prefix=talk/u/").json()["entries"]
+    entries = admin.send("GET /v1/scan?prefix=talk/u/").json()["entries"]
     question, vote = (entry["key"] for entry in entries)
     for key in (question, vote):
         assert attempt("put", key, "Changed") == attempt("delete", key) == "permission_denied"
     for key in (f"votes/{question}/2", f"votes/{question}\n", f"2/votes/{question}"):
         assert attempt("put", f"talk/u%2Fvotes/{key}", "") == "ok"
     ask(other, "When?")
-    one.send("/refresh", {})
+    other.send("/refresh", {})
     for browser in (one, other):
         browser.wait("li", ["▲ 2 Why?", "▲ 0 How?", "▲ 0 When?"])
         assert browser.errors() == []

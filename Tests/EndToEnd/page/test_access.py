@@ -83,9 +83,13 @@ def test_a_token_for_jwts_is_created_and_used(page, start, issuer):
         page.wait("#tokens td", f"{proof}iss{issuer.url}audnotes{shown}")
     page.wait("#toast", f"JWTs of {issuer.url}")
 
-    user = issuer.sign("<b>")
+    user, busy = issuer.sign("<b>"), "/v1/kv/users/%3Cb%3E/busy"
     assert status_of_put(node, "users/%3Cb%3E/draft", user) == 200
-    with Client(node.url, user) as client, client.open("GET", "/v1/watch?prefix=users/%3Cb%3E/"):
+    with Client(node.url, user) as client:
+        txn = client.succeed("POST", "/v1/txns", {"ttl_seconds": 300})["txn_id"]
+        client.succeed("PUT", f"{busy}?txn={txn}", b"1")
+        fields = {"Authorization": f"Bearer {user}"}
+        client.connection.request("PUT", f"{busy}?timeout_ms=60000", b"2", fields)
         page.click("nav a", "Requests")
         page.wait("#running .bound", lambda texts: "<b>" in texts)
         page.wait("#by-subject .bound", lambda texts: "<b>" in texts)

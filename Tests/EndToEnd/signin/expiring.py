@@ -37,8 +37,7 @@ class ExpiringFile:
 
 def await_watch(admin, program):
     def is_watching():
-        running = admin.send("GET /v1/requests").json()["requests"]
-        return {"/v1/watch", "/v1/changes"} & {request["route"] for request in running}
+        return "martlet_watches_open 1" in admin.send("GET /metrics").text.splitlines()
 
     program.await_that(is_watching, "a watch")
 
