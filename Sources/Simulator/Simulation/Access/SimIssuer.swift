@@ -33,6 +33,8 @@ package struct SimJWT: Sendable {
 struct SimIssuer {
     private static let name = "https://issuer.example"
     private static let audience = "notes"
+    /// Every subject may read it. It precedes all their other keys.
+    static let commonKey = "/price"
 
     private(set) var keys = 1...1
     var isDown = false
@@ -46,9 +48,10 @@ struct SimIssuer {
         let conditions = ["users": #""any_subject":true"#, "reds": #""claims":{"groups":"red"}"#]
         guard let condition = conditions[token] else { return nil }
         let rule = #"{"issuer":"\#(name)","audience":"\#(audience)",\#(condition)}"#
-        let rights = ["sub", "groups"].map {
+        var rights = ["sub", "groups"].map {
             #"{"space":"kv","prefix":"{\#($0)}/","read":true,"write":true}"#
         }
+        rights.append(#"{"space":"kv","prefix":"\#(commonKey)","read":true}"#)
         return #"{"jwt":\#(rule),"rights":[\#(rights.joined(separator: ","))]}"#
     }
 

@@ -68,11 +68,13 @@ struct SubjectClients {
         }
         let id = transactions[call.name]?.id ?? ""
         let key = #""key":"\#(call.key)""#
+        // An outcome is stored at the first key, so equal names meet only if that is equal too.
+        let read = #"{"op":"get","key":"\#(SimIssuer.commonKey)"}"#
         var request =
             switch call.action {
             case .get: get("/v1/kv/\(call.key)?\(Self.timeout)")
             case .watch: get("/v1/watch?prefix=\(call.use.folder)/")
-            case .pay: post("/v1/txn?", #"{"then":[{"op":"increment",\#(key)}]}"#)
+            case .pay: post("/v1/txn?", #"{"then":[\#(read),{"op":"increment",\#(key)}]}"#)
             case .begin: post("/v1/txns?", #"{"ttl_seconds":15}"#)
             case .put: post("/v1/batch?txn=\(id)&", #"{"ops":[{"op":"put",\#(key),"value":""}]}"#)
             case .commit: post("/v1/txns/\(id)/commit?", "")
