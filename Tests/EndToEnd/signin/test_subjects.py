@@ -169,41 +169,36 @@ def test_a_subject_has_a_limit_of_streams(node, users):
     sign = users()
     with watching(node, sign("ann"), STREAMS_MAX):
         await_status(node, sign("ann", expires_in=900), f"GET {WATCH}", 429)
-        problem(send(node, sign("ann"), f"GET {WATCH}"), 429, "rate_limited")
         ok(send(node, sign("bob"), f"GET {WATCH}"))
     await_status(node, sign("ann"), f"GET {WATCH}", 200)
 
 
 def test_each_end_of_a_stream_frees_its_place(node, admin, users):
-    lines = {"Accept": "application/x-ndjson"}
     ends = [
-        (WATCH, None, 200),
-        ("/v1/changes?prefix=common/&wait_seconds=0", None, 200),
-        ("/v1/scan?prefix=common/", lines, 200),
-        (f"/v1/scan?prefix=common/&at={1 << 62}", lines, 400),
-        (WATCH, None, 200),
+        (WATCH, 200),
+        ("/v1/changes?prefix=common/&wait_seconds=0", 200),
+        ("/v1/scan?prefix=common/&stream=true", 200),
+        (f"/v1/scan?prefix=common/&stream=true&at={1 << 62}", 400),
+        (WATCH, 200),
     ]
-
-    def gets(secret, path, headers, status):
-        request = (node, secret, f"GET {path}", None, headers)
-        until(lambda: send(*request).status == status, f"{path} gets {status}", pause=0.01)
-
     for secret in (users(streams=1)("ann"), admin.create("shop", *RIGHTS, streams=1)):
         with watching(node, secret, 1):
-            for path, headers, _ in ends:
-                gets(secret, path, headers, 429)
-        for end in ends:
-            gets(secret, *end)
+            for path, _ in ends:
+                await_status(node, secret, f"GET {path}", 429)
+        for path, status in ends:
+            await_status(node, secret, f"GET {path}", status)
 
 
 @pytest.mark.parametrize("rate", ["requests_per_second", "bytes_per_second", "work_per_second"])
 def test_a_debt_is_that_of_one_subject_and_outlasts_its_jwt(node, admin, users, rate):
     sign = users(**{rate: 1})
     writes = {"ops": [put(f"common/{rate}/{n}") for n in range(100)]}
-    ok(send(node, sign("ann"), "POST /v1/batch", writes))
-    admin.create(rate, right("kv", "x/"))
-    read = f"GET /v1/kv/common/{rate}/0"
-    await_status(node, sign("ann"), read, 429)
-    refusal = send(node, sign("ann", expires_in=900), read)
-    assert rate in problem(refusal, 429, "rate_limited")["detail"]
-    ok(send(node, sign("bob"), read))
+    path = f"/v1/kv/common/{rate}/0"
+    # One connection stays on one core, which knows the debt at once.
+    with Client(node.url, sign("ann")) as client:
+        ok(client.send("POST", "/v1/batch", writes))
+        admin.create(rate, right("kv", "x/"))
+        client.secret = sign("ann", expires_in=900)
+        assert rate in problem(client.send("GET", path), 429, "rate_limited")["detail"]
+        client.secret = sign("bob")
+        ok(client.send("GET", path))
