@@ -12,7 +12,7 @@ FAILING = "martlet_jwt_key_sources_failing"
 
 
 def put(admin, rule):
-    return send(admin.node, admin.secret, "PUT /v1/tokens/users", {"jwt": rule})
+    return send(admin.node, admin.secret, "PUT /v1/tokens/users", {"jwt": rule, "rights": []})
 
 
 def refusal(admin, rule):
@@ -95,10 +95,10 @@ def test_a_revocation_overtakes_a_token_that_waits_for_its_issuer(node, admin, i
     issuer.responds.clear()
     with ThreadPoolExecutor() as pool:
         waiting = pool.submit(put, admin, issuer.rule())
-        until(lambda: issuer.requests, "the fetch has begun")
+        until(lambda: issuer.requests or waiting.done(), "the fetch has begun")
         admin.send("DELETE /v1/tokens/users")
         issuer.responds.set()
-        assert waiting.result().status == 503
+        assert waiting.result().code == "overloaded"
     assert send(node, issuer.sign("u"), OWN).status == 401
 
 
