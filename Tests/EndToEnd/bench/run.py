@@ -36,6 +36,7 @@ PARTS = {
     "tls": ("bench/tls.py", 2),
     "tokens": ("bench/tokens.py", 4),
     "tenants": ("bench/tenants.py", 12),
+    "sign-in": ("bench/sign_in.py", 4),
     "encryption": ("bench/encryption.py", 4),
     "watches": ("bench/watches.py", 7),
     "backup": ("backup/bench.py", 4),
@@ -51,7 +52,8 @@ def run_part(name):
     script, measurements = PARTS[name]
     # Only a part that hangs reaches this limit.
     seconds = patience(400 + ROUNDS * (2 * measurements * SECONDS + ROWS // 5000))
-    python = os.environ["BENCH_PYTHON"] if name == "queries" else sys.executable
+    pythons = {"queries": os.environ.get("BENCH_PYTHON"), "sign-in": ROOT / ".venv/bin/python"}
+    python = pythons.get(name, sys.executable)
     sandbox = shlex.split(os.environ["BENCH_SANDBOX"]) if name == "sql" else []
     path = f"PYTHONPATH={SUITES}:{SUITES / 'bench'}:{ROOT / 'Sources/Python'}"
     process = subprocess.Popen(

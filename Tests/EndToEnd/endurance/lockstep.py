@@ -17,17 +17,24 @@ def frame(kind, flags, stream, payload=b""):
     return len(payload).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + payload
 
 
-def request_frames(stream, method, path, body):
+def literal(text):
+    """A string of HPACK (RFC 7541 §5.2), of less than 16 KiB."""
+    high, low = divmod(len(text) - 127, 128)
+    return bytes([len(text)] if high < 0 else [127, 128 | low, high]) + text.encode()
+
+
+def request_frames(stream, method, path, body, headers=None):
     # HPACK literals whose names are in the static table: method, path, authority, content-type.
     fields = {b"\x02": method, b"\x04": path, b"\x01": "127.0.0.1"}
     fields |= {b"\x0f\x10": "application/json"} if method == "POST" else {}
-    block = b"\x86" + b"".join(name + bytes([len(v)]) + v.encode() for name, v in fields.items())
+    fields |= {b"\x00" + literal(name): value for name, value in (headers or {}).items()}
+    block = b"\x86" + b"".join(name + literal(value) for name, value in fields.items())
     head = frame(HEADERS, END_HEADERS | (0 if body else END_STREAM), stream, block)
     return head + (frame(DATA, END_STREAM, stream, body.encode()) if body else b"")
 
 
 def send_groups(node, groups):
-    """A request is a method, a path and a body. Returns the bodies of all responses, joined."""
+    """A request is a method, a path, a body and any headers. Returns all bodies, joined."""
     streams, bodies = itertools.count(1, 2), {}
     with (
         socket.create_connection(("127.0.0.1", node.port), WAIT_SECONDS) as link,

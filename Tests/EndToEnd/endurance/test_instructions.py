@@ -14,6 +14,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from admin import Admin, right
 from harness import PROGRAM, WAIT_SECONDS, Node, encode, until
 from lockstep import send_groups
 
@@ -27,8 +28,13 @@ LIMITS = {
     "batch-key": 49_000,
     "two-regions": 790_000,
 }
-# Relative to a region without an index. The aims are 1.01 and 1.25, and the rest allows for noise.
-RATIOS_MAX = {"beside-index": 1.04, "under-index": 1.3}
+RATIOS_MAX = {
+    # Relative to a region without an index. The aims are 1.01 and 1.25; the rest allows for noise.
+    "beside-index": 1.04,
+    "under-index": 1.3,
+    # Relative to a secret in a head of the same size.
+    "get-jwt": 1.15,
+}
 # First uses and work in the background only add, so the least count is the load's. A load that is
 # above its limit gets further attempts.
 ATTEMPTS_MIN, ATTEMPTS_MAX = 2, 8
@@ -157,6 +163,22 @@ def test_load_stays_within_its_limit(counted, name):
     assert 0 < least <= LIMITS[name], f"Find the new work with `callgrind_annotate {profile}`."
 
 
+def check_ratios(counted, loads):
+    """Compares the other loads with the first."""
+    base, *others = loads
+    counts = {name: [] for name in loads}
+    for attempt in range(1, ATTEMPTS_MAX + 1):
+        for name, load in loads.items():
+            counts[name].append(counted.count(load))
+        ratios = {name: min(each)[0] / min(counts[base])[0] for name, each in counts.items()}
+        excess = [min(counts[name])[1] for name in others if ratios[name] > RATIOS_MAX[name]]
+        if attempt > ATTEMPTS_MIN and not excess:
+            break
+    for name, ratio in ratios.items():
+        print(f"\n{name:12} {min(counts[name])[0]:9,} instructions, {ratio:.3f} times ", end="")
+    assert not excess, f"Find the new work with `callgrind_annotate {excess[0]}`."
+
+
 def rows_under(prefix):
     def request(digits):
         return "PUT", f"/v1/kv/{prefix}{digits}", ROW.replace("words 005", f"-{digits}")
@@ -172,14 +194,23 @@ def test_index_adds_little_to_a_put(counted):
     counted.succeed("PUT", "/v1/indexes/words", index)
     until(lambda: counted.get("/v1/indexes/words")["state"] == "ready", "the index is built")
     prefixes = {"put-row": "p", "beside-index": "n", "under-index": "o"}
-    counts = {name: [] for name in prefixes}
-    for attempt in range(1, ATTEMPTS_MAX + 1):
-        for name, prefix in prefixes.items():
-            counts[name].append(counted.count(rows_under(prefix)))
-        ratios = {name: min(each)[0] / min(counts["put-row"])[0] for name, each in counts.items()}
-        excess = [min(counts[name])[1] for name in RATIOS_MAX if ratios[name] > RATIOS_MAX[name]]
-        if attempt > ATTEMPTS_MIN and not excess:
-            break
-    for name, ratio in ratios.items():
-        print(f"\n{name:12} {min(counts[name])[0]:9,} instructions, {ratio:.3f} times ", end="")
-    assert not excess, f"Find the new work with `callgrind_annotate {excess[0]}`."
+    check_ratios(counted, {name: rows_under(prefix) for name, prefix in prefixes.items()})
+
+
+def gets_with(headers):
+    return in_groups(lambda digits: ("GET", f"/v1/kv/a/{digits}", "", headers), VALUE, groups=10)
+
+
+# It is the last test, because the node needs tokens afterwards.
+def test_known_jwt_adds_little_to_a_get(counted, issuer):
+    counted.succeed("POST", "/v1/txn", {"then": puts(keys("a/"))})
+    admin = Admin(counted)
+    secret = admin.create("app", right("kv", "a/"))
+    admin.create("users", right("kv", "{sub}/"), jwt=issuer.rule(jwks=issuer.jwks()))
+    jwt = issuer.sign("a", expires_in=3600, padding="p" * 380)
+    assert 1024 <= len(jwt) < 1050
+    heads = {
+        "get-secret": {"authorization": f"Bearer {secret}", "p": "p" * (len(jwt) - len(secret))},
+        "get-jwt": {"authorization": f"Bearer {jwt}"},
+    }
+    check_ratios(counted, {name: gets_with(headers) for name, headers in heads.items()})
