@@ -23,8 +23,12 @@ extension JoinRequest {
             try DataDirectory.peerSecret(
                 in: settings.dataDirectory, masterKeys: checks.masterKeys())
         }
+        // The JWT of the first start has probably expired, and no earlier program accepts one.
+        let secret = (try? authorization()).flatMap { field in
+            field.hasPrefix("Bearer ey") && field.count(where: { $0 == "." }) == 2 ? nil : field
+        }
         // A member has to start without them too. It then uses the addresses that it has stored.
-        options.authorization = (try? authorization()) ?? (try? "Bearer " + peerSecret())
+        options.authorization = secret ?? (try? "Bearer " + peerSecret())
         return options
     }
 

@@ -51,7 +51,7 @@ extension JoinRequest {
     func authorization() throws(StartError) -> String? {
         guard let path = settings.tokenFile else { return nil }
         let reason: String
-        switch readFile(path, limit: 4 * Limits.secretBytes) {
+        switch readFile(path, limit: Limits.jwtBytes + Limits.secretBytes) {
         case .failure(let error): reason = "the token file \(path) cannot be read: \(error.reason)"
         case .success(let bytes):
             let words = bytes.split { $0 <= 0x20 }
