@@ -121,6 +121,15 @@ def test_check_explains_each_token_and_agrees_with_the_node(node, admin, issuer,
         assert reason in token("check jwt", status=1).messages
 
 
+def test_a_refused_jwt_gets_no_advice_for_secrets(admin, issuer, token, programs):
+    (programs.folder / "jwt").write_text(issuer.sign("u", expires_in=-60))
+    unknown = token("show --token-file jwt", status=77).messages
+    admin.create("users", right("kv", "a/"), jwt=issuer.rule())
+    expired = token("show --token-file jwt", status=77).messages
+    assert "--issuer" in unknown and "try: a new JWT" in expired
+    assert "rotate" not in unknown + expired
+
+
 def test_the_example_of_the_reference(issuer, token, programs, shell):
     shell((ROOT / "docs/reference/jwts.md").read_text().split("```")[1].removeprefix("sh"))
     issuer.keys["EdDSA"] = (programs.folder / "private.pem").read_text()

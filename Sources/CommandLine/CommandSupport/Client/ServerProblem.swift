@@ -115,12 +115,7 @@ package struct ServerProblem {
         case .outcomeUnknown where changes == .indexes, .indexNotFound, .indexExists,
             .indexUnusable, .uniqueViolation:
             server.indexesAdvice
-        case .unauthenticated where server.isTokenFileUnreadable:
-            server.command("token show", because: "tells why the token file has no secret now")
-        case .unauthenticated:
-            server.hasToken
-                ? "martlet token rotate NAME   # by an admin; without one: martlet token recover"
-                : "--token-file FILE   # or MARTLET_TOKEN_FILE"
+        case .unauthenticated: credentialAdvice(server)
         case .permissionDenied: server.command("token show", because: "shows this token's rights")
         case .requestNotFound: server.command("requests", because: "lists the ids")
         case .lastAdmin: server.command("token create NAME --role admin", because: "first")
@@ -152,6 +147,17 @@ package struct ServerProblem {
         // This includes codes that only a newer node knows.
         default: "curl \(shellQuoted("\(origin)/problems/\(code ?? "")"))"
         }
+    }
+
+    private func credentialAdvice(_ server: NodeClient) -> String {
+        if server.isTokenFileUnreadable {
+            return server.command(
+                "token show", because: "tells why the token file has no secret now")
+        }
+        guard server.hasToken else { return "--token-file FILE   # or MARTLET_TOKEN_FILE" }
+        return detail?.contains("JWT") == true
+            ? "a new JWT in the token file   # an admin can test one: martlet token check FILE"
+            : "martlet token rotate NAME   # by an admin; without one: martlet token recover"
     }
 
     var exitStatus: ExitStatus { Self.exitStatus(of: code ?? "", status: response.status) }

@@ -117,7 +117,10 @@ extension Problem {
             case .none: "This request needs a token. \(advice)"
             case .malformed:
                 "The Authorization field is not one Bearer or Basic credential. \(advice)"
-            case .secret, .jwt:
+            case .jwt:
+                "The token is unknown: it is no valid secret, and no token accepts JWTs of its "
+                    + "issuer. Ask an admin for one (martlet token create, with --issuer for JWTs)."
+            case .secret:
                 "The token is unknown: it is mistyped, has expired, or was revoked or rotated. Ask "
                     + "an admin for a new one (martlet token create)."
             }

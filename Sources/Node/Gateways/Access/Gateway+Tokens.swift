@@ -193,8 +193,9 @@ extension TokenAnswer.Refusal {
         case .otherKind:
             return Problem(
                 .invalidArgument,
-                "The token \(name) cannot change between a secret and jwt. Nothing was done. Give "
-                    + "jwt only and always if it has one, or revoke it first.")
+                "The token \(name) cannot change between a secret and jwt. Nothing was done. A "
+                    + "token with jwt has no secret to rotate, and each update must repeat its jwt "
+                    + "(commands: --issuer and its options). To change the kind, revoke it first.")
         case .signInNeedsStore:
             return Problem(
                 .membershipConflict,
