@@ -10,7 +10,7 @@ private func quota(_ prefix: String, _ bytes: UInt64 = 100) -> Quota {
     Quota(prefix, space: .raw, prefix: Key(utf8: prefix), bytes: bytes)
 }
 
-private struct KeeperHost {
+private struct QuotaHost {
     var keeper = QuotaKeeper([quota("a")], term: 1)
     var now = Instant.origin
 
@@ -52,19 +52,19 @@ private struct KeeperHost {
 
 @Suite struct QuotaKeeperTests {
     @Test func aClusterThatNeverHadAQuotaRests() {
-        var host = KeeperHost(keeper: QuotaKeeper(nil, term: 1))
+        var host = QuotaHost(keeper: QuotaKeeper(nil, term: 1))
         #expect(host.ask(.list, as: 1).count == 1)
         #expect(host.keeper.nextDeadline == .distantFuture)
     }
 
     @Test func onlyCrossingTheLimitIsWritten() {
-        var host = KeeperHost()
+        var host = QuotaHost()
         let written = [50, 100, 101, 500, 7].map { host.measure($0).hasWritten }
         #expect(written == [false, false, true, false, true])
     }
 
     @Test func partialSurveysOnlyRaiseTheUsageAndNeedToAgree() {
-        var host = KeeperHost()
+        var host = QuotaHost()
         let surveys: [(UInt64, Bool)] = [
             (60, true), (120, false), (60, true), (150, false), (160, false), (0, false),
             (0, false), (0, true),
@@ -77,7 +77,7 @@ private struct KeeperHost {
     }
 
     @Test func slowMeasurementsAreRareUnlessAStoreWasSilent() {
-        var host = KeeperHost()
+        var host = QuotaHost()
         host.measure(1)
         #expect(host.measure(1, taking: .seconds(1)).wait == .seconds(2))
         #expect(host.measure(1, isComplete: false, taking: .seconds(5)).wait == .seconds(20))
@@ -85,7 +85,7 @@ private struct KeeperHost {
     }
 
     @Test func aRepeatedChangeTakesEffectOnce() {
-        var host = KeeperHost()
+        var host = QuotaHost()
         host.ask(.set(quota("b")), as: 1)
         #expect(host.ask(.set(quota("b")), as: 1).isEmpty)
         host.step(.written(isApplied: true))
@@ -96,7 +96,7 @@ private struct KeeperHost {
     }
 
     @Test func aRefusedWriteLeavesNoTrace() {
-        var host = KeeperHost()
+        var host = QuotaHost()
         host.ask(.remove("a"), as: 1)
         #expect(host.step(.written(isApplied: false)).isEmpty)
         #expect(host.keeper.quotas == [quota("a")])
