@@ -51,9 +51,9 @@ import Testing
         var program = Program("campaign", "--minutes", "0", "--seed", "1", "--only", "scenario")
         program.executable = Program.builtFolder.appending(path: "martlet-sim")
         let report = try Tool.succeed(program, within: .seconds(120))
-        #expect(report.hasSuffix("\n3 worlds of 3 kinds, 0 bad\n"), "\(report)")
+        #expect(report.hasSuffix("\n4 worlds of 4 kinds, 0 bad\n"), "\(report)")
         program.arguments = ["campaign", "--at-most", "2", "--only", "scenario"]
         let fixed = try Tool.succeed(program, within: .seconds(120))
-        #expect(fixed.hasSuffix("\n6 worlds of 3 kinds, 0 bad\n"), "\(fixed)")
+        #expect(fixed.hasSuffix("\n8 worlds of 4 kinds, 0 bad\n"), "\(fixed)")
     }
 }
