@@ -202,7 +202,8 @@ def test_one_of_hundreds_wins(spread, users, way):
     def race(number):
         node, key = spread[number % 3], f"{RACERS[number % 12]}{number}"
         if way == "open":
-            txn = node.succeed("POST", "/v1/txns", {"ops": [put(key, way)]})["txn_id"]
+            body = {"ops": [put(key, way)], "ttl_seconds": 600}
+            txn = node.succeed("POST", "/v1/txns", body)["txn_id"]
         together.wait()
         if way == "open":
             return node.send("POST", f"/v1/txns/{txn}/commit?timeout_ms=60000").code
