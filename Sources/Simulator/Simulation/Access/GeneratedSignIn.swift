@@ -26,6 +26,8 @@ package struct GeneratedSignIn {
         var scenario = GeneratedSignIn(seed: seed)
         scenario.begin()
         for _ in 0..<rounds { scenario.playRound() }
+        // Wakes region 1, whose followers have not heard how its time follows the changed clocks.
+        scenario.add("token grant last at 1", "token await")
         return scenario.lines.joined(separator: "\n") + "\n"
     }
 
