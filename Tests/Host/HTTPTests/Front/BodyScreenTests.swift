@@ -24,12 +24,12 @@ import Testing
             return client
         }
         let first = try begin(expecting: [])
-        _ = try begin(expecting: [503])
+        _ = try begin(expecting: [429])
         try first.send("0\r\n\r\n")
         #expect(try first.takeText().statuses == [200])
 
         try http2.send(Frames.headers(1, Frames.fields("PUT"), end: false))
-        _ = try begin(expecting: [503])
+        _ = try begin(expecting: [429])
         try http2.send(Frames.reset(1))
         try begin(expecting: []).vanish()
         _ = try begin(expecting: [])
