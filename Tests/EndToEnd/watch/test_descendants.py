@@ -45,7 +45,7 @@ def test_the_other_children_of_a_shell_are_left_alone(db, programs):
     programs.run("sh", "-c", script, status=137)
     other = int((programs.folder / "other").read_text())
     until(lambda: is_running(programs), "the other child runs")
-    programs.run("sh", "-c", f"kill $(cat /proc/{other}/task/{other}/children) {other}")
+    programs.run("sh", "-c", f"kill {other} $(cat /proc/{other}/task/{other}/children)")
 
 
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL])
