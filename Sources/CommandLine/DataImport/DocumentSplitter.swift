@@ -196,7 +196,7 @@ package struct DocumentSplitter {
             return
         }
         let end = chunk[start..<index].suffix(entriesName.count)
-        let beginning = document?.text.suffix(entriesName.count - end.count) ?? []
+        let beginning = document?.text.suffix(entriesName.count - end.count) ?? ArraySlice()
         isNamedEntries = entriesName.elementsEqual(beginning + end)
     }
 

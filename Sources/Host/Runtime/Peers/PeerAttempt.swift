@@ -180,10 +180,7 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
         let expected = Int(envelope.lane(byteCount: 0).rawValue)
         let count = addRecord(to: expected) { envelope.encode(into: &$0, at: now) }
         let lane = Int(envelope.lane(byteCount: count).rawValue)
-        if lane != expected {
-            collected[lane] += collected[expected].suffix(count)
-            takeBack(count, expected)
-        }
+        if lane != expected { moveRecord(of: count, from: expected, to: lane) }
         return admit(count, on: lane, total: total)
     }
 
@@ -200,6 +197,14 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
         if start == 0 { collected[lane].reserveCapacity(Self.turnBytes) }
         collected[lane].appendRecord(write)
         return collected[lane].count - start
+    }
+
+    /// A record of megabytes is the only one of its flush, so it is not copied.
+    private func moveRecord(of count: Int, from source: Int, to lane: Int) {
+        let start = collected[source].count - count
+        guard start > 0 || !collected[lane].isEmpty else { return collected.swapAt(source, lane) }
+        collected[lane].append(contentsOf: collected[source][start...])
+        takeBack(count, source)
     }
 
     /// Takes the last record back if the queue has no room for it.

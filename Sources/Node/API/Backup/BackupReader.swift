@@ -95,7 +95,7 @@ package struct BackupReader: Sendable {
 
     /// A change on the way that has left the backup intact, and the command that takes it back.
     package var wrapping: (fact: String, filter: String)? {
-        if line.suffix(2) == [0x0D, Self.lineFeed] {
+        if line.suffix(2).elementsEqual([0x0D, Self.lineFeed]) {
             return ("The line ends of the file were changed to CRLF", "tr -d '\\r'")
         }
         let known: [(start: Bytes, fact: String, filter: String)] = [

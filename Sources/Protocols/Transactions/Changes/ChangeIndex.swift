@@ -53,7 +53,7 @@ package enum ChangeIndex {
             wall = try ChangeIndex.time(of: key, in: records)
             items = Bytes(key.dropFirst(records.changes.count + 8))
             headCount = items.count
-            items += value.dropLast()
+            items.append(contentsOf: value.dropLast())
         }
 
         package var isEmpty: Bool { items.isEmpty }
