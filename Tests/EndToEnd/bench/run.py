@@ -36,7 +36,7 @@ PARTS = {
     "tls": ("bench/tls.py", 2),
     "tokens": ("bench/tokens.py", 4),
     "tenants": ("bench/tenants.py", 12),
-    "sign-in": ("bench/sign_in.py", 4),
+    "sign-in": ("bench/sign_in.py", 5),
     "encryption": ("bench/encryption.py", 4),
     "watches": ("bench/watches.py", 7),
     "backup": ("backup/bench.py", 4),

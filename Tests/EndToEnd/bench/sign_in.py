@@ -2,8 +2,8 @@
 #
 #   make bench PARTS=sign-in
 #
-# The target: the p99 at most doubles. The invalid JWTs name the right issuer and key, so only their
-# signature tells. Their clients never pause. They stand for other machines, so they get the
+# The target: the p99 at most doubles. A wrong signature is the most costly refusal, and an unknown
+# issuer the cheapest. The clients never pause. They stand for other machines, so they get the
 # processor only when the node and the measured client leave it.
 import contextlib
 import statistics
@@ -66,7 +66,12 @@ def main():
         node, jwt = cluster[0], issuer.sign("u", expires_in=86_400)
         rights = [{"space": "kv", "prefix": "{sub}/", "read": True, "write": True}]
         node.succeed("PUT", "/v1/tokens/users", {"rights": rights, "jwt": issuer.rule()})
-        scripts = {"none": None, "all different": SCRIPT % (jwt, 1), "all equal": SCRIPT % (jwt, 0)}
+        scripts = {
+            "none": None,
+            "all different": SCRIPT % (jwt, 1),
+            "all equal": SCRIPT % (jwt, 0),
+            "of an unknown issuer": SCRIPT % (issuer.sign("u", iss="https://other.example"), 1),
+        }
         with Client(node.url, jwt) as client:
             client.succeed("PUT", "/v1/kv/u/own", b"1")
             rounds = results.alternate("p99", lambda script: measure(node, client, script), scripts)

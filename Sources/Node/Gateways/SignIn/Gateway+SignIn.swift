@@ -77,18 +77,20 @@ extension Gateway {
         waitingJWTs.endVerification()
         defer { verifyNext(into: &effects) }
         guard let copy = access.copy else { return invariant(false, "a table is never removed") }
-        var problem: Problem?
         switch verdict.flatMap({ knownJWTs.match($0, as: digest, by: copy.table, at: now.wall) }) {
-        case .success: counters.jwts.accepted += 1
+        case .success:
+            counters.jwts.accepted += 1
+            for ticket in waitingJWTs.take(digest) {
+                endWait(of: ticket, with: nil, at: now, into: &effects)
+            }
         // Its requests have kept their places, so it is verified again.
         case .failure(let fault) where fault.dependsOnTable && revision != copy.table.revision:
             return
         case .failure(let fault):
-            problem = refusal(of: digest, fault, by: copy, at: now.instant, into: &effects)
-            guard problem != nil else { return }
+            let problem = refusal(of: digest, fault, by: copy, at: now.instant, into: &effects)
+            guard let problem else { return }
             counters.jwts.refused += 1
-        }
-        for ticket in waitingJWTs.take(digest) {
+            guard let ticket = waitingJWTs.takeFirst(digest) else { return }
             endWait(of: ticket, with: problem, at: now, into: &effects)
         }
     }

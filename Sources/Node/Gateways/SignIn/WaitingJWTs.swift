@@ -1,7 +1,8 @@
 /// The order in which a gateway has the JWTs of waiting requests verified, one at a time.
 ///
 /// Addresses take turns, so a client with many invalid JWTs delays each other client by about one
-/// verification. Refusals are not remembered, because the wait also slows such a client down.
+/// verification. A refusal is neither remembered nor shared between requests, because the wait also
+/// slows such a client down.
 package import API
 package import Base
 package import Messages
@@ -58,6 +59,11 @@ package struct WaitingJWTs: Sendable {
     package mutating func take(_ digest: SecretDigest) -> [ScrapeToken] {
         defer { waiters.removeAll { $0.digest == digest } }
         return waiters.filter { $0.digest == digest }.map(\.ticket)
+    }
+
+    /// Removes the request with this JWT whose turn is first.
+    package mutating func takeFirst(_ digest: SecretDigest) -> ScrapeToken? {
+        waiters.firstIndex { $0.digest == digest }.map { waiters.remove(at: $0).ticket }
     }
 
     /// Lets the requests with this JWT wait for a refresh. Returns false if such requests would

@@ -26,6 +26,16 @@ import TokenRules
         #expect(statuses(stranger, known, open, node.get(with: "root")) == [nil, 200, 200, 200])
     }
 
+    @Test func eachRefusalCostsItsOwnTurn() {
+        let (first, other) = (node.get(with: "eve"), node.get(with: "ann"))
+        let second = node.get(with: "eve")
+        node.judge(.failure(.signature))
+        node.judge(.success(ann))
+        #expect(statuses(first, other, second) == [401, 200, nil])
+        node.judge(.failure(.signature))
+        #expect(statuses(second) == [401] && node.verifications.isEmpty)
+    }
+
     @Test func aVerdictDoesNotOutliveItsToken() {
         let request = node.get(with: "ann")
         node.adopt(.of(revision: 2))
