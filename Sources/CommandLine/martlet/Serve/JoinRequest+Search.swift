@@ -16,20 +16,22 @@ extension JoinRequest {
     private static let searchRounds = 300
     private static let searchPause = Duration.seconds(2)
 
-    /// A member shows the peer secret. Its token file serves for earlier programs, if it is there.
-    func memberOptions() throws(StartError) -> ClientOptions {
-        var options = try clientOptions()
+    /// The options of each attempt. Earlier programs accept only the token file, and the peer
+    /// secret still serves when that token has expired or was revoked.
+    func memberOptions() throws(StartError) -> [ClientOptions] {
+        let anonymous = try clientOptions()
         func peerSecret() throws -> String {
             try DataDirectory.peerSecret(
                 in: settings.dataDirectory, masterKeys: checks.masterKeys())
         }
-        // The JWT of the first start has probably expired, and no earlier program accepts one.
-        let secret = (try? authorization()).flatMap { field in
-            field.hasPrefix("Bearer ey") && field.count(where: { $0 == "." }) == 2 ? nil : field
-        }
         // A member has to start without them too. It then uses the addresses that it has stored.
-        options.authorization = secret ?? (try? "Bearer " + peerSecret())
-        return options
+        let fields = [try? authorization(), try? "Bearer " + peerSecret()].compactMap { $0 }
+        guard !fields.isEmpty else { return [anonymous] }
+        return fields.map { field in
+            var options = anonymous
+            options.authorization = field
+            return options
+        }
     }
 
     func searchOthers(for node: RunningNode) async {

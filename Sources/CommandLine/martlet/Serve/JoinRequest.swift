@@ -192,22 +192,23 @@ struct JoinRequest {
         return peers
     }
 
-    /// Returns nil if the node does not answer.
-    func view(at url: String, _ options: ClientOptions) async -> ClusterView? {
+    /// Returns nil if the node does not answer, or refuses all attempts.
+    func view(at url: String, _ attempts: [ClientOptions]) async -> ClusterView? {
         do throws(ClientError) {
-            var options = options
-            options.connectTimeout = .seconds(1)
-            // A store waits for the leader of region 1, and for silent stores.
-            options.responseTimeout = .seconds(4)
-            let client = HTTPClient(try origin(url), options: options)
-            let list = try await client.send(ClientRequest("GET", "/v1/stores"))
-            return view(list, of: client)
+            for var options in attempts {
+                options.connectTimeout = .seconds(1)
+                // A store waits for the leader of region 1, and for silent stores.
+                options.responseTimeout = .seconds(4)
+                let client = HTTPClient(try origin(url), options: options)
+                let list = try await client.send(ClientRequest("GET", "/v1/stores"))
+                if let view = view(list, of: client) { return view }
+            }
         } catch {
             logger.debug(
                 "a node named by --join does not answer",
                 metadata: ["event": "join_unanswered", "address": "\(url)", "reason": "\(error)"])
-            return nil
         }
+        return nil
     }
 
     /// Returns nil if the response is not a list of stores.
