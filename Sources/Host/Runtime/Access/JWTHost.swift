@@ -12,6 +12,9 @@ internal import TokenRules
 final class JWTHost: @unchecked Sendable {
     /// An eighth of a thread verifies about a thousand signatures per second.
     static let coresPerThread = 8
+    /// The least charge for a refusal: about what its request costs the loop. A fault that shows
+    /// before the signature would otherwise not slow its client down.
+    private static let refusalNanoseconds: UInt64 = 100_000
 
     weak var core: Core?
     private let loop: any EventLoop
@@ -35,7 +38,9 @@ final class JWTHost: @unchecked Sendable {
             guard state == .active else { return }
             let start = Clocks.threadNanoseconds()
             let result = JWTVerifier.verify(text, by: table, at: Clocks.wall())
-            let cost = Clocks.threadNanoseconds() - start
+            let spent = Clocks.threadNanoseconds() - start
+            let cost =
+                if case .failure = result { max(spent, Self.refusalNanoseconds) } else { spent }
             loop.execute { [self] in
                 threadShare.charge(nanoseconds: cost, at: Clocks.monotonic())
                 core?.handle(.gateway(.jwtVerified(digest, revision: table.revision, result)))
