@@ -60,7 +60,8 @@ def test_each_moment_of_an_archive_has_its_indexes(start, programs, tmp_path):
     stop(writer)
     assert "indexes" not in header(archive.export())
     assert header(archive.export("--at", moment))["indexes"] == [UNIQUE | {"name": "email"}]
-    assert "1 index declared" in archive.restore(new, "--at", moment)
+    text = archive.restore(new, "--at", moment)
+    assert "1 index declared" in text and "indexes are left out" not in text
     assert built(new)["unique"] and holders(new, "ada") == ["users/a"]
 
 

@@ -4,7 +4,7 @@ import os
 import subprocess
 
 import pytest
-from archives import Archive, stop
+from archives import Archive, await_event, stop
 from backups import backup, header, run
 from declared import UNIQUE, add_users, declare, has_format, holders
 from harness import PROGRAM, SMALL, WAIT_SECONDS, Cluster, Node, until
@@ -68,3 +68,15 @@ def test_it_restores_the_keys_of_backups_with_indexes(start, programs, tmp_path)
             assert old.get("/v1/kv/users/a") == {"email": "ada"}
             old.succeed("DELETE", "/v1/kv/users/a")
         assert b"the index email=" in run([old], "restore", file).stderr
+
+
+def test_a_restore_warns_that_its_writer_has_saved_no_indexes(start, programs, tmp_path):
+    source, archive = start(), Archive(programs, tmp_path / "archive")
+    add_users(source, a="ada")
+    declare(source, UNIQUE)
+    options = ["--flush-every", "1s", "--url", source.url]
+    writer = programs.start(EARLIER, "archive", "run", *archive.words, *options)
+    await_event(writer, "archive_started")
+    archive.catch_up(writer, source)
+    stop(writer)
+    assert "any indexes are left out" in archive.restore(start())

@@ -51,6 +51,11 @@ struct RestoreEnding {
                 "writes of raw keys from \(raw) to \(time) are left out, because the archive has "
                     + "only their backups", advice: "write them again, if there were any")
         }
+        if backup.rawTime != nil, backup.configuration == nil {
+            warn(
+                "any indexes are left out, because the archive has not saved those of this moment",
+                advice: server.command("index list", because: "and declare the missing ones"))
+        }
         do throws(CommandFailure) {
             let stores = try await server.document("stores")
             let isForeign = stores.text("cluster_id") != backup.cluster
