@@ -153,8 +153,8 @@ extension ChangeIndex {
         package mutating func add(_ record: Record) throws(DecodeError) {
             var own = Record(at: record.wall)
             try record.forEachItem { item in
-                let range = KeyRange(start: item.key, end: item.end ?? item.key.successor)
-                if range.overlaps(keys) { own.add(item) }
+                let span = item.end.map { KeyRange(start: item.key, end: $0) }
+                if span?.overlaps(keys) ?? keys.contains(item.key) { own.add(item) }
             }
             own.store(in: child, into: &batch)
         }
@@ -165,15 +165,18 @@ extension ChangeIndex {
             of parent: RegionRecords, above safePoint: Timestamp, byteLimit: Int,
             in view: any EngineView
         ) throws(StorageError) {
+            // Seconds of commits. The event loop needs about 2 µs for even the shortest record.
+            let recordsMax = 4_096
             var mark = try ChangeIndex.mark(of: parent, in: view, tier: .disk) ?? .zero
-            var byteCount = 0
+            var (byteCount, recordCount) = (0, 0)
             var damage: DecodeError?
             let range = ChangeIndex.range(from: safePoint, in: parent)
             _ = try view.scan(.raw, range, reverse: true, tier: .disk) { key, value in
                 do throws(DecodeError) {
                     let record = try Record(key: key, value: value, in: parent)
                     byteCount += key.count + value.count
-                    guard byteCount <= byteLimit else {
+                    recordCount += 1
+                    guard byteCount <= byteLimit, recordCount <= recordsMax else {
                         mark = max(mark, .last(of: record.wall))
                         return .stop
                     }

@@ -15,13 +15,11 @@ private struct History {
     mutating func commit(_ keys: [Key], _ write: PendingWrites.Write, at version: Timestamp) throws
     {
         var (writes, batch) = (PendingWrites(), WriteBatch())
-        var last: [Key: Change] = [:]
-        for change in changes { last[change.position.key] = change }
         for key in Set(keys).sorted() {
             writes.write(key, write)
             var change = Change(write == .delete ? .delete : .expire, at: .init(version, key))
             if case .put(let value, _) = write { (change.kind, change.value) = (.put, value) }
-            if let before = last[key], before.kind == .put {
+            if let before = changes.last(where: { $0.position.key == key }), before.kind == .put {
                 change.previous = .init(value: before.value, version: before.position.version)
             }
             changes.append(change)
@@ -174,15 +172,16 @@ private func query(after since: Timestamp, _ range: KeyRange = .all, bytes: Int 
         #expect(kept == history.changes.suffix(3))
     }
 
-    @Test func aChildScansBelowTheRecordsThatItHasInherited() throws {
+    @Test(arguments: [(20 as UInt64, 100), (4_110, 1 << 20)])
+    func aChildScansBelowTheRecordsThatItHasInherited(count: UInt64, byteLimit: Int) throws {
         var history = History()
-        for step in 1...20 as ClosedRange<UInt64> {
+        for step in 1...count {
             try history.commit([Self.keys[0], Self.keys[5]], .put([1], .never), at: version(step))
         }
         let (child, range) = (RegionRecords(prefix: [0x67, 2]), KeyRange(end: Self.keys[2]))
         var inheritance = ChangeIndex.Inheritance(of: range, by: child)
         try inheritance.addStored(
-            of: .first, above: .zero, byteLimit: 100, in: history.engine.view())
+            of: .first, above: .zero, byteLimit: byteLimit, in: history.engine.view())
         try history.engine.write(inheritance.batch, sync: false)
         for (since, isFromIndex) in [(version(2), false), (version(18), true)] {
             let pages = try history.pages(query(after: since, range), in: child)
