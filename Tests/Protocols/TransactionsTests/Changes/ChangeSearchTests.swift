@@ -184,7 +184,9 @@ private func query(after since: Timestamp, _ range: KeyRange = .all, bytes: Int 
             of: .first, above: .zero, byteLimit: byteLimit, in: history.engine.view())
         try history.engine.write(inheritance.batch, sync: false)
         for (since, isFromIndex) in [(version(2), false), (version(18), true)] {
-            let pages = try history.pages(query(after: since, range), in: child)
+            var all = query(after: since, range)
+            all.through = version(count)
+            let pages = try history.pages(all, in: child)
             let expected = history.changes.filter {
                 $0.position.version > since && range.contains($0.position.key)
             }
