@@ -135,6 +135,8 @@ bool receive(Connection &connection, const Protocol &protocol) {
 
 // Runs all operations of the source, and returns their rate, p99 and number as JSON.
 std::string run(const Protocol &protocol, const Source &source) {
+    // Sorting the rows may take longer than a node waits for the first request of a connection.
+    if (connections.empty()) openConnections();
     std::vector<epoll_event> events(connections.size());
     int waiting = 0;
     std::vector<double> latencies;
@@ -245,7 +247,6 @@ int main(int count, char **words) {
     Martlet martlet;
     MongoDB mongoDB;
     const Protocol &protocol = isMongoDB ? static_cast<Protocol &>(mongoDB) : martlet;
-    openConnections();
     if (isMongoDB && isFill) {
         std::optional creation = Operation{MongoDB::createCollection()};
         run(protocol, [&] { return std::exchange(creation, std::nullopt); });
