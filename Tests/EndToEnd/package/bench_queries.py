@@ -11,7 +11,7 @@ from pathlib import Path
 import duckdb
 import martlet
 import results
-from harness import SMALL, Node, patience, require
+from harness import SMALL, Node, require
 from results import MANY_ROWS
 from tables import spark_session, store
 
@@ -94,7 +94,7 @@ def main():
     ):
         file = Path(folder, "orders.json")
         file.write_text("".join(f"{line}\n" for line in rows(MANY_ROWS)))
-        with martlet.Client(node.url, timeout=patience(600)) as db, file.open() as lines:
+        with martlet.Client(node.url, timeout=600) as db, file.open() as lines:
             store(db, ((f"orders/{number:019}", line[:-1]) for number, line in enumerate(lines)))
         # After a restart all rows are in tables, as in a store that has run for a while.
         node.stop()
