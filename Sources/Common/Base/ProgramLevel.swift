@@ -23,11 +23,13 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let release5 = ProgramLevel(9)
     /// Version 0.4.0 added the shortcuts between zones, lock modes, inquiries, quotas and archives.
     package static let release6 = ProgramLevel(10)
-    /// Version 0.5.0.
+    /// Version 0.5.0 added indexes, sorted pages, tokens for JWTs and joined primaries.
     package static let release7 = ProgramLevel(11)
+    /// Version 0.6.0.
+    package static let release8 = ProgramLevel(12)
 
     /// The level of this program. A release has one level, however much it adds.
-    package static let current = release7
+    package static let current = release8
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }
     package var description: String { String(number) }

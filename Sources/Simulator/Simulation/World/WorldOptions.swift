@@ -135,7 +135,8 @@ package struct WorldOptions: Sendable {
         if isDistant {
             let isBasic = openClients == 0 && !usesJSON
             drawn.drawDistances(
-                earlier: isBasic ? [.release4, .release5, .release6] : [.release6],
+                earlier: isBasic
+                    ? [.release4, .release5, .release6, .release7] : [.release6, .release7],
                 from: &ofServices)
         }
         if hasIndexes { drawn.drawIndexes(from: &ofServices) }

@@ -12,6 +12,7 @@ commitTxn: [txn_id, wait_seconds, encoding, pretty, timeout_ms, body]
 commitWrites: [body, encoding, pretty, timeout_ms, Idempotency-Key]
 countKeys: [prefix, prefix_base64, start, start_base64, end, end_base64, at, consistency,
   max_staleness_seconds, replica, min_version, pretty, timeout_ms, txn]
+createIndex: [name, body, pretty]
 deleteEntry: [key, key_base64, if_version, return_previous, If-Match, If-None-Match,
   encoding, pretty, timeout_ms, Idempotency-Key]
 deleteRange: [body, pretty, timeout_ms, Idempotency-Key]
@@ -24,6 +25,7 @@ estimateSizes: [body, pretty]
 getEntry: [key, key_base64, at, consistency, max_staleness_seconds, replica, min_version,
   encoding, pretty, timeout_ms, txn, lock, wait_seconds]
 getFailpoint: [name, pretty]
+getIndex: [name, pretty]
 getLimits: [pretty]
 getLiveness: []
 getLoad: [limit, pretty]
@@ -57,6 +59,7 @@ listColumns: [prefix, prefix_base64, start, start_base64, end, end_base64, limit
   at, pretty, timeout_ms]
 listEvents: [store, limit, since, until, event, pretty, level]
 listFailpoints: [pretty]
+listIndexes: [pretty]
 listLocks: [limit, encoding, pretty, timeout_ms]
 listMoves: [pretty]
 listQuotas: [pretty]
@@ -100,6 +103,7 @@ rawScan: [prefix, prefix_base64, start, start_base64, end, end_base64, limit, cu
   reverse, keys_only, delimiter, delimiter_base64, encoding, pretty, consistency,
   max_staleness_seconds, replica, min_version, timeout_ms]
 rawTouchKey: [body, pretty, timeout_ms]
+removeIndex: [name, pretty]
 removeQuota: [name, pretty]
 removeStore: [store_id, pretty]
 resolveTxn: [txn_id, pretty, timeout_ms]
@@ -116,7 +120,8 @@ scanKeys: [prefix, prefix_base64, start, start_base64, end, end_base64, limit, c
 setFailpoint: [name, body, pretty]
 splitRegion: [region_id, body, pretty]
 streamQuery: [prefix, prefix_base64, start, start_base64, end, end_base64, at, columns,
-  select, where, where_any, order_by, group_by, aggregates, invalid, limit, timeout_ms]
+  select, where, where_any, order_by, group_by, aggregates, invalid, limit, timeout_ms,
+  index]
 takeBackup: [space, prefix, prefix_base64, start, start_base64, end, end_base64, at,
   since, with_tokens, cursor, after]
 takeProfile: [seconds]
