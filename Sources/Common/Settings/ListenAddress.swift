@@ -52,6 +52,15 @@ package struct ListenAddress: Hashable, Sendable, CustomStringConvertible {
     /// Whether it stands for all addresses of the machine: 0.0.0.0 or ::.
     package var isWildcard: Bool { bytes.allSatisfy { $0 == 0 } }
 
+    /// Replaces `::`, which also accepts IPv4, by 0.0.0.0 on a kernel without IPv6.
+    func adaptedToKernel() -> ListenAddress {
+        guard isIPv6, isWildcard else { return self }
+        let probe = socket(AF_INET6, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        defer { if probe >= 0 { close(probe) } }
+        guard probe < 0, errno == EAFNOSUPPORT else { return self }
+        return ListenAddress(host: "0.0.0.0", port: port, isIPv6: false, bytes: [0, 0, 0, 0])
+    }
+
     /// RFC 4291 §2.5.5.2.
     private static let mappedPrefix: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xFF, 0xFF]
 

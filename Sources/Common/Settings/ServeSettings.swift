@@ -144,7 +144,7 @@ struct ValueReader {
         guard !addresses.isEmpty else {
             throw invalid(.listen, "", "at least one address", example: "127.0.0.1:7171")
         }
-        return addresses
+        return addresses.map { $0.adaptedToKernel() }
     }
 
     func count(

@@ -40,8 +40,9 @@ final class Listeners: Sendable {
         if await failpoints.reachedAside(.startListen) != nil {
             throw IOError(errnoCode: EADDRINUSE, reason: "the failpoint start.listen")
         }
+        // The resolver would refuse `::` on a machine whose only IPv6 address is `::1`.
         let channel = try await Front.bind(
-            host: host, port: port, fronts: cores.map(\.front), group: group
+            to: SocketAddress(ipAddress: host, port: port), fronts: cores.map(\.front), group: group
         ).get()
         guard let address = channel.localAddress else { throw ChannelError.unknownLocalAddress }
         let isWanted = state.withLock { state in

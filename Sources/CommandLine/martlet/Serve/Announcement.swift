@@ -10,9 +10,10 @@ internal import Terminal
 
 struct Announcement {
     let started: NodeStart.Started
-    let settings: ServeSettings
+    let checks: StartChecks
     let took: Duration
 
+    private var settings: ServeSettings { checks.settings }
     private var identity: StoreIdentity { started.node.identity }
 
     /// The listen addresses with the ports that were actually bound.
@@ -31,7 +32,9 @@ struct Announcement {
     /// is only valid for that name. Other names are not resolved, because DNS must not delay a
     /// start.
     private func host(of address: ListenAddress) -> String {
-        let loopback = address.isIPv6 ? "[::1]" : "127.0.0.1"
+        // A container can listen on `::` without having `::1`.
+        let isIPv6 = address.isIPv6 && ListenAddress("[::1]:0").flatMap(checks.bindingError) == nil
+        let loopback = isIPv6 ? "[::1]" : "127.0.0.1"
         let literal = address.isWildcard ? loopback : address.urlHost
         guard literal == loopback, let names = started.certificate?.names,
             !names.contains(literal), names.contains("localhost")

@@ -51,7 +51,7 @@ struct ServeCommand: AsyncParsableCommand {
             throw CommandFailure(error, format: format)
         }
         let announcement = Announcement(
-            started: started, settings: settings, took: began.duration(to: .now))
+            started: started, checks: start.checks, took: began.duration(to: .now))
         if isPerson, format == .text {
             writeLine(announcement.banner.lines.joined(separator: "\n"), to: STDERR_FILENO)
         } else {

@@ -10,7 +10,7 @@ extension Front {
 
     /// Binds and listens. Each front belongs to a loop of `group`, and each loop has one front.
     package static func bind(
-        host: String, port: Int, fronts: [Front], group: any EventLoopGroup
+        to address: SocketAddress, fronts: [Front], group: any EventLoopGroup
     ) -> EventLoopFuture<any Channel> {
         let table = FrontTable(fronts: fronts)
         return ServerBootstrap(group: group)
@@ -48,7 +48,7 @@ extension Front {
                     else { throw TooManyConnections() }
                 }
             }
-            .bind(host: host, port: port)
+            .bind(to: address)
     }
 }
 

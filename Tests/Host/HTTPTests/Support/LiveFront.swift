@@ -33,7 +33,8 @@ final class LiveFront {
             return Part(core: core)
         }
         channel = try Front.bind(
-            host: "127.0.0.1", port: 0, fronts: parts.map(\.core.front), group: group
+            to: SocketAddress(ipAddress: "127.0.0.1", port: 0), fronts: parts.map(\.core.front),
+            group: group
         ).wait()
         port = try #require(channel.localAddress?.port)
         self.group = group
