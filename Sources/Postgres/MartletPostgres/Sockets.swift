@@ -12,6 +12,8 @@ final class Sockets: Transport {
     private static let sliceMilliseconds = 100
     /// How long a request waits for a lock before it looks for a holder on this server again.
     private static let lockSliceMilliseconds: Int32 = 20
+    /// How long a silent address delays the next one of its name. It allows for one lost SYN.
+    private static let addressMilliseconds = 1500
     /// Pooled connections. PostgreSQL leaves only a few descriptors to libraries.
     private static let connectionsMax = 4
 
@@ -150,11 +152,16 @@ final class Sockets: Transport {
             throw TransportFailure(String(cString: gai_strerror(status)), wasSent: false)
         }
         defer { freeaddrinfo(first) }
-        var failure = TransportFailure("no address", wasSent: false)
-        for address in sequence(first: first, next: { $0.pointee.ai_next }) {
-            do { return try open(address.pointee, until: deadline) } catch { failure = error }
+        let addresses = Array(sequence(first: first, next: { $0.pointee.ai_next }))
+        var failures: [TransportFailure] = []
+        for (index, address) in addresses.enumerated() {
+            let (now, left) = (milliseconds, addresses.count - index)
+            let share = min((deadline - now) / left, Self.addressMilliseconds)
+            let end = left > 1 ? now + share : deadline
+            do { return try open(address.pointee, until: end) } catch { failures.append(error) }
         }
-        throw failure
+        // The resolver puts the addresses that this machine cannot use last.
+        throw failures[0]
     }
 
     private func open(

@@ -21,6 +21,7 @@ package final class ClientConnection: ChannelInboundHandler {
     package let origin: Origin
     package let options: ClientOptions
     private var session = Session.connecting
+    private let tls: TLSContext?
     private var context: ChannelHandlerContext?
     private var output = ByteBuffer()
     /// nil with TLS, where the TLS handler writes to the socket.
@@ -38,11 +39,12 @@ package final class ClientConnection: ChannelInboundHandler {
     private static let batchBytes = 64 << 10
 
     private init(
-        origin: Origin, options: ClientOptions, receiver: any ClientReceiver,
+        origin: Origin, options: ClientOptions, tls: TLSContext?, receiver: any ClientReceiver,
         ready: EventLoopPromise<Void>
     ) {
         self.origin = origin
         self.options = options
+        self.tls = tls
         self.receiver = receiver
         self.ready = ready
     }
@@ -58,7 +60,8 @@ package final class ClientConnection: ChannelInboundHandler {
         invariant(origin.scheme == .http || tls != nil, "https needs a TLS context")
         let ready = loop.makePromise(of: Void.self)
         let connection = NIOLoopBound(
-            ClientConnection(origin: origin, options: options, receiver: receiver, ready: ready),
+            ClientConnection(
+                origin: origin, options: options, tls: tls, receiver: receiver, ready: ready),
             eventLoop: loop)
         let timer = loop.scheduleTask(in: TimeAmount(options.connectTimeout)) {
             connection.value.connectTimedOut()
@@ -77,11 +80,6 @@ package final class ClientConnection: ChannelInboundHandler {
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     try channel.closeOnExec()
-                    if origin.scheme == .https, let tls {
-                        let session = TLSSession(tls, peerName: origin.host)
-                        try channel.pipeline.syncOperations.addHandler(
-                            TLSHandler(session, handshakeTimeout: nil))
-                    }
                     try channel.pipeline.syncOperations.addHandler(connection.value)
                 }
             }
@@ -206,20 +204,20 @@ package final class ClientConnection: ChannelInboundHandler {
 
     // MARK: From the channel
 
-    package func handlerAdded(context: ChannelHandlerContext) {
-        self.context = context
-    }
-
-    package func handlerRemoved(context: ChannelHandlerContext) {
-        self.context = nil
-    }
-
+    /// NIO adds this handler to one channel for each address of a name, and closes the others when
+    /// one connects. Only that one gets a TLS handler, which would delay their closing.
     package func channelActive(context: ChannelHandlerContext) {
-        // The connect timeout passed during the name lookup.
-        if case .closed = session { return context.close(promise: nil) }
-        guard origin.scheme == .http else { return }
-        socket = SocketOutput(of: context.channel)
-        start(options.version == .http2 ? .http2 : .http1)
+        // The connect timeout may have passed during the name lookup.
+        guard case .connecting = session else { return context.close(promise: nil) }
+        self.context = context
+        guard origin.scheme == .https, let tls else {
+            socket = SocketOutput(of: context.channel)
+            return start(options.version == .http2 ? .http2 : .http1)
+        }
+        let handler = TLSHandler(TLSSession(tls, peerName: origin.host), handshakeTimeout: nil)
+        do { try context.pipeline.syncOperations.addHandler(handler, position: .first) } catch {
+            end(ClientError(connecting: origin, error, after: options.connectTimeout))
+        }
     }
 
     package func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
@@ -258,10 +256,11 @@ package final class ClientConnection: ChannelInboundHandler {
     }
 
     package func channelInactive(context: ChannelHandlerContext) {
-        end(nil)
+        if context === self.context { end(nil) }
     }
 
     package func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        guard context === self.context else { return }
         let address = origin.authority
         switch error {
         case let error as ClientError: end(error)

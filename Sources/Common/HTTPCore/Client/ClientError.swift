@@ -72,11 +72,13 @@ package enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
         switch error {
         case let known as ClientError: self = known
         case let error as NIOConnectionError:
-            if let first = error.connectionErrors.first {
-                self.init(connecting: origin, first.error, after: timeout)
-            } else {
-                self = .nameHasNoAddress(host: origin.host)
+            // A refusal comes from the server's machine, and so explains more than the failure of
+            // an address that this machine cannot use.
+            let all = error.connectionErrors.map {
+                ClientError(connecting: origin, $0.error, after: timeout)
             }
+            let refusal = all.first { $0 == .connectionRefused(address: address) }
+            self = refusal ?? all.first ?? .nameHasNoAddress(host: origin.host)
         case ChannelError.connectTimeout:
             self = .connectTimedOut(address: address, after: timeout)
         case let error as IOError where error.errnoCode == ECONNREFUSED:
