@@ -35,6 +35,28 @@ package func readFile(_ path: String, limit: Int) -> Result<[UInt8], SystemError
     return readAll(descriptor, limit: limit)
 }
 
+/// Makes a file and the folders that lead to it durable, before stored data depends on its secret.
+/// Only a failure of the disk is an error: a pipe, a read-only mount and a folder that this user
+/// cannot read allow no sync.
+package func syncFile(_ path: String) throws(SystemError) {
+    var status = stat()
+    guard let file = resolvedPath(path), stat(file, &status) == 0,
+        status.st_mode & S_IFMT == S_IFREG
+    else { return }
+    // The folders of the two names differ if `path` has a symbolic link.
+    let folders = [file, path.hasPrefix("/") ? path : "./" + path].flatMap { name in
+        name.indices.filter { name[$0] == "/" }.compactMap { resolvedPath(String(name[...$0])) }
+    }
+    for name in [file] + Set(folders).sorted(by: >) {
+        let descriptor = open(name, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { continue }
+        defer { close(descriptor) }
+        if fsync(descriptor) != 0, errno == EIO || errno == ENOSPC || errno == EDQUOT {
+            throw .last
+        }
+    }
+}
+
 /// Reads until the end of the input, or fails with ETIMEDOUT at `deadline`.
 package func readAll(
     _ descriptor: Int32, limit: Int, until deadline: ContinuousClock.Instant? = nil

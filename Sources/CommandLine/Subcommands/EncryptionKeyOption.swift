@@ -53,6 +53,12 @@ package struct EncryptionKeyOption: ParsableArguments {
                 "is inside the data directory, so every copy of the data would have its key",
                 "after moving it to another disk")
         }
+        // History: (1) a new key is only in the page cache, (2) the store is encrypted under it,
+        // (3) a power failure leaves an empty key file.
+        do throws(SystemError) { try syncFile(path) } catch {
+            throw .diskFailed(
+                path: describeKeyFile(path), reason: "it cannot be synced: \(error.reason)")
+        }
         do throws(KeyFileError) {
             return try KeyRing(file: path)
         } catch {

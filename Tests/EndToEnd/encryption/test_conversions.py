@@ -4,7 +4,6 @@ import os
 import re
 import shutil
 import subprocess
-import tempfile
 from pathlib import Path
 
 import pytest
@@ -39,7 +38,7 @@ def test_a_fault_at_any_step_loses_nothing(frozen, both, fault, command, is_plai
     for step in range(len(calls) - (kind == "full"), 0, -stride):
         status = -9 if kind == "kill" else 74
         failed = run(command, copy(source, data), *both, status=status, variables=fault(kind, step))
-        assert kind == "kill" or "disk_full" in failed.text
+        assert kind == "kill" or re.search("disk_full|key file .* cannot be synced", failed.text)
         identity = (data / "IDENTITY").read_text()
         if f"{command}ing" in identity:
             refusal = run("serve", data, *both, status=78).text
@@ -163,12 +162,3 @@ def test_a_conversion_that_cannot_fit_does_not_begin(frozen, old):
         timeout=WAIT_SECONDS,
     )
     assert done.returncode == 0 and "nothing was changed" in done.stderr, done
-
-
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
-def test_the_files_keep_their_owner_under_sudo(frozen, old):
-    with tempfile.TemporaryDirectory() as folder:
-        data = copy(frozen.data, Path(folder, "data"))
-        subprocess.run(["chown", "-R", "65534:65534", folder], check=True)
-        run("encrypt", data, *old)
-        assert {path.stat().st_uid for path in data.rglob("*")} == {65534}

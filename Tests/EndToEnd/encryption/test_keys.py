@@ -124,8 +124,9 @@ def test_a_rotation_rewrites_no_table_and_includes_the_copies(frozen, old, new, 
 def test_an_interrupted_rotation_loses_no_key(frozen, new, both, fault, kind):
     saved = {file: file.read_bytes() for file in frozen.data.rglob("DATA_KEYS")}
     outcomes = set()
-    # The lock, a sync, four steps for the keys, and five for the lock and the keys of the copy.
-    for step in range(1, 12):
+    # The key file and its folders, the lock, a sync, four steps for the keys, and five for the
+    # lock and the keys of the copy.
+    for step in range(1, 13 + len(both[1].parents)):
         for file, stored in saved.items():
             file.write_bytes(stored)
         status = -9 if kind == "kill" else 74

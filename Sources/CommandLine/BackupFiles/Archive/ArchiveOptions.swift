@@ -30,11 +30,16 @@ package struct ArchiveOptions: ParsableArguments {
         signal(SIGPIPE, SIG_IGN)
         let store = try store(at: location)
         if !toWrite, store is S3Store { s3.warnOfReading() }
-        return Archive(location: location, store: store, keys: try keys())
+        return Archive(location: location, store: store, keys: try keys(toWrite: toWrite))
     }
 
-    private func keys() throws(CommandFailure) -> KeyRing? {
+    private func keys(toWrite: Bool) throws(CommandFailure) -> KeyRing? {
         guard let path = archiveKeyFile ?? ClientFile.value(of: .archiveKeyFile) else { return nil }
+        do throws(SystemError) { if toWrite { try syncFile(path) } } catch {
+            let reason = "it cannot be synced: \(error.reason)"
+            throw CommandFailure(
+                .diskFailed(path: describeKeyFile(path), reason: reason), format: .text)
+        }
         do { return try KeyRing(file: path) } catch {
             throw CommandFailure(
                 .configuration, "encryption_key_invalid",

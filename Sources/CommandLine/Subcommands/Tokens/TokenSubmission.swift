@@ -60,15 +60,28 @@ struct TokenSubmission {
                 draft?.discard()
                 throw error
             }
-            if draft == nil { printLine(secret, before: error.status) }
+            if draft == nil {
+                printLine(secret, before: error.status)
+                Self.syncSecret(in: nil)
+            }
             var failure = error
             failure.diagnosis?.advice = server.command(
                 "token show --token-file \(draft.map { shellQuoted($0.path) } ?? "NEW")",
                 because: "succeeds if the new secret is valid")
             throw failure
         }
-        guard let draft else { return printLine(secret) }
-        try draft.install()
+        if let draft { try draft.install() } else { printLine(secret) }
+        Self.syncSecret(in: options.file)
+    }
+
+    /// A failure is only a warning, because the token has already changed.
+    /// - Parameter file: nil for standard output, which the shell may have redirected to a file.
+    private static func syncSecret(in file: String?) {
+        do throws(SystemError) { try syncFile(file ?? "/proc/self/fd/1") } catch {
+            let fact = "the file with the new secret cannot be synced: \(error.reason)"
+            let advice = "copy it to another disk"
+            report(Diagnosis(.warning, "output_unwritable", fact, advice: advice), format: .text)
+        }
     }
 
     static func mentionPendingStores(
@@ -152,10 +165,12 @@ private struct SecretDraft {
             !exists
             || (fchown(file, present.st_uid, present.st_gid) == 0
                 && fchmod(file, present.st_mode & 0o770) == 0)
-        guard hasRights, writeAll(Bytes("\(secret)\n".utf8), to: file), fsync(file) == 0 else {
-            let reason = SystemError.last.reason
+        do throws(SystemError) {
+            guard hasRights, writeAll(Bytes("\(secret)\n".utf8), to: file) else { throw .last }
+            try syncFile(path)
+        } catch {
             discard()
-            throw Self.unwritable(path, reason)
+            throw Self.unwritable(path, error.reason)
         }
     }
 
