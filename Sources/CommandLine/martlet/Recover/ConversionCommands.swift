@@ -2,7 +2,6 @@
 internal import ArgumentParser
 internal import Base
 internal import CommandSupport
-internal import Glibc
 internal import RocksStorage
 internal import Runtime
 internal import Sealing
@@ -100,16 +99,11 @@ struct ConversionOptions: ParsableArguments {
         }
     }
 
-    /// Under `sudo` the new files would belong to root, and the node could not open them.
-    private func becomeOwner() throws(DataDirectoryError) {
-        var status = stat()
-        guard geteuid() == 0, stat("\(dataDir)/\(DataDirectory.identityName)", &status) == 0,
-            status.st_uid != 0
-        else { return }
-        guard setgroups(0, nil) == 0, setgid(status.st_gid) == 0, setuid(status.st_uid) == 0 else {
-            throw .unwritable(
-                path: dataDir, reason: "cannot act as its owner: \(SystemError.last.reason)")
-        }
+    private func becomeOwner() throws {
+        guard let obstacle = StoreOwner(of: dataDir)?.become() else { return }
+        throw Self.failure(
+            "data_unwritable", "\(dataDir): \(obstacle)",
+            "namei -l \(shellQuoted(dataDir))/*/CURRENT   # give the owner access", .notAllowed)
     }
 
     private func printResult(_ conversion: StoreConversion, keyID: String?) {

@@ -14,6 +14,9 @@ internal import Terminal
 extension RecoverCommand {
     /// The description of a store with all the replicas that it may have is smaller.
     private static let descriptionBytesMax = 256 << 20
+    /// It does not name the given path, which may be that of another file.
+    private static let descriptionAdvice =
+        "martlet recover --data-dir DIR --describe > FILE   # then --plan FILE"
 
     func printDescription(of directory: DataDirectory) throws {
         try refuseRemoved(directory)
@@ -34,10 +37,10 @@ extension RecoverCommand {
         printLine(RecoveryPlanText.object(of: survivor, directory.identity).text)
     }
 
-    func recoverByPlan(_ directory: DataDirectory) throws {
+    func recoverByPlan(_ directory: DataDirectory, from descriptions: [Bytes]) throws {
         let plan: RecoveryPlan
         do {
-            let survivors = try self.plan.map { try readDescription($0, directory) }
+            let survivors = try zip(self.plan, descriptions).map { try decode($0, $1, directory) }
             // A plan that has begun was allowed, and is recognised by its id.
             let hasBegun =
                 directory.interrupted != nil
@@ -83,17 +86,20 @@ extension RecoverCommand {
         return next.command(confirming: plan.survivors[0].cluster)
     }
 
-    private func readDescription(_ path: String, _ directory: DataDirectory) throws -> Survivor {
-        // The advice does not name the path, which may be that of another file.
-        let advice = "martlet recover --data-dir DIR --describe > FILE   # then --plan FILE"
-        var content: Bytes
+    func readDescription(_ path: String) throws -> Bytes {
         switch readFile(path, limit: Self.descriptionBytesMax) {
-        case .success(let bytes): content = bytes
+        case .success(let bytes): return bytes
         case .failure(let error):
             throw Self.failure(
-                "description_unreadable", "\(TextTable.printable(path)): \(error.reason)", advice,
-                .usage)
+                "description_unreadable", "\(TextTable.printable(path)): \(error.reason)",
+                Self.descriptionAdvice, .usage)
         }
+    }
+
+    private func decode(
+        _ path: String, _ description: Bytes, _ directory: DataDirectory
+    ) throws -> Survivor {
+        var content = description
         do {
             // The descriptions in the copy of an encrypted store are sealed.
             if KeyRing.keyID(of: content) != nil {
@@ -105,7 +111,7 @@ extension RecoverCommand {
             throw Self.failure(
                 "description_invalid",
                 "\(TextTable.printable(path)) is not the complete, unchanged output of --describe",
-                advice, .usage)
+                Self.descriptionAdvice, .usage)
         }
     }
 

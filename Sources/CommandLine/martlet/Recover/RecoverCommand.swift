@@ -73,6 +73,8 @@ struct RecoverCommand: ParsableCommand {
     }
 
     func run() throws {
+        // `open` gives up root, and the owner of the store may have no access to these files.
+        let descriptions = try plan.map(readDescription)
         let directory = try open()
         do {
             if describe {
@@ -80,7 +82,7 @@ struct RecoverCommand: ParsableCommand {
             } else if plan.isEmpty {
                 try recoverAlone(directory)
             } else {
-                try recoverByPlan(directory)
+                try recoverByPlan(directory, from: descriptions)
             }
         } catch let error as StorageError {
             throw CommandFailure(
@@ -204,6 +206,9 @@ struct RecoverCommand: ParsableCommand {
             let isThere = try resolvedPath(dataDir) != nil && DataDirectory.holdsStore(dataDir)
             // Opening a directory without a store would create one.
             if isThere, confirm != nil {
+                if let owner = StoreOwner(of: dataDir), let obstacle = owner.become() {
+                    owner.warn(of: obstacle, format: .text)
+                }
                 return try DataDirectory(
                     path: dataDir, now: .current, using: &generator, masterKeys: keys,
                     recovering: true)

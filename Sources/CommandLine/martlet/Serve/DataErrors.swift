@@ -113,7 +113,9 @@ extension StartChecks {
         case .notDirectory(let path):
             return .dataUnwritable(path: path, reason: "it is no directory", command: anotherNode())
         case .unwritable(let path, let reason):
-            return .dataUnwritable(path: path, reason: reason, command: regainFolder(path))
+            // The other files usually have the same owner as the first one that fails.
+            let command = regainFolder(settings.dataDirectory)
+            return .dataUnwritable(path: path, reason: reason, command: command)
         case .full: return noSpace()
         case .failed(let path, let reason): return .diskFailed(path: path, reason: reason)
         }

@@ -59,6 +59,7 @@ struct NodeStart {
         let logger = makeLogger(log, for: &nodeSettings)
         let certificate = try checks.certificateIdentity()
         let failpoints = makeFailpoints(logger)
+        becomeOwner()
         let request = JoinRequest(settings, checks, failpoints, logger)
         let joined = try await request.run(isStopWanted: isStopWanted)
         let (directory, bytesFound) = try openDirectory(failpoints, joined)
@@ -94,6 +95,20 @@ struct NodeStart {
         } catch {
             throw .unforeseen("the node did not start: \(error)")
         }
+    }
+
+    /// A node that needs the rights of root keeps them.
+    private func becomeOwner() {
+        guard let owner = StoreOwner(of: settings.dataDirectory) else { return }
+        let files: [String?] = [
+            settings.encryptionKeyFile, settings.tokenFile, settings.tls?.certificate,
+            settings.tls?.key, settings.tls?.peerAuthorities, settings.traces?.authorities,
+            resolvedPath(settings.dataDirectory),
+        ]
+        let obstacle =
+            settings.listen.contains { 1..<1024 ~= $0.port }
+            ? "a port below 1024 needs root" : owner.become(reading: files.compactMap(\.self))
+        if let obstacle { owner.warn(of: obstacle, format: format) }
     }
 
     private func makeLog() -> StandardErrorLog {

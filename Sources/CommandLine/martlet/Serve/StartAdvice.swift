@@ -31,8 +31,8 @@ extension StartChecks {
     func regainFolder(_ path: String) -> String {
         let shown = shellQuoted(path)
         guard access(path, W_OK) != 0, errno == EROFS else {
-            return "sudo chown -R \(shellQuoted(userName())) \(shown) && chmod -R u+rwX \(shown)"
-                + "   # or start the node as the user who owns it"
+            return "sudo chown -R \(shellQuoted(userName())) \(shown) && sudo chmod -R u+rwX "
+                + "\(shown)   # or, if another user needs it, run martlet with sudo"
         }
         return "findmnt -T \(shown)   # mount it writable again; a failing disk becomes read-only"
     }

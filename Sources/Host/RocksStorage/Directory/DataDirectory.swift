@@ -370,13 +370,14 @@ package final class DataDirectory: Sendable {
         try naming { () throws(SystemFailure) in try fileSystemSpace(at: path) }
     }
 
-    /// The size of all files in the directory except the reserve.
+    /// The size of all files in the directory except the reserve and root's `lost+found`.
     package func bytesUsed() throws(StorageError) -> UInt64 { try Self.bytesUsed(in: path) }
 
     static func bytesUsed(in path: String) throws(StorageError) -> UInt64 {
         try naming { () throws(SystemFailure) in
             var sum: UInt64 = 0
-            for name in try SystemFiles.names(in: path) where name != DiskReserve.name {
+            for name in try SystemFiles.names(in: path)
+            where name != DiskReserve.name && name != "lost+found" {
                 sum += try SystemFiles.bytes(of: path + "/" + name)
             }
             return sum
