@@ -81,7 +81,7 @@ export class Client {
    */
   async version(options = {}) {
     checkNames(options, CALL_NAMES);
-    return new Reads(this.#transport, options).pinVersion();
+    return new Reads(this.#begin(), options).pinVersion();
   }
 
   /**
@@ -149,7 +149,7 @@ export class Client {
   follow(keys, options) {
     checkNames(options, `${QUERY_NAMES} ${CALL_NAMES}`);
     need(options.limit !== 0, "limit must be 1 or more. Leave it out to get all rows.");
-    return follow(this.#transport, keys, { ...options });
+    return follow(this.#begin(), keys, { ...options });
   }
 
   /**
@@ -159,7 +159,7 @@ export class Client {
    */
   async createIndex(name, prefix, options) {
     checkNames(options, `columns descending unique wait ${CALL_NAMES}`);
-    return new IndexChange(this.#transport, name, options).create(prefix, options);
+    return new IndexChange(this.#begin(), name, options).create(prefix, options);
   }
 
   /** @param {CallOptions} options @returns {Promise<Index[]>} All indexes of the cluster. */
@@ -174,7 +174,7 @@ export class Client {
    */
   async removeIndex(name, options = {}) {
     checkNames(options, `wait ${CALL_NAMES}`);
-    return new IndexChange(this.#transport, name, options).remove();
+    return new IndexChange(this.#begin(), name, options).remove();
   }
 
   /**
@@ -207,8 +207,9 @@ export class Client {
     const [[{ atomic = true }, rest], range] = [divide(options, "atomic"), KeyRange.of(keys)];
     need(atomic === true || (atomic === false && !rest.idempotencyKey),
       "atomic must be a boolean. With false, leave out idempotencyKey: each part gets its own.");
+    const transport = this.#begin();
     /** @param {Fields} fields */
-    const remove = (fields) => this.#transport.write({
+    const remove = (fields) => transport.write({
       method: "POST", path: "/v1/txn", body: toBody({ then: [{ ...fields, op: "delete_range" }] }),
       finish: ({ results }) => results[0].count,
     }, rest);
@@ -216,7 +217,7 @@ export class Client {
     return remove(operationFields({ op: "deleteRange", ...bounds })).catch(async (error) => {
       if (atomic || error?.code !== "request_too_large") throw error;
       let count = 0;
-      for await (const part of new Reads(this.#transport, rest).parts(range)) {
+      for await (const part of new Reads(transport, rest).parts(range)) {
         count += await remove(part.fields);
       }
       return count;
@@ -232,7 +233,7 @@ export class Client {
     const [{ ttl }, rest] = divide(options, "ttl");
     need(ttl !== undefined, "Give ttl in seconds, or null to remove the expiry.");
     const expiry = ttl === null ? { persist: true } : { ttl };
-    return sendTxn(this.#transport, { then: [{ op: "touch", key, ...expiry }] }, rest,
+    return sendTxn(this.#begin(), { then: [{ op: "touch", key, ...expiry }] }, rest,
       (txn) => txn.results[0]);
   }
 
@@ -244,7 +245,7 @@ export class Client {
    */
   async insert(prefix, value, options = {}) {
     const [own, rest] = divide(options, "ttl");
-    return sendTxn(this.#transport, { then: [{ op: "insert", prefix, value, ...own }] }, rest,
+    return sendTxn(this.#begin(), { then: [{ op: "insert", prefix, value, ...own }] }, rest,
       ({ results: [key], version }) => ({ key, version }));
   }
 
@@ -275,7 +276,7 @@ export class Client {
    */
   async increment(key, delta = /** @type {T} */ (1), options = {}) {
     const [own, rest] = divide(options, "ttl");
-    return sendTxn(this.#transport, { then: [{ op: "increment", key, delta, ...own }] }, rest,
+    return sendTxn(this.#begin(), { then: [{ op: "increment", key, delta, ...own }] }, rest,
       ({ results }) => results[0]);
   }
 
@@ -287,7 +288,7 @@ export class Client {
     checkNames(txn, "compare then otherwise");
     checkNames(options, WRITE_NAMES);
     need(Object.values(txn).every(Array.isArray), "compare, then and otherwise must be arrays.");
-    return sendTxn(this.#transport, txn, options, (result) => result);
+    return sendTxn(this.#begin(), txn, options, (result) => result);
   }
 
   /**
@@ -298,7 +299,7 @@ export class Client {
   async transact(work, options = {}) {
     checkNames(options, CALL_NAMES);
     need(/^(Async)?Function$/.test(kindOf(work)), "transact needs a function, and no generator.");
-    return new Attempts(this.#transport, options).run(work);
+    return new Attempts(this.#begin(), options).run(work);
   }
 
   /**
@@ -310,7 +311,7 @@ export class Client {
   async lock(key, work, options = {}) {
     checkNames(options, "ttl wait signal");
     need(/^(Async)?Function$/.test(kindOf(work)), "lock needs a function, and no generator.");
-    return new Lock(this.#transport, key, options).run(work);
+    return new Lock(this.#begin(), key, options).run(work);
   }
 
   /**
@@ -322,7 +323,7 @@ export class Client {
    */
   watch(keys, options = {}) {
     checkNames(options, `since initial previous keysOnly ${CALL_NAMES}`);
-    return new Follower(this.#transport, keys, options);
+    return new Follower(this.#begin(), keys, options);
   }
 
   /**
@@ -354,20 +355,25 @@ export class Client {
     const call = { method, path, body: content, ...own };
     // It may be a long poll, or a step for whose locks other requests wait.
     const sending = { ...rest, retry, skipsQueue: true };
-    if (method === "GET") return this.#transport.send(call, sending);
+    if (method === "GET") return this.#begin().send(call, sending);
     const idempotencyKey = rest.idempotencyKey ?? false;
-    return this.#transport.write(call, { ...sending, idempotencyKey });
+    return this.#begin().write(call, { ...sending, idempotencyKey });
+  }
+
+  /** Each method calls this once, before its first `await`. */
+  #begin() {
+    return this.#transport.forCall();
   }
 
   /** @param {ReadOptions} options @param {string} names */
   #reads(options, names) {
     checkNames(options, `${names} ${CALL_NAMES}`);
-    return new Reads(this.#transport, options);
+    return new Reads(this.#begin(), options);
   }
 
   /** @param {Omit<Call, "path">} call @param {WriteOptions} options @returns {Promise<string>} */
   #writeEntry(call, options) {
-    return this.#transport.write(
+    return this.#begin().write(
       { ...call, path: "/v1/entry", finish: ({ version }) => version }, options);
   }
 
@@ -377,7 +383,7 @@ export class Client {
     const compare = "ifVersion" in options
       ? [{ key: patch.key, version: toVersion(ifVersion, "ifVersion") }] : [];
     const txn = { compare, then: [{ ...patch, ...own }] };
-    return sendTxn(this.#transport, txn, rest, (outcome, received) => {
+    return sendTxn(this.#begin(), txn, rest, (outcome, received) => {
       const { succeeded, version, results: [entry] } = outcome;
       const hint = received[0]?.hint;
       if (succeeded) return { version, entry, ...(hint && { hint }) };

@@ -29,7 +29,9 @@ extension Client {
         let arguments: QueryArguments
         let limit: Int?
 
-        public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(self) }
+        public func makeAsyncIterator() -> AsyncIterator {
+            AsyncIterator(Self(client: client.forCall(), arguments: arguments, limit: limit))
+        }
 
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let query: FollowedQuery

@@ -20,9 +20,10 @@ extension Client {
             prefix: prefix.keyBytes, columns: columns, descending: descending, isUnique: unique)
         let request = ClientRequest(
             "PUT", target, headers: [ClientHeader("content-type", "application/json")], body: body)
-        let declared = try Index(try await pool.read(request))
+        let call = forCall()
+        let declared = try Index(try await call.pool.read(request))
         guard wait else { return declared }
-        let index = try await poll(declared, at: target, while: "building")
+        let index = try await call.poll(declared, at: target, while: "building")
         if index.state == "violated" { throw MartletError(violated: index) }
         guard index.state != "removing" else {
             throw MartletError(
@@ -41,11 +42,12 @@ extension Client {
     @discardableResult
     public func removeIndex(_ name: String, wait: Bool = true) async throws -> Bool {
         let target = try Index.target(of: name)
+        let call = forCall()
         var wasFound = false
         do {
-            let index = try Index(try await pool.read(ClientRequest("DELETE", target)))
+            let index = try Index(try await call.pool.read(ClientRequest("DELETE", target)))
             wasFound = true
-            if wait { _ = try await poll(index, at: target, while: "removing") }
+            if wait { _ = try await call.poll(index, at: target, while: "removing") }
             return true
         } catch let error as MartletError where error.code == "index_not_found" {
             return wasFound

@@ -31,9 +31,11 @@ extension Client {
             whereAny: whereAny, groupBy: groupBy, aggregates: aggregates, orderBy: orderBy,
             invalidNull: invalidNull, index: index)
         return Pages(limit: limit, onMissingColumns: onMissingColumns) {
-            let text = try await queryText(of: arguments, at: version)
+            let call = forCall()
+            let text = try await call.queryText(of: arguments, at: version)
             return {
-                let page = try await rows(of: text, in: keys, at: version, cursor: $0, rest: $1)
+                let page = try await call.rows(
+                    of: text, in: keys, at: version, cursor: $0, rest: $1)
                 return Pages.Part(
                     elements: page.rows, cursor: page.cursor, missingColumns: page.missingColumns)
             }
@@ -53,11 +55,12 @@ extension Client {
             keys: keys, columns: columns, select: select, conditions: conditions,
             whereAny: whereAny, groupBy: groupBy, aggregates: aggregates, orderBy: orderBy,
             invalidNull: invalidNull, index: index)
-        var text = try await queryText(of: arguments, at: version)
+        let call = forCall()
+        var text = try await call.queryText(of: arguments, at: version)
         let isGrouped = !text.groupColumns.isEmpty || !text.aggregates.isEmpty
         text.isPaged = !text.order.isEmpty
         let limit = limit ?? (isGrouped && !text.isPaged ? nil : RowPage.rowsDefault)
-        return try await rows(of: text, in: keys, at: version, cursor: cursor, rest: limit)
+        return try await call.rows(of: text, in: keys, at: version, cursor: cursor, rest: limit)
     }
 
     /// A part of the result of a query.

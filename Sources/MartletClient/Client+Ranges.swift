@@ -13,10 +13,12 @@ extension Client {
     ///   parts. After an error some parts may be gone, and another call deletes the rest.
     @discardableResult
     public func deleteRange(_ keys: Keys, atomic: Bool = true) async throws -> Int {
+        let call = forCall()
         do {
-            return try required(try await txn(then: [.deleteRange(keys)]).results.first?.number)
+            let outcome = try await call.txn(then: [.deleteRange(keys)])
+            return try required(outcome.results.first?.number)
         } catch let error as MartletError where !atomic && error.code == "request_too_large" {
-            return try await deleteInParts(keys)
+            return try await call.deleteInParts(keys)
         }
     }
 

@@ -24,20 +24,21 @@ extension Client {
     {
         if keys.isEmpty { return [] }
         if keys.count == 1 { return [try await get(keys[0], at: version)] }
-        let version = if let version { version } else { try await self.version() }
+        let call = forCall()
+        let version = if let version { version } else { try await call.version() }
         var found: [Entry?] = []
         while found.count < keys.count {
             let gets = keys[found.count...].prefix(Limits.entriesPerPageDefault)
             let body = SentObject().with("ops", list: gets.map { Operation.get($0).fields })
             let request = ClientRequest(post: "/v1/batch", [parameter("at", version)], body.json)
-            let results = try await pool.read(request).objects("results")
+            let results = try await call.pool.read(request).objects("results")
             for result in results.prefix(gets.count).prefix(while: { $0.flag("ok") == true }) {
                 found.append(try result.object("entry").map { try Entry($0) })
             }
             // The response was full, or a region has failed. A single read is repeated, and reports
             // its error, like any other request.
             if found.count < gets.endIndex {
-                found.append(try await get(keys[found.count], at: version))
+                found.append(try await call.get(keys[found.count], at: version))
             }
         }
         return found
@@ -58,12 +59,15 @@ extension Client {
     }
 
     private func scan(_ listing: [String], _ limit: Int?, as kind: NodePool.Kind) -> Pages<Entry> {
-        let fetch: Pages<Entry>.Fetch = { cursor, rest in
+        Pages(limit: limit, begin: { forCall().pageFetch(of: listing, as: kind) })
+    }
+
+    private func pageFetch(of listing: [String], as kind: NodePool.Kind) -> Pages<Entry>.Fetch {
+        { cursor, rest in
             let size = min(rest ?? .max, Limits.entriesPerPageDefault)
             let page = try await readPage(of: listing, limit: size, cursor: cursor, as: kind)
             return Pages.Part(elements: page.entries, cursor: page.cursor)
         }
-        return Pages(limit: limit, begin: { fetch })
     }
 
     /// Returns up to `limit` entries of a range. The same call with their cursor continues.

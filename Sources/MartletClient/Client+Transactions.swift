@@ -11,10 +11,11 @@ extension Client {
     /// no other effects. An error of the function discards its writes.
     public func transact<Value>(_ body: (Transaction) async throws -> Value) async throws -> Value {
         var pauses = RetryPauses(within: pool.timeout, first: .milliseconds(10))
+        let call = forCall()
         var turn: Task<Void, any Error>?
         defer { turn?.cancel() }
         while true {
-            let transaction = Transaction(self, at: try await version())
+            let transaction = Transaction(call, at: try await call.version())
             defer { transaction.isOpen = false }
             let value = try await body(transaction)
             do {

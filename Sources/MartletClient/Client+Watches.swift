@@ -17,12 +17,13 @@ extension Client {
                 argument: "A watch begins either with the present entries or after a version. "
                     + "Leave out initial or since.")
         }
+        let call = forCall()
         // This also reports a wrong address, for which the iteration would wait for ever.
-        let now = try await version()
+        let now = try await call.version()
         let query = keys.parameters + ["previous=\(previous)", "keys_only=\(keysOnly)"]
         return Watch(
-            since: since ?? now, pool: pool, query: query, yieldsProgress: progress,
-            initialEntries: initial ? initialEntries(keys, keysOnly: keysOnly, at: now) : nil)
+            since: since ?? now, pool: call.pool, query: query, yieldsProgress: progress,
+            initialEntries: initial ? call.initialEntries(keys, keysOnly: keysOnly, at: now) : nil)
     }
 
     /// Each iteration begins after `since`, and has a connection until it ends. It waits for an

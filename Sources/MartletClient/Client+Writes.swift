@@ -100,12 +100,13 @@ extension Client {
             throw MartletError(argument: "An idempotencyKey is ASCII without spaces, like a UUID.")
         }
         // Equal calls with one name need the same bytes, whatever is stored meanwhile.
-        let request = try await request(
+        let call = forCall()
+        let request = try await call.request(
             comparisons, then, otherwise, readsDates: idempotencyKey == nil)
         guard (then + otherwise).contains(where: \.isWrite) else {
-            return try Outcome(try await pool.read(request))
+            return try Outcome(try await call.pool.read(request))
         }
-        return try await send(Write(pool.withTimeout(request), name: idempotencyKey))
+        return try await call.send(Write(pool.withTimeout(request), name: idempotencyKey))
     }
 
     /// Sends the write of an `outcome_unknown` again, so that it takes effect once. That needs the
@@ -158,8 +159,9 @@ extension Client {
     private func write(_ operation: Operation, if conditions: [Comparison] = []) async throws
         -> Outcome
     {
-        let request = pool.withTimeout(try await request(conditions, [operation], []))
-        return try await send(Write(request, mustSucceed: true))
+        let call = forCall()
+        let request = pool.withTimeout(try await call.request(conditions, [operation], []))
+        return try await call.send(Write(request, mustSucceed: true))
     }
 
     private func writePatch(

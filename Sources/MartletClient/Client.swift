@@ -9,7 +9,7 @@ public struct Client: Sendable {
     /// The number of a state of the cluster. Later states have greater ones.
     public typealias Version = UInt64
 
-    let pool: NodePool
+    private(set) var pool: NodePool
     let conflictTurns = ConflictTurns()
 
     /// Checks the arguments. The first call connects.
@@ -35,8 +35,9 @@ public struct Client: Sendable {
         try self.init(urls, given: given, tlsCA: tlsCA, timeout: timeout)
     }
 
-    /// - Parameter token: returns the current secret. It is called for each request and after a
-    ///   refusal, so it should keep a secret while that is valid. It is cancelled at the timeout.
+    /// - Parameter token: returns the current secret. It is called for the first request of a call
+    ///   and after a refusal, so it should keep a secret while that is valid. A call continues only
+    ///   with a secret of the same token, or a JWT of its subject. It is cancelled at the timeout.
     public init(
         _ urls: [String]? = nil, token: @escaping @Sendable () async throws -> String,
         tlsCA: String? = nil, timeout: Duration = .seconds(30)
@@ -74,6 +75,13 @@ public struct Client: Sendable {
         } catch {
             throw MartletError(error)
         }
+    }
+
+    /// Returns the client for a call with several requests, which all keep the caller of the first.
+    func forCall() -> Client {
+        var call = self
+        call.pool = pool.forCall()
+        return call
     }
 
     /// Sends a request to any route, and returns the body of its response.

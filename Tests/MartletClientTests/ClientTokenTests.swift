@@ -59,6 +59,33 @@ import Testing
         }
     }
 
+    @Test func noCallContinuesAsTheNextVisitor() async throws {
+        let folder = try makeFolder()
+        defer { try? FileManager.default.removeItem(at: folder) }
+        let path = folder.appendingPathComponent("visitor.token").path
+        try await withNode { open, node in
+            let urls = [try node.readyURL()]
+            let root = try await secret(of: "root", by: open)
+            let admin = try Client(urls, token: root, timeout: patience)
+            try await secret(of: "ada", by: admin)
+                .write(toFile: path, atomically: true, encoding: .utf8)
+            let read = { @Sendable in try String(contentsOfFile: path, encoding: .utf8) }
+            let db = try Client(urls, token: read, timeout: patience)
+            do {
+                try await db.transact { tx in
+                    try root.write(toFile: path, atomically: true, encoding: .utf8)
+                    try await admin.request("DELETE", "/v1/tokens/ada")
+                    try tx.put("n", 1)
+                }
+                Issue.record("the transaction has committed with another token")
+            } catch let error as MartletError {
+                #expect(error.code == "unauthenticated")
+            }
+            let count = try await db.count()
+            #expect(count == 0)
+        }
+    }
+
     @Test func aCallFailsWithItsTokenFunction() async throws {
         let urls = [try refusingURL()]
         let failing = try Client(urls, token: { throw IssuerIsDown() })

@@ -6,7 +6,8 @@ import { setAlarm } from "./waiting.js";
 /**
  * @typedef {object} Credentials
  * @property {string | (() => string | undefined | Promise<string | undefined>)} [token] A secret,
- *   or a function that returns the current one. It is called for each request and after a refusal.
+ *   or a function that returns the current one. It is called when a method is called, and after
+ *   a refusal. A call continues only with a secret of the same token, or a JWT of its subject.
  * @property {string} [tokenFile] A file with the secret. It is read again for each request.
  * @property {string} [authorization] The header of this name instead, for a proxy.
  */
@@ -16,6 +17,7 @@ import { setAlarm } from "./waiting.js";
  * @property {string} [header]
  * @property {string} [owner] The caller to which the outcomes of its writes belong.
  * @property {boolean} [isOwnerAsked]
+ * @property {boolean} [hasBegunCall] Whether a function has returned it at the start of a call.
  * @property {boolean} [wasAccepted] Whether it or an earlier secret of its source was valid.
  * @property {number} [refusedAt] The first refusal since the last acceptance.
  */
@@ -41,11 +43,12 @@ function toBearer(secret, advice) {
 
 /**
  * Awaits the result of a token function, but not beyond a timeout or a signal.
- * @param {unknown} result @param {number} seconds @param {AbortSignal} [signal]
+ * @param {Promise<Secret>} result @param {number} seconds @param {AbortSignal} [signal]
  */
 function awaitSecret(result, seconds, signal) {
   const detail = "The token function has not returned within the timeout. Check its source.";
   let cancel = () => {};
+  /** @type {Promise<never>} */
   const late = new Promise((_, reject) => {
     cancel = setAlarm(seconds, signal, () => reject(
       signal?.aborted ? signal.reason : new MartletError({ code: "unauthenticated", detail })));
@@ -78,15 +81,18 @@ export class TokenSource {
     this.#file = file;
     this.#header = authorization;
     this.isFile = Boolean(file);
-    this.isRenewable = this.isFile || typeof token === "function";
+    this.isFunction = typeof token === "function";
+    this.isRenewable = this.isFile || this.isFunction;
   }
 
-  /**
-   * Returns the current secret, as the same object while it stays the same.
-   * @param {number} seconds @param {AbortSignal} [signal]
-   */
-  async read(seconds, signal) {
-    const header = await (this.#file ? this.#readFile(this.#file) : this.#call(seconds, signal));
+  /** @param {number} seconds @param {AbortSignal} [signal] */
+  read(seconds, signal) {
+    return this.isFunction ? awaitSecret(this.current(), seconds, signal) : this.current();
+  }
+
+  /** @returns {Promise<Secret>} The same object while the secret stays the same. */
+  async current() {
+    const header = await (this.#file ? this.#readFile(this.#file) : this.#call());
     // History without the earlier secrets: (1) the first request with a new one is a long poll;
     // (2) another rotation ends it with 401; (3) it looks mistyped, and the watch does not wait.
     const secret = this.#known.get(header) ??
@@ -96,11 +102,9 @@ export class TokenSource {
     return secret;
   }
 
-  /** @param {number} seconds @param {AbortSignal} [signal] */
-  async #call(seconds, signal) {
+  async #call() {
     const token = this.#token;
-    const secret =
-      typeof token === "function" ? await awaitSecret(token(), seconds, signal) : token;
+    const secret = typeof token === "function" ? await token() : token;
     if (!secret) return this.#header;
     return toBearer(secret, "token must be a secret of one word, or a function that returns one.");
   }
@@ -118,5 +122,42 @@ export class TokenSource {
     if (!text && this.#header) return this.#header;
     return (this.#header = toBearer(text, `The file ${file} must contain a secret and nothing ` +
       "else, as martlet token create prints it."));
+  }
+}
+
+/** The secret that all requests of one call share, if it comes from a function. */
+export class Caller {
+  /** @type {Secret | undefined} */
+  secret;
+  #source;
+  /** @type {Promise<Secret> | undefined} */
+  #first;
+
+  /**
+   * Calls the function at once. After any `await` it may return the secret of the next visitor.
+   * @param {TokenSource} source
+   */
+  constructor(source) {
+    this.#source = source;
+    this.#first = this.#begin();
+    // The first request reports the failure.
+    this.#first.catch(() => {});
+  }
+
+  async #begin() {
+    return Object.assign(await this.#source.current(), { hasBegunCall: true });
+  }
+
+  /** @param {number} seconds @param {AbortSignal} [signal] */
+  async read(seconds, signal) {
+    if (this.secret) return this.secret;
+    this.#first = this.#first ?? this.#begin();
+    try {
+      const first = await awaitSecret(this.#first, seconds, signal);
+      return (this.secret = this.secret ?? first);
+    } finally {
+      // A watch may be read again after its function has failed.
+      this.#first = undefined;
+    }
   }
 }

@@ -1,13 +1,18 @@
 // The secret that one request sends, and the rules for taking a new one.
 //
-// A request that got 401 had no effect, so it may continue with any secret. An uncertain write
-// takes only a secret of the same owner. History otherwise: (1) an increment commits, and its
+// A request that got 401 had no effect, so it may continue with any secret of a file. An uncertain
+// write takes only a secret of the same owner. History otherwise: (1) an increment commits, and its
 // response is lost; (2) the file gets another token; (3) the repetition finds no outcome of that
 // token, and counts again. A node cannot name the owner of a secret that has ended, so it is asked
 // before the first write.
+//
+// A function never changes the owner of a call, so the node is also asked before the first read.
+// History otherwise: (1) a server's function returns the token of its latest visitor; (2) a visitor
+// without a valid token gets 401; (3) the repetition reads with the token of the next visitor.
 import { MartletError, isBrowser } from "./errors.js";
 import { now, pauseOf, sleep } from "./waiting.js";
 
+/** @typedef {import("./credentials.js").Caller} Caller */
 /** @typedef {import("./credentials.js").Secret} Secret */
 /** @typedef {import("./credentials.js").TokenSource} TokenSource */
 /** @typedef {import("./transport.js").Call} Call */
@@ -58,15 +63,42 @@ async function askOwner(secret, send) {
   Object.assign(secret, { owner, isOwnerAsked: true });
 }
 
+/**
+ * Returns the issuer and the subject that a JWT claims, and undefined for any other secret.
+ * @param {Secret} secret
+ */
+function claimedOwner({ header = "" }) {
+  try {
+    const { iss, sub } =
+      JSON.parse(atob(header.split(".")[1].replace(/-/g, "+").replace(/_/g, "/")));
+    return [iss, sub].every((each) => typeof each === "string") ? JSON.stringify([iss, sub])
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Whether `next` replaces a JWT that has expired before its first use. The claims of that JWT may
+ * be forged, so it never gets a secret with which another call has begun.
+ * @param {Secret} expired @param {Secret} next
+ */
+function isRefreshed(expired, next) {
+  const claimed = claimedOwner(expired);
+  return claimed !== undefined && claimed === claimedOwner(next) && !next.hasBegunCall;
+}
+
 export class Renewal {
   /** Whether a write is being repeated that may have taken effect. */
   isUncertain = false;
   #source;
+  #caller;
   /** @type {unknown} Why the source had no secret when it was last asked. */
   #sourceFailure;
 
-  /** @param {TokenSource} source @param {Secret} secret */
-  constructor(source, secret) {
+  /** @param {TokenSource} source @param {Secret} secret @param {Caller} [caller] */
+  constructor(source, secret, caller) {
+    this.#caller = caller;
     this.#source = source;
     this.secret = secret;
   }
@@ -78,8 +110,8 @@ export class Renewal {
   async attempt(call, limits, send) {
     const isRenewable = this.#source.isRenewable && !new Headers(call.headers).has("authorization");
     for (let renewals = 0; ; renewals++) {
-      if (isRenewable && call.write === "repeatable") {
-        const silence = await this.#prepareWrite(limits, send);
+      if (isRenewable && (call.write === "repeatable" || this.#source.isFunction)) {
+        const silence = await this.#prepare(limits, send);
         if (silence) return { outcome: silence, wasSent: false };
       }
       const outcome = await send(call, this.secret.header);
@@ -102,7 +134,7 @@ export class Renewal {
    * An uncertain write does not wait for a refusal, which may get lost during a large body.
    * @param {Limits} limits @param {Send} send
    */
-  async #prepareWrite(limits, send) {
+  async #prepare(limits, send) {
     if (!this.isUncertain || !this.secret.owner) return askOwner(this.secret, send);
     const next = await this.#successor(limits.deadline, limits.signal);
     return next && this.#adopt(next, send);
@@ -110,9 +142,13 @@ export class Renewal {
 
   /** @param {Secret} next @param {Send} send */
   async #adopt(next, send) {
-    const silence = this.isUncertain ? await askOwner(next, send) : undefined;
-    if (!this.isUncertain || next.owner === this.secret.owner) this.secret = next;
-    return silence;
+    if (this.isUncertain || this.#source.isFunction) {
+      const { owner } = this.secret;
+      const silence = owner ? await askOwner(next, send) : undefined;
+      if (owner ? next.owner !== owner : !isRefreshed(this.secret, next)) return silence;
+    }
+    this.secret = next;
+    if (this.#caller) this.#caller.secret = next;
   }
 
   /**
@@ -121,7 +157,8 @@ export class Renewal {
    * @param {Call} call @param {Limits} limits @param {Send} send
    */
   async #renew(call, { limit, deadline, signal }, send) {
-    const { wasAccepted, refusedAt = 0 } = this.secret;
+    const { header, wasAccepted, refusedAt = 0 } = this.secret;
+    if (!header) return false;
     const mayWait = wasAccepted && (this.#source.isFile || call.path === "/v1/changes");
     const longest = now() + Math.min(limit, deadline - now()) * WAIT_SHARE;
     const end = mayWait ? Math.min(refusedAt + ROTATION_SECONDS, longest) : 0;
@@ -129,7 +166,7 @@ export class Renewal {
       const next = await this.#successor(deadline, signal);
       if (next) {
         await this.#adopt(next, send);
-        return this.secret === next;
+        if (this.secret === next || this.#source.isFile) return this.secret === next;
       }
       if (now() >= end) break;
       await sleep(Math.min(pauseOf(round), end - now()), signal);

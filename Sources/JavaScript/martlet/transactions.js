@@ -240,7 +240,8 @@ export class Attempts {
       });
       const call = { method: "POST", path: "/v1/txns", query: { wait_seconds: wait }, body, wait };
       const timeout = this.#options.timeout * OPTIMISTIC_SHARE;
-      const begun = await this.#transport.send(call, { ...this.#options, timeout, retry: false });
+      const begun = await this.#transport.send(
+        call, { ...this.#options, timeout, retry: false, mayRenew: true });
       this.#id = begun.txn_id;
     } catch (error) {
       if (!(error instanceof MartletError)) throw error;
@@ -255,7 +256,7 @@ export class Attempts {
     this.#id = undefined;
     try {
       const timeout = Math.min(this.#options.timeout, HOLD_SECONDS_MAX);
-      await this.#transport.send(call, { timeout, retry: false, skipsQueue: true });
+      await this.#transport.send(call, { timeout, retry: false, mayRenew: true, skipsQueue: true });
     } catch (error) {
       // The locks expire by themselves, and this error must not hide the function's outcome.
       if (!(error instanceof MartletError)) throw error;

@@ -1,6 +1,7 @@
 // The requests of a client: their queue, their attempts, and their repetition.
 import { need } from "./arguments.js";
 import { attempt } from "./attempt.js";
+import { Caller } from "./credentials.js";
 import { MartletError, classify, isBrowser, isDenial, isFinal, moreTelling } from "./errors.js";
 import { parserOf, writeJSON } from "./json.js";
 import { Renewal } from "./renewal.js";
@@ -27,8 +28,9 @@ import { Turns, now, pauseOf, sleep } from "./waiting.js";
  * @property {(response: any) => any} [finish] Converts the response, also in `repeat`.
  */
 /**
- * @typedef {CallOptions & {retry?: boolean, skipsQueue?: boolean, mayOverrun?: boolean}}
- *   SendOptions With `mayOverrun`, a response that keeps arriving may outlast the timeout.
+ * @typedef {CallOptions & {retry?: boolean, skipsQueue?: boolean, mayOverrun?: boolean,
+ *   mayRenew?: boolean}} SendOptions With `mayOverrun`, a response that keeps arriving may outlast
+ *   the timeout. With `mayRenew`, a request without `retry` still replaces a function's secret.
  * @typedef {{limit: number, deadline: number, mayOverrun?: boolean, signal?: AbortSignal}} Limits
  */
 
@@ -113,6 +115,10 @@ function unknownOutcome(call, cause) {
 export class Transport {
   #bases;
   #turns;
+  #tokens;
+  #preferred;
+  /** @type {Caller | undefined} */
+  #caller;
   /** @type {Set<string>} The addresses whose last attempt got a response. */
   #responsive = new Set();
 
@@ -129,15 +135,44 @@ export class Transport {
     this.timeout = timeout;
     this.numbers = numbers;
     this.parse = parserOf(numbers);
-    this.tokens = tokens;
-    /** The address that gets the next request. */
-    this.current = bases[0];
+    this.#tokens = tokens;
+    this.#preferred = { base: bases[0] };
+  }
+
+  /** The address that gets the next request. */
+  get current() {
+    return this.#preferred.base;
+  }
+
+  /** Returns the transport for one call of a method, whose requests all have the same caller. */
+  forCall() {
+    if (!this.#tokens.isFunction) return this;
+    const bound = new Transport(this.#bases, this.timeout, this.#tokens, this.numbers);
+    bound.#turns = this.#turns;
+    bound.lockingTurns = this.lockingTurns;
+    bound.#preferred = this.#preferred;
+    bound.#responsive = this.#responsive;
+    bound.#caller = new Caller(this.#tokens);
+    return bound;
+  }
+
+  /** Whether the call could not yet recognise the successor of its secret. */
+  get needsOwner() {
+    const secret = this.#caller?.secret;
+    return Boolean(this.#caller && (!secret || (secret.header && !secret.isOwnerAsked)));
+  }
+
+  /**
+   * Returns the secret with which a request begins.
+   * @param {CallOptions} options
+   */
+  readSecret({ signal, timeout = this.timeout }) {
+    return (this.#caller ?? this.#tokens).read(toTimeout(timeout), signal);
   }
 
   /** @param {Call} call @param {SendOptions} options */
   async send(call, options) {
-    const { signal, timeout = this.timeout } = options;
-    const token = new Renewal(this.tokens, await this.tokens.read(toTimeout(timeout), signal));
+    const token = new Renewal(this.#tokens, await this.readSecret(options), this.#caller);
     return this.#settle({ call, token, sent: Date.now() }, options);
   }
 
@@ -166,7 +201,7 @@ export class Transport {
    */
   leave(base) {
     if (base !== this.current) return;
-    this.current = this.#bases[(this.#bases.indexOf(base) + 1) % this.#bases.length];
+    this.#preferred.base = this.#bases[(this.#bases.indexOf(base) + 1) % this.#bases.length];
   }
 
   /** @param {{call: Call, token: Renewal, sent: number}} write @param {SendOptions} own */
@@ -197,6 +232,7 @@ export class Transport {
    */
   async *#attempts(call, token, options) {
     const { signal, timeout = this.timeout, retry = true, skipsQueue, mayOverrun } = options;
+    const renews = retry || (options.mayRenew && this.#tokens.isFunction);
     let deadline = now() + toTimeout(timeout);
     const latest = deadline + (call.wait ?? 0);
     const share = this.#bases.length > 1 && retry ? timeout * ATTEMPT_SHARE : timeout;
@@ -218,11 +254,11 @@ export class Transport {
             });
           };
           const silence = await this.#probe(base, call, token.secret.header, limits);
-          const { outcome, wasSent } = retry && !silence ? await token.attempt(call, limits, send)
+          const { outcome, wasSent } = renews && !silence ? await token.attempt(call, limits, send)
             : { outcome: silence ?? await send(call, token.secret.header), wasSent: !silence };
           const failure = outcome instanceof MartletError ? classify(outcome) : undefined;
           if (failure?.isLocal) this.leave(base);
-          else this.current = base;
+          else this.#preferred.base = base;
           yield { outcome, wasSent };
           if (!failure?.isLocal || !retry || now() + ATTEMPT_SECONDS_MIN > deadline) return;
           if (!failure.isTemporary) bases.delete(base);

@@ -153,6 +153,8 @@ export class Follower {
    * @param {CallOptions & {signal: AbortSignal}} options
    */
   async *#follow(options) {
+    // Unlike a stream, a poll asks for the owner of its secret.
+    if (this.#transport.needsOwner) yield* this.#poll(0, options);
     const hasBegun = yield* this.#stream(options.signal);
     const end = now() + (hasBegun ? ENDED_SECONDS : REFUSED_SECONDS);
     while (now() < end) yield* this.#poll(Math.min(Math.ceil(end - now()), POLL_SECONDS), options);
@@ -177,7 +179,7 @@ export class Follower {
   async *#stream(signal) {
     const [transport, abort] = [this.#transport, new AbortController()];
     const [base, query] = [transport.current, { ...this.#query, since: this.version }];
-    const secret = await transport.tokens.read(this.#options.timeout ?? transport.timeout, signal);
+    const secret = await transport.readSecret({ timeout: this.#options.timeout, signal });
     const pending = start(base, { method: "GET", path: "/v1/watch", query },
       abort.signal, { authorization: secret.header, accept: NDJSON });
     const cancel = setAlarm(Infinity, signal, () => abort.abort());

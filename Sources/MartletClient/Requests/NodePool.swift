@@ -32,12 +32,18 @@ final class NodePool: Sendable {
         }
     }
 
+    private final class Preference: Sendable {
+        /// The index of the node that the next call asks first.
+        let index = Atomic(0)
+    }
+
     let timeout: Duration
     private let clients: [HTTPClient]
     private let tokens: TokenSource?
-    /// The index of the node that the next call asks first.
-    private let preferred = Atomic(0)
-    private let turns = RequestTurns()
+    /// Set in the pool of a call with several requests.
+    private let caller: CallerSecret?
+    private let preferred: Preference
+    private let turns: RequestTurns
     /// The longest silence of one attempt. A node that hangs must leave time for the others, but a
     /// slow transfer would be no faster with them.
     private let silence: Duration
@@ -48,6 +54,9 @@ final class NodePool: Sendable {
     init(_ origins: [Origin], options: ClientOptions, tokens: TokenSource?, timeout: Duration) {
         self.tokens = tokens
         self.timeout = timeout
+        caller = nil
+        preferred = Preference()
+        turns = RequestTurns()
         silence = origins.count > 1 ? timeout / 3 : timeout
         var options = options
         options.connectTimeout = min(options.connectTimeout, silence)
@@ -56,8 +65,23 @@ final class NodePool: Sendable {
         clients = origins.map { HTTPClient($0, options: options) }
     }
 
+    private init(sharing pool: NodePool) {
+        caller = CallerSecret()
+        timeout = pool.timeout
+        clients = pool.clients
+        tokens = pool.tokens
+        preferred = pool.preferred
+        turns = pool.turns
+        silence = pool.silence
+    }
+
+    /// Returns a pool with the same connections, whose requests all have the same caller.
+    func forCall() -> NodePool {
+        caller == nil && tokens?.isFile == false ? NodePool(sharing: self) : self
+    }
+
     func addresses() -> NodeAddresses {
-        NodeAddresses(clients, first: preferred.load(ordering: .relaxed))
+        NodeAddresses(clients, first: preferred.index.load(ordering: .relaxed))
     }
 
     /// The secret with which a call begins. The repetition of a write begins with its last one.
@@ -68,7 +92,8 @@ final class NodePool: Sendable {
             return TokenRenewal(tokens, secret: sender.secret)
         }
         if tokens.isFile, let secret = tokens.latest { return TokenRenewal(tokens, secret: secret) }
-        return TokenRenewal(tokens, secret: try await tokens.readAgain())
+        let secret = try await (caller ?? CallerSecret()).read(from: tokens)
+        return TokenRenewal(tokens, secret: secret, caller: caller)
     }
 
     /// Lets the node give up a little before the client does, so that its response arrives in time.
@@ -109,7 +134,7 @@ final class NodePool: Sendable {
         nodes.token = token
         let first = nodes.index
         defer {
-            if nodes.index != first { preferred.store(nodes.index, ordering: .relaxed) }
+            if nodes.index != first { preferred.index.store(nodes.index, ordering: .relaxed) }
             turns.end()
         }
         do {

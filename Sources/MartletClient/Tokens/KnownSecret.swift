@@ -8,6 +8,8 @@ final class KnownSecret: Sendable, CustomReflectable {
         var owner: [String]?
         var isOwnerAsked = false
         var wasAccepted = false
+        /// Whether a function has returned it at the start of a call.
+        var hasBegunCall = false
         /// The first refusal since the last acceptance.
         var refusedAt: ContinuousClock.Instant?
     }
@@ -38,6 +40,31 @@ final class KnownSecret: Sendable, CustomReflectable {
         state.withLock { state in
             guard state.wasAccepted, let refusedAt = state.refusedAt else { return .zero }
             return refusedAt + Self.rotationTime - ContinuousClock.now
+        }
+    }
+
+    func noteStartOfCall() { state.withLock { $0.hasBegunCall = true } }
+
+    /// Whether this replaces a JWT that has expired before its first use. The claims of that JWT
+    /// may be forged, so it never gets a secret with which another call has begun.
+    func isRefresh(of expired: KnownSecret) -> Bool {
+        guard let claimed = expired.claimedOwner, claimed == claimedOwner else { return false }
+        return state.withLock { !$0.hasBegunCall }
+    }
+
+    /// The issuer and the subject that a JWT claims; nil for any other secret.
+    private var claimedOwner: [Bytes]? {
+        let parts = Bytes(header.utf8).split(separator: UInt8(ascii: "."))
+        guard parts.count == 3 else { return nil }
+        do {
+            let claims = ReceivedObject(try Base64.decode(Bytes(parts[1])))
+            guard let issuer = claims?.json("iss"), let subject = claims?.json("sub") else {
+                return nil
+            }
+            return [issuer, subject]
+        } catch {
+            // Other secrets may have two dots too.
+            return nil
         }
     }
 

@@ -1,15 +1,22 @@
 /// The secret that one call, watch or command sends, and the rules for taking a new one.
 ///
-/// A request that got 401 had no effect, so it may continue with any secret. An uncertain write
-/// takes only a secret of the same owner. History otherwise: (1) an increment commits, and its
-/// response is lost, (2) the file gets another token, (3) the repetition finds no outcome of that
-/// token, and counts again. A node cannot name the owner of a secret that has ended, so it is asked
-/// before the first write.
+/// A request that got 401 had no effect, so it may continue with any secret of a file. An uncertain
+/// write takes only a secret of the same owner. History otherwise: (1) an increment commits, and
+/// its response is lost, (2) the file gets another token, (3) the repetition finds no outcome of
+/// that token, and counts again. A node cannot name the owner of a secret that has ended, so it is
+/// asked before the first write.
+///
+/// A function never changes the owner of a call, so the node is also asked before the first read.
+/// History otherwise: (1) a server's function returns the token of its latest visitor, (2) a
+/// visitor with a wrong token gets 401, (3) the repetition reads with that of the next visitor.
 internal import HTTPCore
 
 final class TokenRenewal {
     let source: TokenSource
-    private(set) var secret: KnownSecret
+    private(set) var secret: KnownSecret {
+        didSet { caller?.replace(with: secret) }
+    }
+    private let caller: CallerSecret?
     /// Why the source had no secret when it was last asked.
     private(set) var sourceFailure: (any Error)?
     /// Whether a write is being repeated that may have taken effect.
@@ -20,8 +27,10 @@ final class TokenRenewal {
     /// The share of an attempt's time that it may wait for a new secret.
     private static let waitShare = 0.7
 
-    init(_ source: TokenSource, secret: KnownSecret) {
-        (self.source, self.secret) = (source, secret)
+    init(_ source: TokenSource, secret: KnownSecret, caller: CallerSecret? = nil) {
+        self.source = source
+        self.caller = caller
+        self.secret = secret
     }
 
     /// Makes an attempt with the secret, and after 401 with its successor.
@@ -44,7 +53,7 @@ final class TokenRenewal {
         if isWriteUncertain { try await renewForSameOwner(at: node, like: request) }
         var renewals = 0
         while true {
-            if request.has("idempotency-key"), source.beginWrite() {
+            if !source.isFile || (request.has("idempotency-key") && source.beginWrite()) {
                 try await askOwner(of: secret, at: node, like: rest)
             }
             let answer = try await attempt(secret.authorize(rest))
@@ -53,13 +62,19 @@ final class TokenRenewal {
                 return answer
             }
             let limit = [rest.timeout, rest.silence].compactMap(\.self).min() ?? .zero
-            guard await renew(within: isStream || source.isFile ? limit * Self.waitShare : .zero)
-            else { return answer }
+            let wait: Duration = isStream || source.isFile ? limit * Self.waitShare : .zero
+            if source.isFile {
+                guard await renew(within: wait) else { return answer }
+            } else {
+                guard try await renewForSameCaller(at: node, like: rest, within: wait) else {
+                    return answer
+                }
+            }
             renewals += 1
         }
     }
 
-    /// Takes the secret of the source, and returns whether that is a new one.
+    /// Takes the secret of a file, and returns whether that is a new one.
     @discardableResult
     func renew(within limit: Duration) async -> Bool {
         var pauses = RetryPauses(
@@ -69,6 +84,24 @@ final class TokenRenewal {
                 secret = new
                 return true
             }
+        } while await pauses.wait()
+        return false
+    }
+
+    /// Returns whether the function has a new secret of the same caller.
+    private func renewForSameCaller(
+        at node: HTTPClient, like request: ClientRequest, within limit: Duration
+    ) async throws(ClientError) -> Bool {
+        let refused = secret
+        var pauses = RetryPauses(
+            within: min(limit, refused.rotationTimeLeft), first: .milliseconds(10))
+        repeat {
+            if refused.owner != nil {
+                try await renewForSameOwner(at: node, like: request)
+            } else if let new = await successor(), new.isRefresh(of: refused) {
+                secret = new
+            }
+            if secret !== refused { return true }
         } while await pauses.wait()
         return false
     }
@@ -93,16 +126,16 @@ final class TokenRenewal {
         }
     }
 
-    private func askOwner(of secret: KnownSecret, at node: HTTPClient, like write: ClientRequest)
+    private func askOwner(of secret: KnownSecret, at node: HTTPClient, like request: ClientRequest)
         async throws(ClientError)
     {
         guard !secret.isOwnerAsked else { return }
-        var question = ClientRequest("GET", KnownSecret.ownerTarget, timeout: write.timeout)
-        question.silence = write.silence
+        var question = ClientRequest("GET", KnownSecret.ownerTarget, timeout: request.timeout)
+        question.silence = request.silence
         do throws(ClientError) {
             secret.note(try await node.send(secret.authorize(question)), to: question)
         } catch {
-            // The write has not been sent.
+            // The request itself has not been sent.
             throw error.isConnectFailure ? error : .notProcessed(address: node.origin.authority)
         }
     }

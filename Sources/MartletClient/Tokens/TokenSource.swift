@@ -5,16 +5,20 @@ private import Synchronization
 package final class TokenSource: Sendable {
     package typealias Read = @Sendable () async throws -> String
 
-    /// A file is read again after a failure, and a function is also called for each request.
+    /// A file is read again after a failure, and a function is also called for each call.
     let isFile: Bool
     private let read: Read
-    private let last: Mutex<KnownSecret?>
+    /// The secrets in the order of their last reading.
+    private let known: Mutex<[KnownSecret]>
     /// Whether the next write goes without the request for its owner.
     private let isNextWriteAlone: Atomic<Bool>
 
+    /// The secrets of a function that are remembered. It may return that of each visitor.
+    private static let secretsMax = 256
+
     init(function: @escaping Read) {
         (isFile, read) = (false, function)
-        last = Mutex(nil)
+        known = Mutex([])
         isNextWriteAlone = Atomic(false)
     }
 
@@ -27,20 +31,24 @@ package final class TokenSource: Sendable {
         var status = stat()
         guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
         (isFile, self.read) = (true, read)
-        last = Mutex(KnownSecret(secret))
+        known = Mutex([KnownSecret(secret)])
         isNextWriteAlone = Atomic(mayWriteOnce)
     }
 
     /// The secret that was read last; nil before the first call of a function.
-    var latest: KnownSecret? { last.withLock { $0 } }
+    var latest: KnownSecret? { known.withLock { $0.last } }
 
     /// Returns the same object as long as the secret is the same.
     func readAgain() async throws -> KnownSecret {
         let new = KnownSecret(try await read())
-        return last.withLock { last in
-            if let last, last.header == new.header { return last }
-            last = new
-            return new
+        return known.withLock { known in
+            var secret = new
+            if let index = known.lastIndex(where: { $0.header == new.header }) {
+                secret = known.remove(at: index)
+            }
+            known.append(secret)
+            if known.count > (isFile ? 1 : Self.secretsMax) { known.removeFirst() }
+            return secret
         }
     }
 

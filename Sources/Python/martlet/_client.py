@@ -116,7 +116,7 @@ class BaseClient:
 
     @property
     def _rules(self) -> Commands:
-        return Commands(self._transport, self._runtime, self.timeout, self)
+        return Commands(self._transport.for_call(), self._runtime, self.timeout, self)
 
     def _lineage(self) -> list[BaseClient]:
         """Returns this client and those of its origins that still exist."""
@@ -140,7 +140,9 @@ class Client(BaseClient):
     those of the system. `token` is the secret of a token, and `token_file` a file with it; the
     default is the file in `MARTLET_TOKEN_FILE`, unless `token_file` is `False`. `authorization` is
     sent as the header of this name. `token` may also be a function that returns the current
-    secret, for `AsyncClient` also an asynchronous one. It is called for each request.
+    secret, for `AsyncClient` also an asynchronous one. It is called for the first request of a
+    call, and after a refusal. A call continues only with a secret of the same token, or a JWT of
+    its subject.
     """
 
     _new_runtime = Blocking

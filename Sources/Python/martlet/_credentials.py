@@ -39,6 +39,8 @@ class Secret:
     #: The caller to which the outcomes of its writes belong.
     owner: tuple[str, ...] | None = None
     is_owner_asked: bool = False
+    #: Whether a function has returned it at the start of a call.
+    has_begun_call: bool = False
     #: Until this time of `time.monotonic`, a successor is worth waiting for. That needs a source
     #: which has had a valid secret.
     rotation_end: float = -math.inf
@@ -52,6 +54,13 @@ class Secret:
             self.rotation_end = min(self.rotation_end, time.monotonic() + ROTATION_SECONDS)
         elif self.is_accepted_by(status):
             self.rotation_end = math.inf
+
+
+@dataclass
+class Caller:
+    """The secret that all requests of one call share, if it comes from a function."""
+
+    secret: Secret | None = None
 
 
 class Credentials:
@@ -104,10 +113,16 @@ class Credentials:
     def is_renewable(self) -> bool:
         return self.path is not None or self._function is not None
 
+    @property
+    def is_function(self) -> bool:
+        return self._function is not None
+
     async def current(self, runtime: Runtime, seconds: float) -> Secret:
         """Returns the secret with which a request begins."""
         if self._function is not None:
-            return await self.read_again(runtime, seconds)
+            secret = await self.read_again(runtime, seconds)
+            secret.has_begun_call = True
+            return secret
         return self._secret(self.header)
 
     async def read_again(self, runtime: Runtime, seconds: float) -> Secret:

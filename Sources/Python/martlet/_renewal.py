@@ -1,19 +1,25 @@
 """The secret that one request sends, and the rules for taking a new one.
 
-A request that got 401 had no effect, so it may continue with any secret. An uncertain write takes
-only a secret of the same owner. History otherwise: (1) an increment commits, and its response is
-lost; (2) the file gets another token; (3) the repetition finds no outcome of that token, and counts
-again. A node cannot name the owner of a secret that has ended, so it is asked before the first
-write.
+A request that got 401 had no effect, so it may continue with any secret of a file. An uncertain
+write takes only a secret of the same owner. History otherwise: (1) an increment commits, and its
+response is lost; (2) the file gets another token; (3) the repetition finds no outcome of that
+token, and counts again. A node cannot name the owner of a secret that has ended, so it is asked
+before the first write.
+
+A function never changes the owner of a call, so the node is also asked before the first read.
+History otherwise: (1) a server's function returns the token of its latest visitor; (2) a visitor
+without a valid token gets 401; (3) the repetition reads with the token of the next visitor.
 """
 
 from __future__ import annotations
 
+import base64
+import json
 import time
 from collections.abc import Awaitable, Callable
 from typing import Final
 
-from ._credentials import Credentials, Secret
+from ._credentials import Caller, Credentials, Secret
 from ._errors import AccessDenied
 from ._failures import Failure
 from ._request import Request
@@ -32,12 +38,15 @@ Send = Callable[[Request, Secret], Awaitable[Json | Failure]]
 
 
 class Renewal:
-    def __init__(self, source: Credentials, runtime: Runtime, secret: Secret) -> None:
+    def __init__(
+        self, source: Credentials, runtime: Runtime, secret: Secret, caller: Caller | None
+    ) -> None:
         self.secret = secret
         #: Whether a write is being repeated that may have taken effect.
         self.is_uncertain = False
         self._source = source
         self._runtime = runtime
+        self._caller = caller
         #: Why the source had no secret when it was last asked.
         self._source_failure: AccessDenied | None = None
 
@@ -46,8 +55,9 @@ class Renewal:
         if not self._source.is_renewable:
             return await send(request, self.secret)
         renewals = 0
+        needs_owner = request.idempotency_key or self._source.is_function
         while True:
-            if request.idempotency_key and (silence := await self._prepare_write(seconds, send)):
+            if needs_owner and (silence := await self._prepare(seconds, send)):
                 return silence
             outcome = await send(request, self.secret)
             if not isinstance(outcome, Failure) or outcome.status != 401:
@@ -61,7 +71,7 @@ class Renewal:
         error.__cause__ = self._source_failure.__cause__
         return outcome._replace(error=error)
 
-    async def _prepare_write(self, seconds: float, send: Send) -> Failure | None:
+    async def _prepare(self, seconds: float, send: Send) -> Failure | None:
         """An uncertain write does not wait for a refusal, which a large body may hide."""
         if not (self.is_uncertain and self.secret.owner):
             return await _ask_owner(self.secret, send)
@@ -69,10 +79,15 @@ class Renewal:
         return await self._adopt(new, send) if new else None
 
     async def _adopt(self, new: Secret, send: Send) -> Failure | None:
-        silence = await _ask_owner(new, send) if self.is_uncertain else None
-        if not self.is_uncertain or new.owner == self.secret.owner:
-            self.secret = new
-        return silence
+        if self.is_uncertain or self._source.is_function:
+            owner = self.secret.owner
+            silence = await _ask_owner(new, send) if owner else None
+            if not (new.owner == owner if owner else _is_refreshed(self.secret, new)):
+                return silence
+        self.secret = new
+        if self._caller:
+            self._caller.secret = new
+        return None
 
     async def _renew(self, request: Request, seconds: float, send: Send) -> bool:
         """Returns whether it has taken a new secret. A watch also waits for a function, because a
@@ -81,12 +96,14 @@ class Renewal:
             return False
         may_wait = self._source.path or request.target.startswith("/v1/changes")
         end = min(self.secret.rotation_end, time.monotonic() + seconds * WAIT_SHARE)
-        while (new := await self._successor(seconds)) is None:
+        while True:
+            if new := await self._successor(seconds):
+                await self._adopt(new, send)
+                if self.secret is new or self._source.path:
+                    return self.secret is new
             if not may_wait or time.monotonic() >= end:
                 return False
             await self._runtime.sleep(POLL_SECONDS)
-        await self._adopt(new, send)
-        return self.secret is new
 
     async def _successor(self, seconds: float) -> Secret | None:
         self._source_failure = None
@@ -97,6 +114,22 @@ class Renewal:
             self._source_failure = error
             return None
         return None if new.header == self.secret.header else new
+
+
+def _is_refreshed(expired: Secret, new: Secret) -> bool:
+    """Whether `new` replaces a JWT that has expired before its first use. The claims of that JWT
+    may be forged, so it never gets a secret with which another call has begun."""
+    claimed = _claimed_owner(expired)
+    return claimed is not None and claimed == _claimed_owner(new) and not new.has_begun_call
+
+
+def _claimed_owner(secret: Secret) -> tuple[object, object] | None:
+    """Returns the issuer and the subject that a JWT claims, and None for any other secret."""
+    try:
+        claims = json.loads(base64.urlsafe_b64decode((secret.header or "").split(".")[1] + "=="))
+        return claims["iss"], claims["sub"]
+    except (LookupError, RecursionError, TypeError, ValueError):
+        return None
 
 
 async def _ask_owner(secret: Secret, send: Send) -> Failure | None:

@@ -9,6 +9,7 @@ and runs the transaction again.
 
 from __future__ import annotations
 
+import copy
 import json
 import random
 import re
@@ -16,11 +17,12 @@ import time
 import uuid
 import weakref
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from typing import Any, Final, Protocol
 
 from . import _sockets
 from ._connections import Connections
-from ._credentials import Credentials, Secret, digest_of
+from ._credentials import Caller, Credentials, Secret, digest_of
 from ._errors import AccessDenied, MartletError, OutcomeUnknown, Overloaded, TooLarge, cause_of
 from ._failures import Failure, broken, interpret, more_telling
 from ._http import Response
@@ -103,6 +105,12 @@ class Closable(Protocol):
         """Ends it."""
 
 
+@dataclass
+class _Preference:
+    #: The index of the node that gets the next request.
+    index: int = 0
+
+
 class Transport:
     def __init__(self, urls: Sequence[str], tls_ca: str | None, credentials: Credentials) -> None:
         if not urls:
@@ -111,15 +119,30 @@ class Transport:
         self.credentials = credentials
         #: The watches that have been read, by their `id`. They end with their clients.
         self.watches: weakref.WeakValueDictionary[int, Closable] = weakref.WeakValueDictionary()
-        #: The index of the node that gets the next request.
-        self._current = 0
+        self._preferred = _Preference()
+        self._caller: Caller | None = None
+
+    def for_call(self) -> Transport:
+        """Returns the transport for one call of a method, whose requests have the same caller."""
+        if not self.credentials.is_function:
+            return self
+        bound = copy.copy(self)
+        bound._caller = Caller()
+        return bound
+
+    @property
+    def needs_owner(self) -> bool:
+        """Whether the call could not yet recognise the successor of its secret."""
+        caller = self._caller
+        return caller is not None and not (caller.secret and caller.secret.is_owner_asked)
 
     async def send(
         self, runtime: Runtime, request: Request, timeout: float, *, sender: Secret | None = None
     ) -> Json:
         """Returns the response. `sender` is the secret with which it has been sent before."""
-        secret = sender or await self.credentials.current(runtime, timeout)
-        deadline, token = time.monotonic() + timeout, Renewal(self.credentials, runtime, secret)
+        secret = sender or await self._secret(runtime, timeout)
+        deadline = time.monotonic() + timeout
+        token = Renewal(self.credentials, runtime, secret, self._caller)
         token.is_uncertain = sender is not None
         end_turn = await runtime.take_turn(timeout * (1 - ATTEMPT_SHARE))
         if end_turn is None:
@@ -148,8 +171,8 @@ class Transport:
 
     async def open_stream(self, runtime: Runtime, request: Request, timeout: float) -> Stream:
         """Makes one attempt at the current node. Raises `OSError` if that fails."""
-        secret = await self.credentials.current(runtime, timeout)
-        index, seconds = self._current, self._limit(timeout)
+        secret = await self._secret(runtime, timeout)
+        index, seconds = self._preferred.index, self._limit(timeout)
         node, connection = self.nodes[index], None
         try:
             connection = await node.take(runtime, seconds)
@@ -164,11 +187,19 @@ class Transport:
 
     def leave(self, index: int) -> None:
         """Lets the next request begin at the node after one that has failed."""
-        self._current = (index + 1) % len(self.nodes)
+        self._preferred.index = (index + 1) % len(self.nodes)
 
     def close(self) -> None:
         for node in self.nodes:
             node.close()
+
+    async def _secret(self, runtime: Runtime, timeout: float) -> Secret:
+        caller = self._caller or Caller()
+        if caller.secret is None:
+            first = await self.credentials.current(runtime, timeout)
+            # Another task of this call may have been faster.
+            caller.secret = caller.secret or first
+        return caller.secret
 
     def _limit(self, timeout: float) -> float:
         return timeout * ATTEMPT_SHARE if len(self.nodes) > 1 else timeout
@@ -176,7 +207,7 @@ class Transport:
     async def _send(
         self, runtime: Runtime, request: Request, token: Renewal, limit: float, deadline: float
     ) -> Json:
-        first = self._current
+        first = self._preferred.index
         order = [(first + step) % len(self.nodes) for step in range(len(self.nodes))]
         reported: Failure | None = None
         latest = deadline + request.wait
@@ -198,11 +229,11 @@ class Transport:
                     break
                 outcome = await token.attempt(request, seconds_left(), send)
                 if not isinstance(outcome, Failure):
-                    self._current = index
+                    self._preferred.index = index
                     return outcome
                 error = outcome.error
                 if outcome.is_final:
-                    self._current = index
+                    self._preferred.index = index
                     raise error
                 token.is_uncertain |= outcome.is_uncertain and request.idempotency_key is not None
                 if token.is_uncertain and not request.idempotency_key:

@@ -196,6 +196,9 @@ class Follower:
 
     async def _read_stream(self) -> None:
         transport, runtime = self._reads.transport, self._reads.runtime
+        if self._stream is None and transport.needs_owner:
+            # Unlike a stream, a poll asks for the owner of its secret.
+            return await self._fetch(1)
         try:
             if self._stream is None or self._stream.is_inherited:
                 target = target_of("/v1/watch", {**self.query, "since": self._fetched_until})

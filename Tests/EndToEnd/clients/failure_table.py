@@ -176,18 +176,27 @@ def renewed(name: str, operation: str, steps: Script, outcome: str, secrets: str
     ]  # fmt: skip
 
 
-#: A refused request takes any new secret, and an uncertain write only one of the same owner.
+def replaced(operation: str, steps: Script, outcome: str) -> list[Case]:
+    """The call takes another token from a file, but never from a function."""
+    file, _ = renewed("other token", operation, steps, outcome, "1-1 2-1")
+    _, function = renewed("other token", operation, steps, "unauthenticated", "1-1")
+    return [file, function]
+
+
+#: A refused request takes any new secret of a file, and an uncertain write only one of its owner.
 TWO_ROTATIONS = [Renewal("1-2", "drop"), Renewal("1-3", "cut")]
 REPLACED_TWICE = [Renewal("2-1", WRONG_TOKEN), Renewal("1-2", "drop")]
 RENEWALS = [
-    *renewed("other token", "get", [Renewal("2-1", "drop")], OK, "1-1 2-1"),
-    *renewed("other token", "watch", [Renewal("2-1", "answer")], OK, "1-1 2-1"),
-    *renewed("other token", "increment", [Renewal("2-1", WRONG_TOKEN)], OK, "1-1 2-1"),
+    *replaced("get", [Renewal("2-1", "drop")], OK),
+    *replaced("watch", [Renewal("2-1", "answer")], OK),
+    *replaced("increment", [Renewal("2-1", WRONG_TOKEN)], OK),
+    *replaced("repeat", REPLACED_TWICE, UNKNOWN),
+    *renewed("rotation", "get", [Renewal("1-2", "drop")], OK, "1-1 1-2"),
+    *renewed("rotation", "watch", [Renewal("1-2", "answer")], OK, "1-1 1-2"),
     *renewed("drops and rotations", "increment", TWO_ROTATIONS, OK, "1-1 1-2 1-3"),
     *renewed("drop and same subject", "increment", [Renewal("1-a-2", "drop")], OK, "1-a-1 1-a-2"),
     *renewed("drop and other subject", "increment", [Renewal("1-b-1", "drop")], UNKNOWN, "1-a-1"),
     *renewed("drop and no owner", "increment", [Renewal("2", "drop")], UNKNOWN, "1"),
-    *renewed("drop and earlier token", "repeat", REPLACED_TWICE, UNKNOWN, "1-1 2-1"),
 ]
 
 CASES = [*FAILOVER, *REFUSALS, *AFTER_A_DROP, *PROXIES, *WATCHES, *RENEWALS]

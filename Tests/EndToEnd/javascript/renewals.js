@@ -21,11 +21,17 @@ export async function aWatchMissesNothing(admin, settings) {
   await commits.return();
 }
 
-export async function aWatchWaitsAfterASecretThatGotNoResponse(admin, { url, timeout, token }) {
-  const secrets = [token, "ended", "ended", "ended"];
-  const db = new Client(url, { timeout, token: () => secrets.shift() ?? token });
-  const [since, version] = [await db.version(), await admin.put("a", 1)];
+export async function aWatchWaitsForASecretOfItsOwner(admin, { url, timeout, token }) {
+  const [, rotate] = await rotatingClient(admin, { url, timeout });
+  const secrets = [(await rotate()).secret];
+  const db = new Client(url, { timeout, token: () => secrets.shift() });
+  const [since, version] = [await admin.version(), await admin.put("a", 1)];
+  intercept(/changes/, async (forward) => {
+    secrets.push("ended", token, (await rotate()).secret);
+    return forward();
+  });
   equal((await first(db.watch("a", { since }))).version, version);
+  equal(secrets, []);
 }
 
 export async function aWriteWithALostResponseCountsOnce(admin, settings) {
@@ -42,7 +48,7 @@ export async function aTransactionKeepsItsLocks(admin, settings) {
     await (begun.length ? rotate() : admin.increment("n"));
     tx.put("n", "done");
   });
-  equal(begun.map(({ url }) => url.pathname.split("/").pop()), ["txns", "commit"]);
+  equal(begun.map(({ url }) => url.pathname.split("/").pop()), ["txns", "commit", "commit"]);
   equal((await db.get("n")).text, "done");
 }
 
@@ -55,5 +61,5 @@ export async function aRequestFailsWithItsTokenFunction(_, { url }) {
   const seen = intercept(/version/);
   const endless = new Client(url, { token: () => `wrong${seen.length}` });
   await fails("unauthenticated", () => endless.version());
-  equal(seen.length, 6);
+  equal(seen.length, 1);
 }

@@ -11,7 +11,7 @@ TOPICS = ["values", "ranges", "documents", "failures", "transactions", "locks", 
 TOPICS += ["pages"]
 #: A page of another origin may neither rotate tokens nor change indexes.
 CASES = [*itertools.product(TOPICS, ["in_node", "in_chromium"])]
-CASES += [("renewals", "in_node"), ("indexes", "in_node")]
+CASES += [("renewals", "in_node"), ("visitors", "in_node"), ("indexes", "in_node")]
 
 
 @pytest.fixture(scope="module")

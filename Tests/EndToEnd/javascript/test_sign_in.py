@@ -105,7 +105,20 @@ def test_the_page_outlasts_its_jwt(admin, issuer, visit):
 
 def test_a_transaction_keeps_its_locks(admin, issuer, in_node):
     admin.create("users", right("kv", ""), jwt=issuer.rule())
-    first, *later = (issuer.sign("u", expires_in=seconds) for seconds in (300, -300, 600))
+    first, later = (issuer.sign("u", expires_in=seconds) for seconds in (300, 600))
     settings = {"url": admin.node.url, "timeout": WAIT_SECONDS, "first": first, "later": later}
     assert in_node("sign_in.js", "commitAfterExpiry", **settings) == ["txns", "commit", "commit"]
     assert admin.send("GET /v1/kv/n").text == "done"
+
+
+def test_an_expired_jwt_gets_only_an_unused_one_of_its_subject(admin, issuer, in_node):
+    admin.create("users", right("kv", ""), jwt=issuer.rule())
+
+    def subjects(successor, calls):
+        jwts = [issuer.sign("u", expires_in=-300), issuer.sign(successor)]
+        settings = {"url": admin.node.url, "timeout": WAIT_SECONDS, "jwts": jwts, "calls": calls}
+        return in_node("sign_in.js", "subjectsOfCalls", **settings)
+
+    assert subjects("u", calls=1) == ["u"]
+    assert subjects("v", calls=1) == ["unauthenticated"]
+    assert subjects("u", calls=2) == ["unauthenticated", "u"]

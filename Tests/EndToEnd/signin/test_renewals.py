@@ -66,3 +66,13 @@ def test_a_client_that_was_idle_for_a_day_needs_no_issuer(node, issuer, file, ki
         file.replace()
         issuer.answer(503)
         assert db.put("n", b"v" * size) == db.get("n").version
+
+
+def test_an_expired_jwt_gets_only_an_unused_one_of_its_subject(node, issuer, file):
+    expired, own, other = issuer.sign("u", expires_in=-300), issuer.sign("u"), issuer.sign("v")
+    jwts = [expired, other, expired, own, own, expired, own]
+    with martlet.Client(node.url, token=lambda: jwts.pop(0), timeout=WAIT_SECONDS) as db:
+        pytest.raises(martlet.AccessDenied, db.version)
+        assert db.version() <= db.version()
+        pytest.raises(martlet.AccessDenied, db.version)
+    assert not jwts

@@ -84,25 +84,65 @@ def test_busy_writers_and_a_watch_notice_no_rotation(secured, file, options, rot
         assert [1, *seen.result(WAIT_SECONDS)] == sorted(sums) == list(range(1, len(sums) + 1))
 
 
-def test_a_watch_waits_after_a_secret_that_got_no_response(secured):
-    secrets = iter([secured.secret, "ended", "ended", secured.secret])
-    db = martlet.Client(secured[0].url, token=lambda: next(secrets), timeout=WAIT_SECONDS)
-    version = db.put("a", "1")
-    assert db.watch(since=version - 1).poll(10).version == version
+def test_a_watch_waits_for_a_secret_of_its_owner(secured, file, rotate):
+    secrets = [file.read_text()] * 2
+    db = martlet.Client(secured[0].url, token=lambda: secrets.pop(0), timeout=WAIT_SECONDS)
+    watch, version = db.watch(), db.put("a", "1")
+    rotate()
+    secrets += ["ended", secured.secret, file.read_text()]
+    assert watch.poll(10).version == version and not secrets
+
+
+def test_no_call_continues_as_the_next_visitor(secured, file):
+    secrets = []
+
+    def token():
+        return secrets.pop() if secrets else secured.secret
+
+    def visit(secret):
+        secrets.append(secret)
+        return db
+
+    def revoke_and_write(tx):
+        tx.get("a")
+        secured.succeed("DELETE", "/v1/tokens/app")
+        tx.put("a", "1")
+
+    db, own = martlet.Client(secured[0].url, token=token, timeout=WAIT_SECONDS), file.read_text()
+    for prefix in "ab":
+        db.txn(then=[martlet.Put(f"{prefix}{number}", "") for number in range(600)])
+    next(entries := visit(own).scan())
+    watch = visit(own).watch()
+    pytest.raises(martlet.AccessDenied, visit(own).transact, revoke_and_write)
+    db.put("a", "2")
+    pytest.raises(martlet.AccessDenied, list, entries)
+    pytest.raises(martlet.AccessDenied, next, watch)
+    pytest.raises(martlet.AccessDenied, visit("wrong").get, "a")
 
 
 def test_a_watch_outlasts_the_expiry_of_its_token(secured, file):
-    async def token():
-        return file.read_text()
-
     async def main():
-        db = martlet.AsyncClient(secured[0].url, token=token, timeout=WAIT_SECONDS)
+        db = martlet.AsyncClient(secured[0].url, token_file=file, timeout=WAIT_SECONDS)
         async with await db.watch() as watch:
             assert await db.put("a", "1") == (await anext(watch)).version
             file.write_text(secured.secret)
             secured.succeed("PUT", "/v1/tokens/app", {"role": "admin", "ttl_seconds": 1})
             until(lambda: len(secured.succeed("GET", "/v1/tokens")["tokens"]) == 1, "the expiry")
             assert await db.put("a", "2") == (await anext(watch)).version
+
+    asyncio.run(main())
+
+
+def test_an_asynchronous_function_renews_a_watch(secured, file, rotate):
+    async def token():
+        return file.read_text()
+
+    async def main():
+        db = martlet.AsyncClient(secured[0].url, token=token, timeout=WAIT_SECONDS)
+        async with await db.watch(since=await db.version()) as watch:
+            for text in "123":
+                rotate()
+                assert await db.put("a", text) == (await anext(watch)).version
 
     asyncio.run(main())
 
@@ -120,7 +160,7 @@ def test_a_request_fails_with_its_token_function(secured):
         asyncio.run(martlet.AsyncClient(url, token=hang, timeout=0.01).version())
     endless = martlet.Client(url, token=lambda: f"wrong{next(numbers)}")
     pytest.raises(martlet.AccessDenied, endless.version)
-    assert next(numbers) == 6
+    assert next(numbers) == 2
 
 
 def test_only_a_jwt_may_be_longer_than_a_secret(file):
