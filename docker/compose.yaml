@@ -26,7 +26,7 @@ x-martlet: &martlet
     nofile: 65536
   # The node transfers its leadership and finishes its requests before it stops.
   stop_grace_period: 60s
-  restart: on-failure
+  restart: unless-stopped
 
 services:
   # The first node creates the cluster. The others join it, copy the data and then vote. After a
@@ -94,7 +94,7 @@ services:
       - ./prometheus:/etc/prometheus:ro
       - prometheus-data:/prometheus
     depends_on: [martlet-1, martlet-2, martlet-3]
-    restart: on-failure
+    restart: unless-stopped
 
   grafana:
     image: grafana/grafana:12.0.0
@@ -110,7 +110,7 @@ services:
       - ./grafana/provisioning:/etc/grafana/provisioning:ro
       - ./grafana/dashboards:/var/lib/grafana/dashboards:ro
     depends_on: [prometheus]
-    restart: on-failure
+    restart: unless-stopped
 
 volumes:
   martlet-1-data:

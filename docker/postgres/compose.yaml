@@ -23,7 +23,7 @@ x-postgres: &postgres
     - /var/lib/postgresql/data
   security_opt: ["no-new-privileges:true"]
   depends_on: [martlet-1, martlet-2, martlet-3]
-  restart: on-failure
+  restart: unless-stopped
 
 services:
   postgres-1:
