@@ -56,6 +56,13 @@ jobs:
         with:
           persist-credentials: false
       - run: make docker && docker run --rm martlet:latest version
+      - name: Wait for a healthy node
+        run: |
+          docker run --detach --name node --publish 127.0.0.1:7171:7171 martlet:latest
+          trap 'docker logs node; docker rm --force --volumes node' EXIT
+          timeout 120 sh -c 'until docker ps --quiet --filter name=node --filter health=healthy |
+            grep -q .; do sleep 1; done'
+          curl --fail --silent --show-error --max-time 10 http://127.0.0.1:7171/readyz
       - run: docker save martlet:latest | gzip > "martlet-$(make --silent version)-image.tar.gz"
       - uses: actions/upload-artifact@v5
         with:
