@@ -1,5 +1,5 @@
 // One request to one node: how it is sent, how long it may be silent, and what its response means.
-import { MartletError, UniqueViolation, noResponse } from "./errors.js";
+import { MartletError, UniqueViolation, isBrowser, noResponse, nodeProcess } from "./errors.js";
 import { setAlarm } from "./waiting.js";
 
 /** @typedef {import("./transport.js").Call} Call */
@@ -41,6 +41,7 @@ export async function attempt(base, call, defaults, { silence, total, signal, pa
     response = await timed(pending);
     return interpret(response, await bodyOf(response, timed), call, parse);
   } catch (cause) {
+    if (!response) await enableAllAddresses(base);
     if (!response || !abort.signal.aborted) return noResponse(base, cause);
     const detail = `The response of ${base} has begun, but did not end in time. On a slow link, ` +
       "raise the timeout, or request less at a time.";
@@ -48,6 +49,19 @@ export async function attempt(base, call, defaults, { silence, total, signal, pa
   } finally {
     cancel();
   }
+}
+
+/**
+ * Node.js 18 tries only the first address of a name, such as ::1 for localhost. Its `fetch` has no
+ * option for that, so after a failure the process gets the default of later versions.
+ * @param {string} base
+ */
+async function enableAllAddresses(base) {
+  const isName = !/^(\[.*|[\d.]+)$/.test(new URL(base).hostname);
+  if (isBrowser || !isName || !nodeProcess?.versions?.node?.startsWith("18.")) return;
+  const module = "node:net";
+  const net = await import(/* webpackIgnore: true */ /* @vite-ignore */ module);
+  net.setDefaultAutoSelectFamily?.(true);
 }
 
 /** @param {Response} response @param {<T>(step: Promise<T>) => Promise<T>} timed */

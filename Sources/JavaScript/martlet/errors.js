@@ -72,8 +72,10 @@ export function noResponse(base, cause) {
 
 /** @param {any} error The rejection of `fetch`. */
 function isUnsent(error) {
-  const { code, syscall, message } = error?.cause ?? {};
-  return syscall === "connect" || UNSENT_CODES.some((pattern) => pattern.test(code)) ||
+  const { code, syscall, message, errors } = error?.cause ?? {};
+  // A name with several addresses has an error for each.
+  const calls = Array.isArray(errors) ? errors.map((each) => each?.syscall) : [syscall];
+  return calls.includes("connect") || UNSENT_CODES.some((pattern) => pattern.test(code)) ||
     [error?.message, message].some((text) => UNSENT_IN_DENO.test(text));
 }
 
