@@ -7,10 +7,11 @@
 SERVICE_STAGES := test-cluster test-sockets test-program test-operations test-regions \
     test-durability test-contract test-access test-watch test-placement test-released \
     test-transactions test-backup test-endurance test-encryption test-encrypted-kills \
-    test-indexes test-signin test-swift-failures
+    test-indexes test-signin test-swift-failures test-deployment
 # Those of them that `make test` runs: about two minutes of real nodes, with kills and restores.
 QUICK_STAGES := test-watch test-transactions test-backup test-endurance
-GATE_STAGES := test-contract $(QUICK_STAGES) test-durability test-access test-signin test-released
+GATE_STAGES := test-contract $(QUICK_STAGES) test-durability test-access test-signin \
+    test-released test-deployment
 TOOL_STAGES := test-python test-postgres test-clients test-failures test-signin-long test-provider
 RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
     '$(MAKE) --no-print-directory \
@@ -45,7 +46,7 @@ stress: $(if $(STAGES),setup-tools) build-tests ## repeat tests RUNS=20 times be
 # Set-up
 
 TEST_PACKAGES := curl nghttp2-client openssl prometheus python3-venv protobuf-compiler nftables \
-    dpkg-dev jq libfaketime nginx-light libgoogle-perftools4
+    dpkg-dev jq iproute2 libfaketime nginx-light libgoogle-perftools4
 # A Node.js from elsewhere includes npm, and conflicts with Debian's package of it.
 TOOL_PACKAGES := default-jdk-headless golang-go nodejs node-typescript eslint shellcheck valgrind \
     chromium chromium-driver fonts-dejavu-core $(POSTGRES_PACKAGES) \
@@ -129,6 +130,10 @@ test-contract test-endurance test-watch test-access test-backup test-released te
     test-transactions test-encryption test-indexes test-signin test-runner: test-%: \
     setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,$*,not long and not tools)
+
+# It says why it skips tests, as it does where namespaces are not permitted.
+test-deployment: setup-test $(BUILT_PROGRAM)
+	$(call pytest,.venv,deployment,not long) -rfEs
 
 # It runs a Swift test too.
 test-runner: build-tests

@@ -9,6 +9,7 @@ import signal
 import pytest
 from browser import Browser
 from harness import SMALL, WAIT_SECONDS, Cluster, Failure, Node, Programs, require_program
+from harness.namespaces import FAILURES, failing_first_address
 from harness.network import Network
 
 
@@ -25,6 +26,13 @@ def pytest_configure():
 def no_credentials(monkeypatch):
     for name in ("MARTLET_TLS_CA", "MARTLET_TOKEN_FILE"):
         monkeypatch.delenv(name, raising=False)
+
+
+@pytest.fixture(params=FAILURES)
+def two_addresses(request, tmp_path):
+    """A network in which the first address of `localhost` fails. It must be the first fixture."""
+    with failing_first_address(tmp_path, request.param):
+        yield
 
 
 @pytest.fixture

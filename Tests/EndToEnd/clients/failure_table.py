@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from harness import WAIT_SECONDS, clean_environment, patience
+from harness.namespaces import by_name
 from scripted_nodes import Received, Renewal, Reply, Script, proxy_page, refusal, scripted_address
 from scripted_tokens import Tokens
 
@@ -42,6 +43,8 @@ class Case:
     #: The variable that names the token file, and the secrets of the accepted requests in order.
     source: str | None = None
     secrets: Sequence[str] = ()
+    #: Whether the client gets `localhost` instead of an address.
+    is_named: bool = False
 
     def __str__(self) -> str:
         return f"{self.operation}-{self.name}".replace(" ", "-")
@@ -201,6 +204,13 @@ RENEWALS = [
 
 CASES = [*FAILOVER, *REFUSALS, *AFTER_A_DROP, *PROXIES, *WATCHES, *RENEWALS]
 
+#: For the fixture `two_addresses`. A write that has reached no address is not uncertain.
+NAMED_CASES = [
+    Case("second address", "increment", [["answer"]], OK, requests=1, is_named=True),
+    Case("second address", "watch", [["answer"]], OK, is_named=True),
+    Case("no address", "increment", ["stopped", [WRONG_TOKEN]], "unauthenticated", is_named=True),
+]
+
 
 def check(case: Case, driver: Sequence[object], variables: Mapping[str, str] | None = None) -> None:
     """Runs a case with the command of a driver, which also gets these environment variables."""
@@ -215,6 +225,8 @@ def check(case: Case, driver: Sequence[object], variables: Mapping[str, str] | N
             servers.enter_context(scripted_address(script, case.timeout, received, tokens))
             for script in case.nodes
         ]
+        if case.is_named:
+            addresses = [by_name(address) for address in addresses]
         done = subprocess.run(
             [*map(str, driver), ",".join(addresses), str(case.timeout), case.operation],
             env=environment,

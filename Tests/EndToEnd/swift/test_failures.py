@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from admin import Admin
 from expiring import HISTORIES, SOURCES, ExpiringFile
-from failure_table import CASES, SHORT_SECONDS, Case, check
+from failure_table import CASES, NAMED_CASES, SHORT_SECONDS, Case, check
 from harness import MIB, ROOT, WAIT_SECONDS, Node, clean_environment
 from harness.relay import Link, Relay
 
@@ -27,6 +27,11 @@ UPLOAD_BYTES = 2 * MIB
 
 @pytest.mark.parametrize("case", CASES, ids=str)
 def test_swift(case: Case) -> None:
+    check(case, DRIVER)
+
+
+@pytest.mark.parametrize("case", NAMED_CASES, ids=str)
+def test_a_name_with_two_addresses(two_addresses, case):
     check(case, DRIVER)
 
 
