@@ -66,7 +66,7 @@ class BaseClient:
     @property
     def authorization(self) -> str | None:
         """The header field `Authorization`. With a token function, that of its last call."""
-        return self._transport.credentials.header
+        return self._transport.header
 
     @authorization.setter
     def authorization(self, header: str | None) -> None:
@@ -74,7 +74,7 @@ class BaseClient:
         credentials.has_changed = True
         # Other clients of these connections, and the work in progress, keep their secret.
         transport = copy.copy(self._transport)
-        transport.credentials = credentials
+        transport.credentials, transport._caller = credentials, None
         self._transport = transport
 
     def with_timeout(self: _Client, timeout: float | timedelta) -> _Client:
@@ -117,6 +117,15 @@ class BaseClient:
     @property
     def _rules(self) -> Commands:
         return Commands(self._transport.for_call(), self._runtime, self.timeout, self)
+
+    def _for_call(self: _Client) -> _Client:
+        """Returns a client whose methods all have the caller of the first."""
+        transport = self._transport.for_call()
+        if transport is self._transport:
+            return self
+        other = copy.copy(self)
+        other._transport = transport
+        return other
 
     def _lineage(self) -> list[BaseClient]:
         """Returns this client and those of its origins that still exist."""

@@ -124,11 +124,19 @@ class Transport:
 
     def for_call(self) -> Transport:
         """Returns the transport for one call of a method, whose requests have the same caller."""
-        if not self.credentials.is_function:
+        if self._caller or not self.credentials.is_function:
             return self
         bound = copy.copy(self)
         bound._caller = Caller()
         return bound
+
+    @property
+    def header(self) -> str | None:
+        secret = self._caller.secret if self._caller else None
+        return secret.header if secret else self.credentials.header
+
+    def take_credentials(self, other: Transport) -> None:
+        self.credentials, self._caller = other.credentials, other._caller
 
     @property
     def needs_owner(self) -> bool:

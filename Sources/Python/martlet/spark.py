@@ -246,7 +246,7 @@ def _shuffled(client: Client) -> Client:
     options = _authorized(client.authorization)
     shuffled = Client(urls, timeout=client.timeout, tls_ca=client.tls_ca, **options)
     if client._transport.credentials.is_renewable:
-        shuffled._transport.credentials = client._transport.credentials
+        shuffled._transport.take_credentials(client._transport)
     return shuffled
 
 

@@ -33,6 +33,7 @@ def snapshot(url: str | Iterable[str] | Client | None = None, *, at: int | None 
     `url` is that of `Client`. Give a `Client` instead for TLS, authorization or another timeout.
     """
     client = url if isinstance(url, Client) else Client(url, timeout=JOB_TIMEOUT_SECONDS)
+    client = client._for_call()
     return Snapshot(client, client.version() if at is None else at)
 
 

@@ -120,6 +120,20 @@ def test_no_call_continues_as_the_next_visitor(secured, file):
     pytest.raises(martlet.AccessDenied, visit("wrong").get, "a")
 
 
+def test_a_snapshot_keeps_its_visitor(secured, file):
+    visitor = own = file.read_text().strip()
+    db = martlet.Client(secured[0].url, token=lambda: visitor, timeout=WAIT_SECONDS)
+    db.put("t/1", '{"n":1}')
+    with martlet.snapshot(db) as snapshot:
+        visitor = secured.secret
+        db.version()
+        table = snapshot.table("t")
+        assert table.to_table()["n"].to_pylist() == [1]
+        assert snapshot.client.authorization == f"Bearer {own}"
+        secured.succeed("DELETE", "/v1/tokens/app")
+        pytest.raises(martlet.AccessDenied, table.to_table)
+
+
 def test_a_watch_outlasts_the_expiry_of_its_token(secured, file):
     async def main():
         db = martlet.AsyncClient(secured[0].url, token_file=file, timeout=WAIT_SECONDS)
