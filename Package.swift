@@ -23,9 +23,9 @@ let mutable: [SwiftSetting] =
 /// this flag does. It saves 5 % of a request.
 let inlined: [SwiftSetting] = [.unsafeFlags(["-enable-testing"], .when(configuration: .release))]
 
-/// For code that takes longer to optimise than to run: most tests, and the start of the program.
-/// Tests that compute a lot, such as `RaftTests`, do not use these flags. The second flag saves the
-/// separate compiler pass for the module's interface, which no target imports.
+/// For code that takes longer to optimise than to run: most tests, and what runs once for a command
+/// or a start. Tests that compute a lot, such as `RaftTests`, do not use these flags. The second
+/// flag saves a separate compiler pass for the module's interface.
 let unoptimised: [SwiftSetting] = [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 let testing = strict + unoptimised
 
@@ -133,7 +133,7 @@ add(
     library("QuerySyntax", ["Base"]),
     library("Failpoints", ["Base"]),
     library("Telemetry", ["Base"], settings: strict + inlined),
-    library("Settings", ["Failpoints"]),
+    library("Settings", ["Failpoints"], settings: strict + unoptimised),
     library("Sealing", ["Base", "CSealing"]),
     library("Terminal", ["Base", "CArguments", log]),
     library(
@@ -156,22 +156,21 @@ add(
         exclude: ["Records/records.proto"], settings: strict + inlined),
     library("Commands", ["Replication", collections], settings: strict + inlined),
     library("Placement", ["Replication"], exclude: ["Records/placement.proto"], settings: mutable),
+    library("RegionPlanning", ["Placement"]),
     library("Coordination", ["Commands"]),
 )
 
 add(
     in: "Sources/Node",
+    library("TokenRules", ["Replication"], settings: strict + inlined),
+    library("KnownBugs", ["TokenRules"], settings: mutable + inlined),
+    library("Messages", ["Commands", "Placement", "TokenRules"], settings: strict + inlined),
     library(
         "API",
-        [
-            "Failpoints", "Telemetry", "Commands", "Placement", "COpenAPI", "CPage", "CSimdjson",
-            "CZlib",
-        ], settings: strict + inlined),
-    library("TokenRules", ["API"], settings: strict + inlined),
-    library("KnownBugs", ["TokenRules"], settings: mutable + inlined),
-    library("Messages", ["TokenRules", collections], settings: strict + inlined),
-    library("Gateways", ["Coordination", "KnownBugs", "Messages", collections]),
-    library("Shards", ["KnownBugs", "Messages", collections]),
+        ["Failpoints", "Telemetry", "Commands", "Placement", "TokenRules", "CSimdjson", "CZlib"],
+        settings: strict + inlined),
+    library("Gateways", ["Coordination", "KnownBugs", "Messages", "API", collections]),
+    library("Shards", ["Telemetry", "RegionPlanning", "KnownBugs", "Messages", collections]),
     library("Node", ["Gateways", "Shards", collections]),
     library("ClusterAdmin", ["Node", collections]),
     library("Peers", ["Messages"], exclude: ["access.proto", "peers.proto"]),
@@ -180,7 +179,7 @@ add(
 add(
     in: "Sources/Host",
     library("Injection", ["Failpoints"]),
-    library("JOSE", ["TokenRules", "CSignatures"]),
+    library("JOSE", ["API", "CSignatures"]),
     library(
         "RocksStorage",
         ["Sealing", "Replication", "Injection", "CHugePages", "CRocksDB", "CRocksExtras"]),
@@ -214,8 +213,10 @@ add(
     library(
         "Subcommands",
         ["LoadGenerator", "DataImport", "BackupFiles", "JOSE", "CReaper", arguments, histogram],
-        settings: strict + [.unsafeFlags(["-Onone"])]),
-    program("martlet", ["Runtime", "Subcommands", "CBuild", log, arguments, nio("NIOCore")]),
+        settings: strict + unoptimised),
+    program(
+        "martlet",
+        ["Runtime", "Subcommands", "CBuild", "COpenAPI", "CPage", log, arguments, nio("NIOCore")]),
 )
 
 add(in: "Sources/Postgres", library("SQLSession", ["JSONBytes"], settings: strict + unoptimised))
@@ -248,7 +249,7 @@ add(
     in: "Tests/Protocols",
     tests("CommandsTests", ["Commands"]),
     tests("CoordinationTests", ["Coordination"]),
-    tests("PlacementTests", ["Placement", "ProcessSupport"], settings: mutable + unoptimised),
+    tests("PlacementTests", ["RegionPlanning", "ProcessSupport"], settings: mutable + unoptimised),
     tests("QueryEngineTests", ["JSONPatches", "QueryEngine", "JSONSamples"]),
     tests("RaftTests", ["Raft"], exclude: ["Scenarios"], settings: mutable),
     tests("ReplicationTests", ["Replication", "LogSuite", "ProcessSupport"]),

@@ -185,6 +185,17 @@ def test_a_wrong_layout_is_caught():
     ]
 
 
+def test_a_dependency_that_compiles_too_much_is_caught():
+    manifest = """
+        .target(name: "CPage"), library("API", ["CPage"]), library("Messages", ["API"]),
+        library("Shards", ["Messages"]), library("Peers"), program("martlet", ["CPage", "API"])
+    """
+    assert messages([layers.recompilation], {"Package.swift": manifest}) == [
+        "Package.swift: API depends on CPage. Let the program pass it in.",
+        "Package.swift: Shards depends on API. Move what it needs below both.",
+    ]
+
+
 def test_a_reference_to_nothing_is_caught():
     texts = {
         "ARCHITECTURE.md": "`File.begin` `File.brew` `ReadRule` `NoType` `File.swift` `docs/none`",

@@ -13,6 +13,10 @@ TOP = {
 }
 #: The targets of each set share a folder, but must not know each other.
 APART = [{"Gateways", "Shards"}, {"Raft", "Raw", "Transactions"}, {"Commands", "Placement"}]
+#: A change of a key must not compile these targets again, so they do not depend on it at any depth.
+SPARED = {"API": {"Shards", "Peers"}, "RegionPlanning": {"API", "Gateways", "Peers"}}
+#: These change often, so only the program depends on them, and passes their content down.
+EMBEDDED = {"CBuild", "COpenAPI", "CPage"}
 #: The folders of Tests that have no counterpart in Sources.
 OF_TESTS = {"EndToEnd", "Rules", "Support"}
 IMPORT = r"(?m)^ *(?:@?\w+ )*import (?:(?:struct|class|enum|protocol|typealias|func) )?(\w+)"
@@ -88,6 +92,17 @@ def dependencies(project: Project) -> Iterator[str]:
         earlier.add(name)
 
 
+def recompilation(project: Project) -> Iterator[str]:
+    below: dict[str, set[str]] = {}
+    for name, needed in targets(project).items():
+        below[name] = set(needed).union(*(below.get(other, ()) for other in needed))
+        for other in sorted(below[name]):
+            if name in SPARED.get(other, ()):
+                yield f"Package.swift: {name} depends on {other}. Move what it needs below both."
+            if other in EMBEDDED and other in needed and name != "martlet":
+                yield f"Package.swift: {name} depends on {other}. Let the program pass it in."
+
+
 def architecture(project: Project) -> Iterator[str]:
     cells = "".join(re.findall(r"(?m)^\|[^|]*\| (`[^|]*)", section(project, "Targets")))
     named, declared = Counter(re.findall("`([^`]+)`", cells)), Counter(list(targets(project)))
@@ -112,5 +127,5 @@ def leftovers(project: Project) -> Iterator[str]:
 
 
 CHECKS: list[Check] = [
-    top_folder, folders, imports, dependencies, architecture, type_names, leftovers,
+    top_folder, folders, imports, dependencies, recompilation, architecture, type_names, leftovers,
 ]

@@ -1,7 +1,8 @@
 /// What a public key needs OpenSSL for.
-package import API
+internal import API
 package import Base
 private import CSignatures
+internal import TokenRules
 
 extension JWTKey {
     /// The key of a PEM text, without an id. Returns nil unless the text has exactly one block,

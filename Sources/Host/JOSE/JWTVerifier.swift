@@ -1,6 +1,6 @@
 /// Checks the form and the signature of a JWT, on any thread. The gateway checks its times and
 /// claims, because that result changes while the JWT is cached.
-package import API
+internal import API
 package import Base
 private import CSignatures
 package import TokenRules

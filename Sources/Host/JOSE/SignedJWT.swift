@@ -2,8 +2,9 @@
 ///
 /// Of the header only `alg`, `kid` and `crit` are read. So a JWT cannot bring its own key, or the
 /// address of one (RFC 8725 §3.10).
-package import API
+internal import API
 package import Base
+package import TokenRules
 
 package struct SignedJWT: Sendable {
     package let algorithm: JWTAlgorithm

@@ -12,6 +12,7 @@ internal import Node
 internal import Peers
 internal import Placement
 internal import Raft
+internal import RegionPlanning
 internal import Replication
 internal import RocksStorage
 internal import Storage
@@ -210,6 +211,7 @@ struct NodeParts {
         info.cluster = "\(directory.identity.cluster)"
         info.sampler = settings.collector.map { TraceSampler(partsPerMillion: $0.partsPerMillion) }
         info.hadIndexFormat = directory.identity.features.contains(.indexes)
+        info.files = settings.files
         info.encryptionKeyID = directory.masterKeyID
         return info
     }

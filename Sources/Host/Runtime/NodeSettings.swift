@@ -2,6 +2,7 @@
 ///
 /// The command line creates them from flags, environment and file; tests create their own. Most
 /// settings have no default, so that tests choose them explicitly.
+package import API
 internal import Logging
 package import Replication
 package import Settings
@@ -41,6 +42,7 @@ package struct NodeSettings: Sendable {
     /// Origins whose web pages may use the node.
     package var allowedOrigins: [String]
     package var build: BuildInfo
+    package var files = EmbeddedFiles()
     /// Read at each scrape.
     package var logLinesDropped: @Sendable () -> UInt64
     /// Whether `/v1/debug/failpoints` is served.

@@ -66,9 +66,13 @@ private func respond(
         return typed.applied(
             to: valueResponse(outcomes[0], typed.preconditions, requestID: requestID))
     case .json(let item):
-        return itemResponse(outcomes[0], item, answer, stamp, requestID: requestID)
+        return rawResponse(to: outcomes[0], altered: answer.alteredTags, requestID: requestID) {
+            itemResponse($0, item, answer, stamp, requestID: requestID)
+        }
     case .ndjson(let item):
-        return linesResponse(outcomes[0], item, answer, requestID: requestID)
+        return rawResponse(to: outcomes[0], requestID: requestID) {
+            linesResponse($0, item, answer, requestID: requestID)
+        }
     case .versioned(let answer):
         return respond(with: answer, to: request, outcomes, requestID: requestID)
     case .indexes(let change):

@@ -3,6 +3,7 @@
 /// The HTTP front creates requests from bytes; the gateway and the simulator use them. Only the
 /// supported header fields are kept, so that a request needs no dictionary and no strings.
 package import Base
+package import TokenRules
 
 package enum Method: Int, CaseIterable, Hashable, Sendable {
     case get, head, put, post, delete, options, patch

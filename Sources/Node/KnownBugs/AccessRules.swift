@@ -1,10 +1,7 @@
 /// The rules of access control that a known bug can break, each named after the correct rule.
-package import API
 internal import Base
-internal import Commands
 package import Replication
 package import TokenRules
-internal import Transactions
 
 package struct AccessRules: Sendable {
     private let mutations: Mutations
@@ -46,16 +43,7 @@ package struct AccessRules: Sendable {
     /// A verified JWT is matched again after each change of the tokens or their keys.
     package var rechecksKnownJWTs: Bool { !mutations.has(.knownJWTsOutliveKeys) }
 
-    /// Both branches of a transaction are checked.
-    @inline(__always)
-    package func forEachCheckedDemand(of operation: Operation, _ body: (Demand) -> Void) {
-        guard mutations.has(.otherwiseIsUnchecked), case .commands(var request) = operation,
-            case .transaction(var transaction)? = request.commands.first
-        else { return operation.forEachDemand(body) }
-        transaction.otherwise = []
-        request.commands[0] = .transaction(transaction)
-        Operation.commands(request).forEachDemand(body)
-    }
+    package var checksBothBranches: Bool { !mutations.has(.otherwiseIsUnchecked) }
 }
 
 extension Mutation {

@@ -79,7 +79,7 @@ package struct StorePast: Sendable {
     package var unfinished: [GroupID] = []
     /// The last `keep` that has reached the disk.
     package var cluster: ClusterState?
-    /// The last `AccessEffect.save` that has reached the disk.
+    /// The last `ShardEffect.saveTokens` that has reached the disk.
     package var tokens: TokenTable?
 
     package init() {}

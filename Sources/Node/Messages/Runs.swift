@@ -65,8 +65,6 @@ package struct Runs: Sendable {
         runs.removeAll(keepingCapacity: true)
         memberCount = 0
     }
-
-    package mutating func send(into effects: inout Effects) { send { effects.append(.send($0)) } }
 }
 
 extension Envelope {

@@ -6,6 +6,9 @@ package import Replication
 package import TokenRules
 package import Transactions
 
+/// Identifies a question of a gateway to its host or to the shard of core 0.
+package typealias ScrapeToken = UInt64
+
 package enum GatewayNotice: Sendable {
     /// Where the leader of region 1 is.
     case leader(LeaderPlace)
@@ -43,7 +46,7 @@ package enum GatewayNotice: Sendable {
     indirect case tokens(AccessCopy)
     indirect case tokenAnswer(ScrapeToken, TokenAnswer)
     /// From another gateway.
-    indirect case tokensUsed(TokenMeter.Share)
+    indirect case tokensUsed(TokenUse)
     case gateway(any MessageOfGateways)
     /// From the gateway itself, whose last step has left work for its watches.
     case moreWork

@@ -17,8 +17,9 @@ package import Telemetry
 package struct Units: ~Copyable {
     package private(set) var gateway: Gateway
     package private(set) var shard: Shard
-    /// Empty between two steps.
+    /// Both are empty between two steps.
     private var effects: Effects = []
+    private var shardEffects: ShardEffects = []
 
     package init(gateway: consuming Gateway, shard: consuming Shard) {
         self.gateway = gateway
@@ -49,19 +50,22 @@ package struct Units: ~Copyable {
     }
 
     package mutating func step(
-        _ event: consuming Event, at now: Now, _ execute: (consuming Effect) -> Void
+        _ event: consuming Event, at now: Now, _ execute: (consuming GatewayEffect) -> Void,
+        ofShard executeForShard: (consuming ShardEffect) -> Void
     ) {
         switch consume event {
         case .gateway(let event): gateway.step(event, at: now, into: &effects)
-        case .shard(let event): shard.step(event, at: now, into: &effects)
+        case .shard(let event): shard.step(event, at: now, into: &shardEffects)
         case .received(let envelope):
             let sender = envelope.from
             switch envelope.open() {
             case .gateway(let message): gateway.step(message, from: sender, at: now, into: &effects)
-            case .shard(let message): shard.step(message, from: sender, at: now, into: &effects)
+            case .shard(let message):
+                shard.step(message, from: sender, at: now, into: &shardEffects)
             }
         }
         while let effect = effects.popFirst() { execute(effect) }
+        while let effect = shardEffects.popFirst() { executeForShard(effect) }
     }
 
     /// Accepts a request that the host parses on another thread and then passes to `serve`.
@@ -71,7 +75,7 @@ package struct Units: ~Copyable {
 
     package mutating func serve(
         _ parsed: LargeTransaction.Parsed, _ exchange: ExchangeID, at now: Now,
-        _ execute: (consuming Effect) -> Void
+        _ execute: (consuming GatewayEffect) -> Void
     ) {
         gateway.begin(parsed, exchange, at: now, into: &effects)
         while let effect = effects.popFirst() { execute(effect) }
@@ -82,7 +86,7 @@ package struct Units: ~Copyable {
     // Hot path: every request.
     package mutating func serve(
         _ request: consuming Request, _ exchange: ExchangeID, at now: Now,
-        clock: () -> Instant, _ execute: (consuming Effect) -> Void
+        clock: () -> Instant, _ execute: (consuming GatewayEffect) -> Void
     ) {
         if let question = gateway.begin(request, exchange, at: now, into: &effects) {
             if let route = gateway.localRoute(of: question),

@@ -1,5 +1,4 @@
 /// What stores tell each other about tokens.
-package import API
 package import Base
 package import Replication
 

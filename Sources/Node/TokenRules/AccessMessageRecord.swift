@@ -1,5 +1,4 @@
 /// The messages about tokens in the format that is sent between stores. See `access.proto`.
-internal import API
 package import Base
 internal import Replication
 

@@ -2,7 +2,6 @@
 ///
 ///     s access          the head of the table
 ///     s token/ + name   one token, so that a change writes only what it changes
-package import API
 package import Base
 internal import Replication
 package import Storage

@@ -2,7 +2,6 @@
 ///
 /// Region 1 has the original, and each store a copy. A table exists from the first step towards the
 /// first token on, and is never removed.
-package import API
 internal import Base
 
 /// The secret with which stores without TLS prove that they belong to the cluster.

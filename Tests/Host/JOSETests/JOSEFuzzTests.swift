@@ -5,6 +5,7 @@ import Base
 import Glibc
 import JOSE
 import Testing
+import TokenRules
 
 private func setting(_ name: String) -> UInt64 {
     getenv(name).flatMap { UInt64(String(cString: $0)) } ?? 1

@@ -2,6 +2,7 @@
 import API
 import Base
 import Testing
+import TokenRules
 
 @Suite struct KeySetTests {
     @Test func aSetIsSortedAndDistinct() throws {

@@ -4,6 +4,7 @@ import Base
 import JOSE
 import JSONBytes
 import Testing
+import TokenRules
 
 enum Samples {
     static let payload = #"{"iss":"i","sub":"u","aud":"a","exp":2000}"#

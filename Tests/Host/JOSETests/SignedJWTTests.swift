@@ -3,6 +3,7 @@ import API
 import Base
 import JOSE
 import Testing
+import TokenRules
 
 @Suite struct SignedJWTTests {
     private func claims(_ members: String) throws -> JWTClaims {

@@ -13,14 +13,18 @@ import Testing
     private let document: [String: Any]
 
     init() throws {
-        let body = Response.openAPI(.json, requestID: []).body
+        let body = try Self.served("/openapi.json")
         document = try #require(
             try JSONSerialization.jsonObject(with: Data(body)) as? [String: Any])
     }
 
+    private static func served(_ path: String) throws -> Bytes {
+        try RawNode().answer(Request(method: .get, target: Bytes(path.utf8))).body
+    }
+
     @Test func theServedYAMLIsTheFile() throws {
         let file = try Data(contentsOf: Self.root.appending(path: "openapi.yaml"))
-        #expect(Data(Response.openAPI(.yaml, requestID: []).body) == file)
+        #expect(try Data(Self.served("/openapi.yaml")) == file)
     }
 
     /// Needs the Python of `make test`, which has a YAML parser.
@@ -113,7 +117,7 @@ import Testing
     }
 
     @Test func limitsInTheDocumentAreTheLimits() throws {
-        let text = String(decoding: Response.openAPI(.yaml, requestID: []).body, as: UTF8.self)
+        let text = String(decoding: try Self.served("/openapi.yaml"), as: UTF8.self)
         #expect(text.contains("0 to \(Limits.valueBytes)"))
         #expect(text.contains("1 to \(Limits.keyBytes)"))
         #expect(text.contains("maxItems: \(Limits.operationsPerBatch)"))

@@ -4,6 +4,7 @@
 import API
 import Base
 import Commands
+import Foundation
 import Placement
 import ProcessSupport
 import Raw
@@ -50,8 +51,10 @@ struct RawNode {
             return .root(version: "0.1.0", pretty: pretty, requestID: id)
         case .success(.service(.status(let pretty))):
             return .status(report, pretty: pretty, requestID: id)
-        case .success(.service(.openAPI(let form))): return .openAPI(form, requestID: id)
-        case .success(.service(.page(let request))): return .page(request, requestID: id)
+        case .success(.service(.openAPI(let form))):
+            return .openAPI(form, in: try Self.files(), requestID: id)
+        case .success(.service(.page(let request))):
+            return .page(request, in: try Self.files(), requestID: id)
         case .success(.backup): return Response(.tooManyBackups, requestID: id)
         case .success(.service(.liveness)): return .liveness(requestID: id)
         case .success(.readiness(let verbose, _)):
@@ -69,6 +72,16 @@ struct RawNode {
         case .success(.failpoints):
             return Response(Problem(.internal, "This router serves none."), requestID: id)
         }
+    }
+
+    private static func files() throws -> EmbeddedFiles {
+        func read(_ path: String) throws -> Bytes {
+            Bytes(try Data(contentsOf: Tool.root.appending(path: path)))
+        }
+        return EmbeddedFiles(
+            contractYAML: try read("openapi.yaml"),
+            contractJSON: try read("Sources/C/COpenAPI/openapi.json"),
+            page: ["index.html": try read("Sources/Page/index.html")])
     }
 
     private func cluster(_ command: StoreCommand) -> ClusterReport {

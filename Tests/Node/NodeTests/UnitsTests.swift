@@ -43,8 +43,8 @@ import Testing
 
     private static func serve(
         _ target: String, by host: inout NodeHost
-    ) -> [Effect] {
-        var effects: [Effect] = []
+    ) -> [GatewayEffect] {
+        var effects: [GatewayEffect] = []
         let now = host.now
         host.core.units.serve(
             Request(method: .get, target: Bytes(target.utf8)),

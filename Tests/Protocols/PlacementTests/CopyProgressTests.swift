@@ -1,6 +1,7 @@
 // A copy is judged by the bytes that it sends, and not by the compressed size of its region.
 import Base
 import Placement
+import RegionPlanning
 import Replication
 import Testing
 

@@ -3,6 +3,7 @@
 import Base
 import Placement
 import Raft
+import RegionPlanning
 import Replication
 import Testing
 

@@ -21,8 +21,10 @@ enum Windows1252 {
     /// The name that `iconv` has for the next most likely encoding of a row. A few such bytes among
     /// Latin letters are accents or punctuation, and only whole words of them are another script.
     static func alternative(for cells: [Bytes]) -> String {
-        let words = cells.flatMap { $0.split { $0 < 0x40 } }.filter { word in
-            word.count > runMax && 2 * word.count { $0 >= 0x80 } > word.count
+        let all: [ArraySlice<UInt8>] = cells.flatMap { $0.split { $0 < 0x40 } }
+        let words = all.filter { word in
+            let high: Int = word.count { $0 >= 0x80 }
+            return word.count > runMax && 2 * high > word.count
         }
         let foreign = Bytes(words.joined())
         guard 2 * foreign.count > cells.joined().count(where: { $0 >= 0x80 }),

@@ -10,6 +10,7 @@ internal import CommandSupport
 internal import HTTPCore
 internal import Settings
 internal import Terminal
+internal import TokenRules
 
 struct RestoreEnding {
     private let command: RestoreCommand

@@ -7,6 +7,7 @@ internal import JOSE
 internal import JSONBytes
 internal import Settings
 internal import Terminal
+internal import TokenRules
 
 struct JWTOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Accept JWTs with this iss, and no secret.", valueName: "url"))

@@ -5,6 +5,7 @@ internal import CommandSupport
 internal import HTTPCore
 internal import Settings
 internal import Terminal
+internal import TokenRules
 
 extension NodeClient {
     func jwtTokens(json: Bool = false) async throws(CommandFailure) -> [Token] {

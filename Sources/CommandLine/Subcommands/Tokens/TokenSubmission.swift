@@ -11,6 +11,7 @@ internal import HTTP
 internal import MartletClient
 internal import Settings
 internal import Terminal
+internal import TokenRules
 
 struct SecretOptions: ParsableArguments {
     @Option(

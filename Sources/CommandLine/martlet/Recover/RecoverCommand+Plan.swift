@@ -4,6 +4,7 @@
 internal import Base
 internal import CommandSupport
 internal import Placement
+internal import RegionPlanning
 internal import Replication
 internal import RocksStorage
 internal import Runtime

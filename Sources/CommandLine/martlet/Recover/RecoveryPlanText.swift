@@ -2,6 +2,7 @@
 /// do next.
 internal import Base
 internal import Placement
+internal import RegionPlanning
 internal import Replication
 internal import RocksStorage
 internal import Settings

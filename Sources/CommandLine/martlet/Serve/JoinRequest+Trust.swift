@@ -4,6 +4,7 @@ internal import Base
 internal import CommandSupport
 internal import HTTP
 internal import Settings
+internal import TokenRules
 
 extension JoinRequest {
     /// Refuses TLS settings with which no join can succeed.

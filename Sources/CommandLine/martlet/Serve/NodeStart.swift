@@ -56,6 +56,7 @@ struct NodeStart {
         let log = makeLog()
         var nodeSettings = nodeSettings(log)
         nodeSettings.collector = collector
+        nodeSettings.files = Build.files
         let logger = makeLogger(log, for: &nodeSettings)
         let certificate = try checks.certificateIdentity()
         let failpoints = makeFailpoints(logger)

@@ -10,6 +10,7 @@ internal import Failpoints
 internal import Injection
 internal import Logging
 internal import NIOCore
+internal import TokenRules
 
 final class Connection: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer

@@ -2,6 +2,7 @@
 /// memory or is decompressed. A small body is read first, so that the connection stays usable.
 package import API
 package import Base
+package import TokenRules
 
 package protocol BodyScreen: AnyObject {
     /// The gateway checks every request whose body is read.

@@ -2,6 +2,7 @@
 package import API
 package import Base
 internal import COpenSSL
+package import TokenRules
 
 package enum Secrets {
     /// A secret with 256 random bits. Its prefix lets scanners find it in repositories and logs.

@@ -5,6 +5,7 @@
 /// authority and the expectation.
 internal import API
 internal import Base
+internal import TokenRules
 
 struct HTTP1Head: Sendable {
     var method = Method.other

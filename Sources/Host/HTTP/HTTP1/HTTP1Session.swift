@@ -7,6 +7,7 @@ internal import Base
 package import DequeModule
 internal import Failpoints
 internal import NIOCore
+internal import TokenRules
 
 package final class HTTP1Session {
     struct Exchange {

@@ -8,6 +8,7 @@ package import Base
 internal import CNghttp2
 package import DequeModule
 package import NIOCore
+internal import TokenRules
 
 package final class HTTP2Session {
     let state: FrontState

@@ -2,6 +2,7 @@
 internal import API
 internal import Base
 internal import DequeModule
+internal import TokenRules
 
 struct HTTP2Stream {
     enum Phase: UInt8 {

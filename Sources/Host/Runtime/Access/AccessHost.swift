@@ -50,18 +50,22 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
                 ticket, secret: secret, Secrets.digest(of: Bytes(secret.utf8)),
                 PeerSecret(text: peers, digest: Secrets.digest(of: Bytes(peers.utf8))))
             services.post(core, [.gateway(event)])
-        case .save(let table):
-            // The hub shares this event loop, so it has followed before the store confirms.
-            services.peers.later { $0.follow(tokens: table.head) }
-            services.tokens.save(table) { [post = services.post, hub = services.peers] revision in
-                hub.later { $0.tokensWereSaved() }
-                post(0, [.shard(.tokensSaved(revision: revision))])
-            }
         case .verify(let digest, let text, let table): jwts.verify(text, digest, by: table)
-        case .fetchKeys(let fetch):
-            fetcher.fetch(fetch.source) { [post = services.post] keys in
-                post(0, [.shard(.keysFetched(fetch, keys))])
-            }
+        }
+    }
+
+    func save(_ table: TokenTable) {
+        // The hub shares this event loop, so it has followed before the store confirms.
+        services.peers.later { $0.follow(tokens: table.head) }
+        services.tokens.save(table) { [post = services.post, hub = services.peers] revision in
+            hub.later { $0.tokensWereSaved() }
+            post(0, [.shard(.tokensSaved(revision: revision))])
+        }
+    }
+
+    func fetchKeys(_ fetch: KeyFetch) {
+        fetcher.fetch(fetch.source) { [post = services.post] keys in
+            post(0, [.shard(.keysFetched(fetch, keys))])
         }
     }
 
@@ -87,11 +91,11 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
 
     // MARK: The audit log
 
-    // Hot path: every effect.
+    // Hot path: every effect of the gateway.
     var awaitsStatus: Bool { !notes.isEmpty }
 
     /// Writes the line of a request when an effect gives it its status.
-    func observe(_ effect: borrowing Effect) {
+    func observe(_ effect: borrowing GatewayEffect) {
         switch effect {
         case .respond(let exchange, let response, _):
             end(exchange, status: response.status, body: response.body)

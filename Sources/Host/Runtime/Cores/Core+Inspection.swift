@@ -6,6 +6,7 @@ internal import NIOCore
 internal import Node
 internal import Replication
 internal import Telemetry
+internal import TokenRules
 
 extension Core {
     /// The status of region 1, whose membership is the cluster's; nil on all cores but core 0,

@@ -130,11 +130,16 @@ extension Core {
                 let job = jobs.removeFirst().job
                 job(self, now)
             } else if let event = queue.next(prefersUrgent: work == .urgentEvents) {
-                units.step(event, at: now) { execute($0) }
+                step(event, at: now)
             }
             if queue.isEmpty { writeApplies() }
             now.instant = slice.charge(work)
         }
+    }
+
+    @inline(__always)
+    private func step(_ event: consuming Event, at now: Now) {
+        units.step(event, at: now, { execute($0) }, ofShard: { execute($0) })
     }
 
     // MARK: Turns
@@ -156,9 +161,7 @@ extension Core {
         if hasWork { stepQueue() }
         var end = TurnEnd()
         while let event = end.next(for: units) {
-            units.step(event, at: Now(instant: slice.charge(.events), wall: turnWall)) {
-                execute($0)
-            }
+            step(event, at: Now(instant: slice.charge(.events), wall: turnWall))
             writeApplies()
             if hasWork { stepQueue() }
         }

@@ -136,16 +136,40 @@ final class Core: Serving, @unchecked Sendable {
 
     // MARK: Effects
 
-    func execute(_ effect: consuming Effect) {
+    func execute(_ effect: consuming GatewayEffect) {
         if accessHost.awaitsStatus { accessHost.observe(effect) }
         switch consume effect {
         case .send(let envelope): send(envelope)
-        case .sendFromLog(let group, let message): outbox.send(group, message)
-        case .changed(.automatic, let result): services.splits.changed(result)
-        case .changed(let id, let result): services.stores.changed(id, result)
         case .commandStores(let token, let command, let timeout):
             services.stores.perform(
                 command, for: StoreChanges.Asker(core: index, token: token, timeout: timeout))
+        case .respond(let exchange, let response, let access):
+            front.respond(exchange, response)
+            services.access.write(access)
+        case .stream(let exchange, let step, let access):
+            front.stream(exchange, step)
+            if let access { services.access.write(access) }
+        case .access(let effect): accessHost.execute(effect)
+        case .compute(let task): services.run(task, for: index)
+        case .news(let news): services.take(news, on: loop)
+        case .released(let exchange): front.release(exchange)
+        case .readBody(let exchange): front.readBody(exchange)
+        case .scrape(let token):
+            services.scrape(index, token)
+        case .commandFailpoints(let token, let command):
+            let states = services.failpoints.perform(command)
+            queue.append(.gateway(.failpoints(token, states)))
+        }
+    }
+
+    func execute(_ effect: consuming ShardEffect) {
+        switch consume effect {
+        case .send(let envelope): send(envelope)
+        case .saveTokens(let table): accessHost.save(table)
+        case .fetchKeys(let fetch): accessHost.fetchKeys(fetch)
+        case .sendFromLog(let group, let message): outbox.send(group, message)
+        case .changed(.automatic, let result): services.splits.changed(result)
+        case .changed(let id, let result): services.stores.changed(id, result)
         case .sendSnapshot(let group, let replica, let term, let beat, let index):
             let wanted = SnapshotRequest(
                 group: group, to: replica, term: term, beat: beat, atLeast: index)
@@ -153,18 +177,7 @@ final class Core: Serving, @unchecked Sendable {
         case .stopSnapshots(let group): services.peers.later { $0.stopSnapshots(of: group) }
         case .discardSnapshot(let group, let position):
             services.peers.settings.receiver.discard(position, of: group)
-        case .respond(let exchange, let response, let access):
-            front.respond(exchange, response)
-            services.access.write(access)
-        case .stream(let exchange, let step, let access):
-            front.stream(exchange, step)
-            if let access { services.access.write(access) }
         case .placement(let effect): services.execute(effect, into: &regionJobs)
-        case .access(let effect): accessHost.execute(effect)
-        case .compute(let task): services.run(task, for: index)
-        case .news(let news): services.take(news, on: loop)
-        case .released(let exchange): front.release(exchange)
-        case .readBody(let exchange): front.readBody(exchange)
         case .append(let append):
             if services.failpoints.isSet(.changeLog), append.changesMembers {
                 services.failpoints.reached(.changeLog)
@@ -191,11 +204,6 @@ final class Core: Serving, @unchecked Sendable {
         case .stopRead(let token):
             services.failpoints.reached(.readStop)
             if let ticket = tickets[token] { services.readers.cancel(ticket) }
-        case .scrape(let token):
-            services.scrape(index, token)
-        case .commandFailpoints(let token, let command):
-            let states = services.failpoints.perform(command)
-            queue.append(.gateway(.failpoints(token, states)))
         }
     }
 

@@ -1,6 +1,6 @@
 /// The events that other threads have for a core. The core takes them as a whole.
 internal import DequeModule
-internal import Messages
+internal import Node
 private import Synchronization
 
 struct CoreInbox: Sendable, ~Copyable {

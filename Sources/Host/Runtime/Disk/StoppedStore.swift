@@ -2,8 +2,9 @@
 package import Base
 internal import Failpoints
 internal import Injection
-package import Placement
+internal import Placement
 package import Raft
+package import RegionPlanning
 package import Replication
 package import RocksStorage
 package import Storage

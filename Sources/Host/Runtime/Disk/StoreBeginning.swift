@@ -3,6 +3,7 @@ internal import Base
 internal import Node
 internal import Placement
 internal import Raft
+internal import RegionPlanning
 internal import Replication
 internal import RocksStorage
 internal import Storage

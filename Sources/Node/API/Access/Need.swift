@@ -4,10 +4,11 @@
 /// The demands come from the decoded commands, so a forged cursor gains nothing. They do not come
 /// from `extent` or `footprint`: the first has one key of an undo, the second no key of an
 /// inspection.
-package import Base
+internal import Base
 internal import Commands
 internal import Raw
-package import Replication
+internal import Replication
+package import TokenRules
 internal import Transactions
 
 /// What a route needs before its request is parsed.
@@ -26,15 +27,6 @@ package enum Need: Hashable, Sendable {
     package var isAudited: Bool {
         if case .role(let role) = self { role != .monitor } else { false }
     }
-}
-
-/// One thing that an operation does.
-package enum Demand: Hashable, Sendable {
-    case key(KeyActions, KeySpace, Key)
-    /// All keys of the range. Results are never filtered, because a count or a cursor would reveal
-    /// the others.
-    case range(KeyActions, KeySpace, KeyRange)
-    case role(TokenRole)
 }
 
 extension Operation {

@@ -1,6 +1,7 @@
 /// Which requests of operators become events, what they concern, and which need no majority.
 internal import Placement
 internal import Replication
+internal import TokenRules
 internal import Transactions
 
 extension Route {

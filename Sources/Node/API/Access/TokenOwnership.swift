@@ -3,6 +3,7 @@
 internal import Base
 package import Commands
 internal import Replication
+package import TokenRules
 internal import Transactions
 
 extension Limits {

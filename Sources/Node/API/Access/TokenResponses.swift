@@ -3,6 +3,7 @@
 package import Base
 internal import JSONBytes
 package import Replication
+package import TokenRules
 
 extension Response {
     /// - Parameter next: the last name of the page, if more tokens follow.

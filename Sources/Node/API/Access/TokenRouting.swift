@@ -1,6 +1,7 @@
 /// `/v1/tokens` and `/v1/token`: converts requests to commands.
 internal import Base
 internal import Replication
+package import TokenRules
 
 package enum TokenCommand: Hashable, Sendable {
     /// The tokens whose names follow `after`.
@@ -9,34 +10,6 @@ package enum TokenCommand: Hashable, Sendable {
     /// The token of the caller.
     case own
     case change(TokenChange)
-}
-
-package struct TokenChange: Hashable, Sendable {
-    package enum Action: Hashable, Sendable {
-        /// Creates the token, or replaces its terms and its expiry.
-        case put(TokenTerms, timeToLive: UInt64?, mustBeNew: Bool)
-        /// Replaces only the secret.
-        case rotate
-        case revoke
-        /// Fetches the keys of the token, because a store has met an unknown one.
-        case refreshKeys
-    }
-
-    package var name: String
-    package var action: Action
-    /// The client's choice. If it has made none, the gateway fills in that of a random secret.
-    package var digest: SecretDigest?
-    /// Whether `digest` also applies to a token that exists.
-    package var replacesSecret: Bool
-    /// Whether it adds a token with `jwt` from a backup, which must not depend on the issuer.
-    package var isRestored = false
-
-    package init(
-        _ action: Action, of name: String, digest: SecretDigest? = nil, replacesSecret: Bool = false
-    ) {
-        (self.action, self.name) = (action, name)
-        (self.digest, self.replacesSecret) = (digest, replacesSecret)
-    }
 }
 
 extension Router {
@@ -250,20 +223,5 @@ extension Router {
                 "Set read or write to true. A right allows something; there are no deny rules.")
         }
         return KeyRight(actions, in: space, prefix: Key(prefix))
-    }
-}
-
-extension TokenChange {
-    /// The member `jwt` that it puts.
-    package var rule: JWTRule? {
-        if case .put(let terms, _, _) = action { terms.jwt } else { nil }
-    }
-
-    /// Whether it needs `ProgramLevel.release7`, because an earlier program would drop `jwt`.
-    package var needsSignIn: Bool { rule != nil || action == .refreshKeys }
-
-    /// Whether it needs `ProgramLevel.release6`, because an earlier program would drop the limit.
-    package var limitsWork: Bool {
-        if case .put(let terms, _, _) = action { terms.workPerSecond != nil } else { false }
     }
 }

@@ -5,6 +5,7 @@
 package import Base
 internal import JSONBytes
 internal import Replication
+package import TokenRules
 
 extension Limits {
     /// The tokens of a backup as JSON, which have to fit into its first line.

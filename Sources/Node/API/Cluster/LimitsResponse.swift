@@ -6,6 +6,7 @@ internal import Placement
 internal import QueryEngine
 internal import QuerySyntax
 internal import Replication
+internal import TokenRules
 internal import Transactions
 
 extension Response {

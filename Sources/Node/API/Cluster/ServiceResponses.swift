@@ -1,6 +1,5 @@
 /// Responses about the service itself.
 package import Base
-private import COpenAPI
 internal import JSONBytes
 internal import Placement
 package import Telemetry
@@ -186,21 +185,20 @@ extension Response {
                     + code.advice + "\n").utf8), requestID: requestID)
     }
 
-    /// The API contract: the file openapi.yaml, which is embedded at build time, or its JSON form.
-    package static func openAPI(_ form: OpenAPIForm, requestID: Bytes) -> Response {
+    /// The API contract: the file openapi.yaml, or its JSON form.
+    package static func openAPI(
+        _ form: OpenAPIForm, in files: EmbeddedFiles, requestID: Bytes
+    ) -> Response {
         var response =
             switch form {
-            case .yaml: Response(status: 200, contentType: .yaml, body: contractYAML)
-            case .json: Response(status: 200, contentType: .json, body: contractJSON)
+            case .yaml: Response(status: 200, contentType: .yaml, body: files.contractYAML)
+            case .json: Response(status: 200, contentType: .json, body: files.contractJSON)
             }
         // A cache must not give a web page the copy that lacks its CORS fields.
         response.vary(on: .origin)
         response.requestID = requestID
         return response
     }
-
-    private static let contractYAML = Bytes(copenapi_yaml())
-    private static let contractJSON = Bytes(copenapi_json())
 
     /// The generation of the API under `/v1`. Releases only add to it, and clients may compare it.
     private static let contractVersion = "1.0.0"
@@ -210,11 +208,5 @@ extension Response {
         response.requestID = requestID
         response.isStorable = false
         return response
-    }
-}
-
-extension Bytes {
-    fileprivate init(_ document: copenapi_document) {
-        self.init(UnsafeBufferPointer(start: document.bytes, count: document.count))
     }
 }

@@ -2,6 +2,7 @@
 package import Base
 internal import Commands
 internal import JSONBytes
+internal import TokenRules
 package import Transactions
 
 /// - Parameter outcome: of the coordinator, or of the question that was asked in its place.

@@ -1,6 +1,7 @@
 /// The routes of open transactions, and the requests that `txn` makes their steps.
 internal import Base
 package import Commands
+package import TokenRules
 internal import Transactions
 
 extension Router {

@@ -4,26 +4,49 @@ internal import Commands
 internal import JSONBytes
 internal import Raw
 
+extension Outcome {
+    /// The outcome of a raw command that has succeeded. No other kind of command comes here.
+    @inline(__always)
+    fileprivate func success(altered alteredTags: [Fingerprint]) throws(Problem) -> RawOutcome {
+        guard case .raw(let raw) = self else { throw failure }
+        switch raw {
+        case .missing: throw .valueMissing
+        case .conditionFailed(let actual): throw .preconditionFailed(actual, altered: alteredTags)
+        case .notIncremented(let number): throw .notIncremented(number)
+        case .found, .written, .deleted, .swapped, .notSwapped, .page, .counted, .measured,
+            .rangeDeleted, .touched, .incremented:
+            return raw
+        }
+    }
+
+    private var failure: Problem {
+        if case .refused(let refusal) = self { return Problem(refusal) }
+        invariant(self == .expiryUnrecorded, "the outcome fits the command")
+        return .valueMissing
+    }
+}
+
+/// Answers a failure with its problem, and a success with `build`.
+@inline(__always)
+func rawResponse(
+    to outcome: Outcome, altered alteredTags: [Fingerprint] = [], requestID: Bytes,
+    _ build: (RawOutcome) -> Response
+) -> Response {
+    if case .raw(.missing) = outcome { return .valueMissing(requestID: requestID) }
+    do {
+        return build(try outcome.success(altered: alteredTags))
+    } catch {
+        return Response(error, requestID: requestID)
+    }
+}
+
 // Hot path: a GET of a value. The value becomes the body without a copy.
 func valueResponse(
     _ outcome: Outcome, _ preconditions: Preconditions, known: Fingerprint? = nil,
     requestID: Bytes
 ) -> Response {
-    let found: RawValue
-    switch outcome {
-    case .raw(let raw):
-        switch raw {
-        case .found(let value): found = value
-        case .missing: return .valueMissing(requestID: requestID)
-        case .written, .deleted, .conditionFailed, .swapped, .notSwapped, .page, .counted,
-            .measured, .rangeDeleted, .touched, .incremented, .notIncremented:
-            return .unexpected(requestID)
-        }
-    case .refused(let refusal): return Response(Problem(refusal), requestID: requestID)
-    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore,
-        .index,
-        .open:
-        return .unexpected(requestID)
+    guard case .raw(.found(let found)) = outcome else {
+        return rawResponse(to: outcome, requestID: requestID) { _ in .unexpected(requestID) }
     }
     let fingerprint = known ?? Fingerprint(of: found.value)
     if let ifMatch = preconditions.ifMatch, !ifMatch.matchesStrongly(fingerprint) {
@@ -45,13 +68,9 @@ func valueResponse(
 }
 
 func itemResponse(
-    _ outcome: Outcome, _ item: RawItem, _ answer: AnswerFormat, _ stamp: ReplicaStamp?,
+    _ outcome: RawOutcome, _ item: RawItem, _ answer: AnswerFormat, _ stamp: ReplicaStamp?,
     requestID: Bytes
 ) -> Response {
-    if case .raw(.missing) = outcome { return .valueMissing(requestID: requestID) }
-    if let problem = problem(of: outcome, answer.alteredTags) {
-        return Response(problem, requestID: requestID)
-    }
     var status = 200
     if case .written(_, let fingerprint, let isCreation) = item {
         status = isCreation ? 201 : 200
@@ -82,10 +101,9 @@ func itemResponse(
 /// Writes one page as NDJSON: a line for each entry, then for each common prefix, then the cursor
 /// if there are more pages.
 func linesResponse(
-    _ outcome: Outcome, _ item: RawItem, _ answer: AnswerFormat, requestID: Bytes
+    _ outcome: RawOutcome, _ item: RawItem, _ answer: AnswerFormat, requestID: Bytes
 ) -> Response {
-    if let problem = problem(of: outcome) { return Response(problem, requestID: requestID) }
-    guard case .raw(.page(let page)) = outcome, case .page(let cursor) = item else {
+    guard case .page(let page) = outcome, case .page(let cursor) = item else {
         return .unexpected(requestID)
     }
     var json = JSONWriter(reservingCapacity: estimatedBytes(outcome))
@@ -117,7 +135,10 @@ func batchResponse(
     _ outcomes: [Outcome], _ items: [RawItem], _ answer: AnswerFormat, _ stamp: ReplicaStamp?,
     requestID: Bytes
 ) -> Response {
-    let capacity = min(outcomes.reduce(64) { $0 + estimatedBytes($1) }, Limits.batchAnswerBytes)
+    let estimate = outcomes.reduce(64) { sum, outcome in
+        if case .raw(let raw) = outcome { sum + estimatedBytes(raw) } else { sum + 128 }
+    }
+    let capacity = min(estimate, Limits.batchAnswerBytes)
     return .json(pretty: answer.isPretty, requestID: requestID, capacity: capacity) { json in
         var batch = BatchWriter(answer: answer)
         json.beginObject()
@@ -148,22 +169,26 @@ private struct BatchWriter {
     mutating func write(_ outcome: Outcome, _ item: RawItem, to json: inout JSONWriter) {
         if case .raw(.missing) = outcome, case .entry = item {
             json.member("ok", true)
-            json.member("found", false)
-        } else if let problem = problem(of: outcome, answer.alteredTags) {
-            fail(problem, to: &json)
-        } else if !hasRoom(for: outcome, json) || !writeWhole(outcome, item, to: &json) {
-            writeWithout(outcome, item, to: &json)
+            return json.member("found", false)
+        }
+        do {
+            let raw = try outcome.success(altered: answer.alteredTags)
+            if !hasRoom(for: raw, json) || !writeWhole(raw, item, to: &json) {
+                writeWithout(raw, item, to: &json)
+            }
+        } catch {
+            fail(error, to: &json)
         }
     }
 
-    private func hasRoom(for outcome: Outcome, _ json: borrowing JSONWriter) -> Bool {
+    private func hasRoom(for outcome: RawOutcome, _ json: borrowing JSONWriter) -> Bool {
         let growth = isTight ? JSONWriter.growthMax : 1
         return json.bytes.count + growth * outcome.byteCount <= Limits.batchAnswerBytes
     }
 
     /// Returns false, and writes nothing, if the result exceeds the limit.
     private mutating func writeWhole(
-        _ outcome: Outcome, _ item: RawItem, to json: inout JSONWriter
+        _ outcome: RawOutcome, _ item: RawItem, to json: inout JSONWriter
     ) -> Bool {
         let mark = json.mark
         json.member("ok", true)
@@ -175,20 +200,17 @@ private struct BatchWriter {
     }
 
     private mutating func writeWithout(
-        _ outcome: Outcome, _ item: RawItem, to json: inout JSONWriter
+        _ outcome: RawOutcome, _ item: RawItem, to json: inout JSONWriter
     ) {
         switch outcome {
-        case .raw(.found), .raw(.page):
+        case .found, .page:
             let problem = Problem(
                 .answerTooLarge,
                 "The response of a batch has at most about \(Limits.batchAnswerBytes) bytes; "
                     + "send this read in another request.",
                 limit: Limits.batchAnswerBytes, actual: json.bytes.count + outcome.byteCount)
             fail(problem, to: &json)
-        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open,
-            .refused,
-            .expiryUnrecorded,
-            .ruled:
+        default:
             json.member("ok", true)
             writeResult(
                 of: outcome.withoutPrevious, item, encoding: answer.encoding, to: &json)
@@ -204,65 +226,29 @@ private struct BatchWriter {
     }
 }
 
-extension Outcome {
-    fileprivate var withoutPrevious: Outcome {
+extension RawOutcome {
+    fileprivate var withoutPrevious: RawOutcome {
         switch self {
-        case .raw(let raw):
-            switch raw {
-            case .written: .raw(.written(previous: nil))
-            case .deleted: .raw(.deleted(previous: nil))
-            case .notSwapped: .raw(.notSwapped(previous: nil))
-            case .found, .missing, .conditionFailed, .swapped, .page, .counted, .measured,
-                .rangeDeleted, .touched, .incremented, .notIncremented:
-                self
-            }
-        case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore,
-            .index,
-            .open,
-            .refused:
+        case .written: .written(previous: nil)
+        case .deleted: .deleted(previous: nil)
+        case .notSwapped: .notSwapped(previous: nil)
+        case .found, .missing, .conditionFailed, .swapped, .page, .counted, .measured,
+            .rangeDeleted, .touched, .incremented, .notIncremented:
             self
         }
     }
 }
 
-/// Returns nil if the outcome is a success.
-private func problem(
-    of outcome: Outcome, _ alteredTags: [Fingerprint] = []
-) -> Problem? {
-    switch outcome {
-    case .raw(let raw):
-        switch raw {
-        case .missing: .valueMissing
-        case .conditionFailed(let actual): .preconditionFailed(actual, altered: alteredTags)
-        case .notIncremented(let number): .notIncremented(number)
-        case .found, .written, .deleted, .swapped, .notSwapped, .page, .counted, .measured,
-            .rangeDeleted, .touched, .incremented:
-            nil
-        }
-    case .expiryUnrecorded: .valueMissing
-    case .refused(let refusal): Problem(refusal)
-    case .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore, .index, .open: nil
-    }
-}
-
 /// The estimated size of an outcome's JSON, so that the buffer of a page is allocated once. Binary
 /// data grows by half.
-private func estimatedBytes(_ outcome: Outcome) -> Int {
+private func estimatedBytes(_ outcome: RawOutcome) -> Int {
     switch outcome {
-    case .raw(let raw):
-        switch raw {
-        case .found(let value): value.value.count * 9 / 8 + 256
-        case .page(let page): page.byteCount * 9 / 8 + page.count * 32 + 256
-        case .written(let previous?), .deleted(let previous?), .notSwapped(let previous?):
-            previous.value.count * 9 / 8 + 256
-        case .missing, .written(nil), .deleted(nil), .conditionFailed, .swapped, .notSwapped(nil),
-            .counted, .measured, .rangeDeleted, .touched, .incremented, .notIncremented:
-            128
-        }
-    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore,
-        .index,
-        .open,
-        .refused:
+    case .found(let value): value.value.count * 9 / 8 + 256
+    case .page(let page): page.byteCount * 9 / 8 + page.count * 32 + 256
+    case .written(let previous?), .deleted(let previous?), .notSwapped(let previous?):
+        previous.value.count * 9 / 8 + 256
+    case .missing, .written(nil), .deleted(nil), .conditionFailed, .swapped, .notSwapped(nil),
+        .counted, .measured, .rangeDeleted, .touched, .incremented, .notIncremented:
         128
     }
 }
@@ -270,9 +256,9 @@ private func estimatedBytes(_ outcome: Outcome) -> Int {
 /// Writes an element of `results`: the members of a single response, but an entry in its own
 /// member.
 private func writeResult(
-    of outcome: Outcome, _ item: RawItem, encoding: ValueEncoding, to json: inout JSONWriter
+    of outcome: RawOutcome, _ item: RawItem, encoding: ValueEncoding, to json: inout JSONWriter
 ) {
-    if case .raw(.found(let value)) = outcome, case .entry(let key) = item {
+    if case .found(let value) = outcome, case .entry(let key) = item {
         json.member("found", true)
         json.name("entry")
         json.writeEntry(key, value, encoding: encoding)
@@ -283,7 +269,7 @@ private func writeResult(
 
 /// Writes the members of an outcome's JSON object.
 private func writeMembers(
-    of outcome: Outcome, _ item: RawItem, encoding: ValueEncoding, to json: inout JSONWriter
+    of outcome: RawOutcome, _ item: RawItem, encoding: ValueEncoding, to json: inout JSONWriter
 ) {
     func previous(_ key: Key, _ value: RawValue?) {
         guard let value else { return }
@@ -292,41 +278,41 @@ private func writeMembers(
     }
     switch item {
     case .entry(let key):
-        guard case .raw(.found(let value)) = outcome else { break }
+        guard case .found(let value) = outcome else { break }
         return json.writeEntryMembers(key, value, encoding: encoding)
     case .written(let key, let fingerprint, isCreation: _):
-        guard case .raw(.written(let value)) = outcome else { break }
+        guard case .written(let value) = outcome else { break }
         json.member("etag", fingerprint.tag)
         return previous(key, value)
     case .deleted(let key):
-        guard case .raw(.deleted(let value)) = outcome else { break }
+        guard case .deleted(let value) = outcome else { break }
         return previous(key, value)
     case .swapped(let key, let fingerprint):
-        if case .raw(.notSwapped(let value)) = outcome {
+        if case .notSwapped(let value) = outcome {
             json.member("swapped", false)
             return previous(key, value)
         }
-        guard case .raw(.swapped) = outcome else { break }
+        guard case .swapped = outcome else { break }
         json.member("swapped", true)
         if let fingerprint { json.member("etag", fingerprint.tag) }
         return
     case .page(let cursor):
-        guard case .raw(.page(let page)) = outcome else { break }
+        guard case .page(let page) = outcome else { break }
         return json.writePage(page, cursor, encoding: encoding)
     case .count:
-        guard case .raw(.counted(let count)) = outcome else { break }
+        guard case .counted(let count) = outcome else { break }
         return json.member("count", count)
     case .rangeDeleted:
-        guard case .raw(.rangeDeleted(let count, let isDryRun)) = outcome else { break }
+        guard case .rangeDeleted(let count, let isDryRun) = outcome else { break }
         json.member("count", count)
         return json.member("dry_run", isDryRun)
     case .touched:
-        guard case .raw(.touched(let fingerprint, let expiresAt)) = outcome else { break }
+        guard case .touched(let fingerprint, let expiresAt) = outcome else { break }
         json.member("etag", fingerprint.tag)
         if let expiresAt { json.member("expires_at", expiresAt.rfc3339) }
         return
     case .incremented:
-        guard case .raw(.incremented(let number, let expiresAt)) = outcome else { break }
+        guard case .incremented(let number, let expiresAt) = outcome else { break }
         // Numbers are written as text like all values, because many JSON parsers do not keep 64-bit
         // integers exactly.
         let value = Bytes("\(number)".utf8)

@@ -3,6 +3,7 @@
 ///
 /// Metrics and logs contain the template of the path, never the path itself.
 internal import Replication
+internal import TokenRules
 
 package enum Route: Int, CaseIterable, Hashable, Sendable {
     case rawValue

@@ -159,7 +159,7 @@ package struct Router: Sendable {
         case .readiness: return try Self.readiness(fields)
         case .metrics: return Self.metrics(request.headers)
         case .problem: return .service(.problem(try Self.problemCode(tail)))
-        case .page: return .service(.page(try PageRequest(tail: tail)))
+        case .page: return .service(.page(PageRequest(tail: tail)))
         case .unknown: throw Problem(.routeNotFound, "Nothing is here.")
         }
         return try complete(consume made, route, request, fields, conditions, &timeout)

@@ -1,6 +1,7 @@
 /// Reads and writes the member `jwt` of a token. What is written can be put again.
 internal import Base
 internal import JSONBytes
+internal import TokenRules
 
 extension JWTRule {
     private static let names = FieldNames(
@@ -22,10 +23,6 @@ extension JWTRule {
         }
         let keys = try Self.keys(fields, issuer: issuer)
         self.init(issuer: issuer, audience: audience, claims: claims, keys: keys)
-    }
-
-    static func isClaimName(_ name: Bytes) -> Bool {
-        !name.isEmpty && JWTClaims.path(of: name) != nil
     }
 
     private static let textSizes = 1...Limits.jwtRuleTextBytes

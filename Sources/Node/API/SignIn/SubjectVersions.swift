@@ -4,6 +4,7 @@
 /// their age is bounded instead. `since` and `read_version` hold nothing, and may have any age.
 package import Base
 internal import Commands
+package import TokenRules
 internal import Transactions
 
 extension CommandRequest {

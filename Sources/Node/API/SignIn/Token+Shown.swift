@@ -1,6 +1,7 @@
 /// Reads a token of `GET /v1/tokens` back, so that `martlet token check` decides with the code of
 /// the nodes.
 internal import Base
+package import TokenRules
 
 extension Token {
     /// The token with all that decides on a JWT, but without its id, creation time and limits.

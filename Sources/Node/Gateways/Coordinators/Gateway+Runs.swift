@@ -8,6 +8,7 @@ internal import Messages
 internal import QueryEngine
 internal import Raw
 internal import Replication
+internal import TokenRules
 internal import Transactions
 
 extension Gateway {

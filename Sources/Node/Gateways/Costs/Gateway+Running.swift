@@ -3,7 +3,7 @@ package import API
 package import Base
 internal import Commands
 internal import Coordination
-package import Messages
+internal import Messages
 package import Placement
 internal import Replication
 

@@ -8,6 +8,7 @@ internal import Base
 internal import Messages
 internal import Placement
 internal import Telemetry
+internal import TokenRules
 internal import Transactions
 
 /// Says where the cost of a call belongs. It stays valid after its request has ended.

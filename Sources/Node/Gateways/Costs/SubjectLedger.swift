@@ -3,10 +3,11 @@
 /// There may be millions, so a subject can have only one of a few places, which follow from its id.
 /// It takes the one with the least recent work. Busy subjects therefore stay while the others pass
 /// through, and a count is never too high.
-package import API
+internal import API
 package import Base
 internal import Messages
 package import Placement
+package import TokenRules
 
 package struct SubjectLedger: Sendable {
     /// It has no reference to the JWT, whose claims and rights may be large.

@@ -2,12 +2,12 @@
 ///
 /// The work of a read is known only afterwards, so few may run at once. History otherwise: (1) a
 /// token starts 500 counts, (2) all find the bucket full, (3) they occupy the readers for minutes.
-package import API
+internal import API
 package import Base
 internal import Commands
 internal import DequeModule
 package import Messages
-internal import TokenRules
+package import TokenRules
 internal import Transactions
 
 package struct Throttle: Sendable {

@@ -3,6 +3,7 @@ internal import API
 internal import Base
 internal import Commands
 internal import KnownBugs
+internal import TokenRules
 internal import Transactions
 
 extension AccessRules {

@@ -1,6 +1,7 @@
 /// The memory of the open transactions of a node, and the shares of tokens and of subjects.
 internal import API
 internal import Base
+internal import TokenRules
 internal import Transactions
 
 package struct OpenBudget: Sendable {

@@ -5,6 +5,7 @@ internal import Commands
 internal import DequeModule
 internal import Messages
 internal import Telemetry
+internal import TokenRules
 internal import Transactions
 
 struct OpenTransactions: Sendable {

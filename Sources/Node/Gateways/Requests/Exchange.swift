@@ -6,7 +6,7 @@ internal import Coordination
 package import Failpoints
 internal import Replication
 package import Telemetry
-internal import TokenRules
+package import TokenRules
 
 /// The parts of a request that every response needs.
 package struct ExchangeContext: Sendable {

@@ -2,9 +2,10 @@
 /// MiB of JSON would delay every other request by tens of milliseconds.
 package import API
 package import Base
-package import Messages
+internal import Messages
 internal import Replication
 internal import Telemetry
+internal import TokenRules
 internal import Transactions
 
 package struct LargeTransaction: Sendable {

@@ -104,7 +104,9 @@ package struct Deliveries: Sendable {
         effects.append(.send(Envelope(from: target, to: address, body: .reply(reply))))
     }
 
-    package mutating func sendRuns(into effects: inout Effects) { runs.send(into: &effects) }
+    package mutating func sendRuns(into effects: inout Effects) {
+        runs.send { effects.append(.send($0)) }
+    }
 
     static func number(_ handle: Parcel.Handle, _ sendingCount: UInt8) -> UInt64 {
         handle.number | UInt64(sendingCount &- 1) << countShift

@@ -36,8 +36,8 @@ extension Gateway {
             return .status(report, pretty: pretty, requestID: requestID)
         case .root(let pretty):
             return .root(version: info.version, pretty: pretty, requestID: requestID)
-        case .openAPI(let form): return .openAPI(form, requestID: requestID)
-        case .page(let request): return .page(request, requestID: requestID)
+        case .openAPI(let form): return .openAPI(form, in: info.files, requestID: requestID)
+        case .page(let request): return .page(request, in: info.files, requestID: requestID)
         case .liveness: return .liveness(requestID: requestID)
         case .problem(let code): return .explanation(of: code, requestID: requestID)
         }

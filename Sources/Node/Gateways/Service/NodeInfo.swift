@@ -1,4 +1,5 @@
 /// Information about a node that is constant while it runs.
+package import API
 package import Base
 package import Replication
 package import Telemetry
@@ -22,6 +23,7 @@ package struct NodeInfo: Sendable {
     package var hasFailpoints: Bool
     /// nil if the node exports no traces.
     package var sampler: TraceSampler?
+    package var files = EmbeddedFiles()
 
     package init(
         version: String, revision: String, nodeID: String, store: StoreID, engine: String,

@@ -6,12 +6,12 @@
 ///
 /// A waiting request is a question to the host in `OpenRequests`, which handles its deadline and
 /// the departure of its client.
-package import API
+internal import API
 package import Base
 internal import DequeModule
 internal import Messages
 internal import Replication
-internal import TokenRules
+package import TokenRules
 
 extension Gateway {
     /// Sets the caller, if the request has one. Returns false if the request now waits.

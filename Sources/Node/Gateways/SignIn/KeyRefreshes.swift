@@ -7,6 +7,7 @@
 internal import API
 internal import Base
 internal import Messages
+internal import TokenRules
 
 struct KeyRefreshes: Sendable {
     enum Decision {

@@ -5,7 +5,7 @@
 ///
 /// There are two generations. A used entry moves to the recent one, and when that has half of the
 /// memory, it replaces the older one. A hit in the recent generation therefore writes nothing.
-package import API
+internal import API
 package import Base
 package import KnownBugs
 package import TokenRules

@@ -3,9 +3,10 @@
 /// Addresses take turns, so a client with many invalid JWTs delays each other client by about one
 /// verification. A refusal is neither remembered nor shared between requests, because the wait also
 /// slows such a client down.
-package import API
+internal import API
 package import Base
 package import Messages
+package import TokenRules
 
 package struct WaitingJWTs: Sendable {
     private struct Waiter: Sendable {

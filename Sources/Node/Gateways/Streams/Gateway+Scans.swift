@@ -8,6 +8,7 @@ internal import Commands
 internal import Coordination
 internal import Messages
 internal import Replication
+internal import TokenRules
 internal import Transactions
 
 extension Gateway {

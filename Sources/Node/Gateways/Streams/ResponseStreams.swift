@@ -9,7 +9,7 @@
 package import API
 package import Base
 internal import DequeModule
-package import Messages
+internal import Messages
 
 package struct ResponseStreams: Sendable {
     /// What the logs and metrics record of a stream.

@@ -2,7 +2,6 @@
 ///
 /// A source has one fetch at a time, which lasts until a draft has taken its result. So older keys
 /// never replace newer ones.
-internal import API
 internal import Base
 internal import TokenRules
 

@@ -1,7 +1,6 @@
 /// Decides a request that may need the keys of an issuer: the PUT of a token with `jwt`, or the
 /// refresh for an unknown key. The keeper asks at each of its decisions until it has an answer,
 /// so a slow issuer delays no other change.
-internal import API
 internal import Base
 internal import Replication
 internal import TokenRules

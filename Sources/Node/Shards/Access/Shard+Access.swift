@@ -6,7 +6,6 @@
 ///                        └─▶ host: the file, the peer secret
 ///
 /// They send nothing until a token is first asked for.
-internal import API
 internal import Base
 internal import DequeModule
 internal import Messages
@@ -22,7 +21,7 @@ struct StoreAccess: Sendable {
     struct Seat: Sendable {
         var keeper: TokenKeeper
         let term: Term
-        var write: DirectorSeat.Write?
+        var write = KeeperWrite.idle
     }
 
     var reporter: TokenReporter
@@ -104,8 +103,7 @@ extension Shard {
         }
         var deadline = access.reporter.nextDeadline
         deadline = min(deadline, access.seat?.keeper.nextDeadline ?? .distantFuture)
-        if case .refused? = access.seat?.write { deadline = .origin }
-        access.deadline = deadline
+        access.deadline = min(deadline, access.seat?.write.deadline ?? .distantFuture)
     }
 
     /// This store counts from the turn in which it serves, so a single node confirms its copy
@@ -133,7 +131,7 @@ extension Shard {
             switch effect {
             case .send(let message, let store): send(access: message, to: store)
             case .tellGateways(let copy): state.tellGateways(.tokens(copy))
-            case .save(let table): state.effects.append(.access(.save(table)))
+            case .save(let table): state.effects.append(.saveTokens(table))
             }
         }
         let startedAt = access.startedAt ?? now.instant
@@ -177,15 +175,8 @@ extension Shard {
             access.seat = nil
             return
         }
-        switch access.seat?.write {
-        case .inFlight(let id)? where !table.regions[RegionTable.firstSlot].proposals.contains(id):
-            // An entry that the log has taken is lost only with the leadership.
-            access.seat?.write = nil
-            stepKeeper(.written(isApplied: true), at: now)
-        case .refused?:
-            access.seat?.write = nil
-            stepKeeper(.written(isApplied: false), at: now)
-        case .inFlight?, nil: break
+        if let isApplied = access.seat?.write.takeResult(from: &table) {
+            stepKeeper(.written(isApplied: isApplied), at: now)
         }
         if access.seat?.keeper.nextDeadline ?? .distantFuture <= now.instant {
             stepKeeper(.deadlineReached, at: now)
@@ -205,11 +196,10 @@ extension Shard {
         for effect in effects {
             switch effect {
             case .send(let message, let store): send(access: message, to: store)
-            case .fetch(let fetch): state.effects.append(.access(.fetchKeys(fetch)))
+            case .fetch(let fetch): state.effects.append(.fetchKeys(fetch))
             case .write(let batch):
-                var proposal: ProposalID?
-                withFirst(at: now) { proposal = $0.proposeAlone(batch, at: $1, on: &$2) }
-                access.seat?.write = proposal.map { .inFlight($0) } ?? .refused
+                let write = proposeToFirst(batch, at: now)
+                access.seat?.write = write
             }
         }
     }

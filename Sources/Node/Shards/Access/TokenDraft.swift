@@ -1,5 +1,4 @@
 /// Decides changes of tokens on a table, and collects those that one log entry will contain.
-package import API
 package import Base
 package import TokenRules
 

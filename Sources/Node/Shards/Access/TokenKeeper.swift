@@ -11,7 +11,6 @@
 ///
 /// A keeper lives for one term. Its replies rest only on applied records, so the next one needs
 /// nothing from it.
-internal import API
 package import Base
 internal import DequeModule
 package import KnownBugs

@@ -4,7 +4,6 @@
 /// The age of the copy counts from the sending of the last report whose reply has shown that it is
 /// current. So a delayed reply cannot make it look younger. A store without a copy sends nothing
 /// until the leader nudges it.
-internal import API
 package import Base
 internal import Messages
 package import Replication

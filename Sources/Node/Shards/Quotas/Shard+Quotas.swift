@@ -18,7 +18,7 @@ internal import Telemetry
 struct StoreQuotas: Sendable {
     /// It counts only while `StorePlacement.seat` is present.
     var keeper: QuotaKeeper?
-    var write: DirectorSeat.Write?
+    var write = KeeperWrite.idle
     /// When the keeper has to be followed, apart from the end of its write.
     var deadline = Instant.distantFuture
     /// The newest notice since this store's start.
@@ -30,7 +30,7 @@ extension Shard {
         do throws(StorageError) {
             let stored = try QuotaRecord.stored(in: state.engine.latest)
             let keeper = QuotaKeeper(stored, term: term, mutations: settings.mutations)
-            (placement.quotas.keeper, placement.quotas.write) = (keeper, nil)
+            (placement.quotas.keeper, placement.quotas.write) = (keeper, .idle)
             placement.quotas.deadline = keeper.nextDeadline
             placement.deadline = min(placement.deadline, keeper.nextDeadline)
         } catch {
@@ -41,15 +41,8 @@ extension Shard {
 
     // Hot path: the end of every turn on the leader of region 1.
     mutating func followQuotaKeeper(at now: Now) {
-        switch placement.quotas.write {
-        case .inFlight(let id)? where !table.regions[RegionTable.firstSlot].proposals.contains(id):
-            // An entry that the log has taken is lost only with the leadership.
-            placement.quotas.write = nil
-            stepQuotaKeeper(.written(isApplied: true), at: now)
-        case .refused?:
-            placement.quotas.write = nil
-            stepQuotaKeeper(.written(isApplied: false), at: now)
-        case .inFlight?, nil: break
+        if let isApplied = placement.quotas.write.takeResult(from: &table) {
+            stepQuotaKeeper(.written(isApplied: isApplied), at: now)
         }
         if placement.quotas.deadline <= now.instant { stepQuotaKeeper(.deadlineReached, at: now) }
     }
@@ -90,10 +83,9 @@ extension Shard {
         case .write(let quotas):
             var batch = WriteBatch()
             batch.put(.raw, QuotaRecord.key, QuotaRecord.encode(quotas))
-            var proposal: ProposalID?
-            withFirst(at: now) { proposal = $0.proposeAlone(batch, at: $1, on: &$2) }
-            placement.quotas.write = proposal.map { .inFlight($0) } ?? .refused
-            if proposal == nil { placement.quotas.deadline = .origin }
+            placement.quotas.write = proposeToFirst(batch, at: now)
+            placement.quotas.deadline = min(
+                placement.quotas.deadline, placement.quotas.write.deadline)
         }
     }
 

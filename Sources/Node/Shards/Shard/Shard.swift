@@ -129,7 +129,7 @@ package struct Shard {
     }
 
     package mutating func step(
-        _ event: consuming ShardEvent, at now: Now, into effects: inout Effects
+        _ event: consuming ShardEvent, at now: Now, into effects: inout ShardEffects
     ) {
         beginStep(at: now, &effects)
         switch consume event {
@@ -172,7 +172,7 @@ package struct Shard {
 
     package mutating func step(
         _ message: consuming Envelope.ForShard, from sender: UnitAddress, at now: Now,
-        into effects: inout Effects
+        into effects: inout ShardEffects
     ) {
         beginStep(at: now, &effects)
         receive(message, from: sender, at: now)
@@ -181,12 +181,12 @@ package struct Shard {
 
     /// The step appends to what the host has already.
     @inline(__always)
-    private mutating func beginStep(at now: Now, _ effects: inout Effects) {
+    private mutating func beginStep(at now: Now, _ effects: inout ShardEffects) {
         swap(&state.effects, &effects)
         (state.wallClock, state.now, state.unbilledWork) = (now.wall, now.instant, 0)
     }
 
-    private mutating func endStep(at now: Now, _ effects: inout Effects) {
+    private mutating func endStep(at now: Now, _ effects: inout ShardEffects) {
         while let next = state.work.runnable.popFirst() { run(next, at: now) }
         state.replies.send(into: &state.effects)
         if state.isSplit, isCoordinator { noteStoreState(at: now) }

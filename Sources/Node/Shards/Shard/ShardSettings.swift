@@ -1,7 +1,8 @@
 /// The sizes and periods of a shard. A simulation sets them smaller than production does.
 package import Base
 package import KnownBugs
-package import Placement
+internal import Placement
+package import RegionPlanning
 package import Transactions
 
 package struct ShardSettings: Sendable {

@@ -27,7 +27,7 @@ struct ShardState {
     var now = Instant.origin
     var unbilledWork = 0
     /// The effects of the current step; empty between steps.
-    var effects: Effects = []
+    var effects: ShardEffects = []
 
     /// The replies for local gateways that leave together at the end of the step.
     var replies = Runs()

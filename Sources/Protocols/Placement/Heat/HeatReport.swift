@@ -24,7 +24,7 @@ package struct CommandRates: Hashable, Sendable {
     /// The further work on the leader.
     package var leaderWork: Int { reads + replicaWork }
 
-    func averaged(with other: Self) -> Self {
+    package func averaged(with other: Self) -> Self {
         Self(reads: UInt64(reads + other.reads) / 2, writes: UInt64(writes + other.writes) / 2)
     }
 }

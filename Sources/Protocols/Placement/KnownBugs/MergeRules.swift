@@ -1,7 +1,7 @@
 /// The rules of merges that a known bug leaves out, like those of `PlacementRules`.
 internal import Base
 internal import Raft
-internal import Replication
+package import Replication
 internal import Transactions
 
 package struct MergeRules: Sendable {
@@ -16,7 +16,7 @@ package struct MergeRules: Sendable {
     var marksChangeIndex: Bool { !mutations.has(.mergeForgetsChanges) }
 
     /// The regions of the running attempt are not thawed, however long its decision takes.
-    func staysFrozen(_ regions: [GroupID]) -> [GroupID] {
+    package func staysFrozen(_ regions: [GroupID]) -> [GroupID] {
         mutations.has(.thawsDuringMerge) ? [] : regions
     }
 

@@ -41,10 +41,10 @@ package struct PlacementMutations: Hashable, Sendable {
 
         package init(_ active: PlacementMutation? = nil) { self.active = active }
 
-        func has(_ mutation: PlacementMutation) -> Bool { active == mutation }
+        package func has(_ mutation: PlacementMutation) -> Bool { active == mutation }
     #else
         package init() {}
 
-        func has(_ mutation: PlacementMutation) -> Bool { false }
+        package func has(_ mutation: PlacementMutation) -> Bool { false }
     #endif
 }

@@ -34,7 +34,7 @@ package enum MergeObstacle: UInt64, Hashable, Sendable {
     case inUse = 1
     case tooLarge, closedKeys, changing, silent, diskFull
 
-    var text: String {
+    package var text: String {
         switch self {
         case .inUse: "is in use"
         case .tooLarge: "has too much data"

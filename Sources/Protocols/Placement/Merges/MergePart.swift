@@ -50,7 +50,7 @@ package struct MergePart: Hashable, Sendable {
     }
 
     /// The part of the content that lies in these spans.
-    func content(in spans: [KeySpan]) -> WriteBatch {
+    package func content(in spans: [KeySpan]) -> WriteBatch {
         let operations = content.operations.filter { operation in
             let key = Key(Bytes(content.arena[operation.key]))
             return spans.contains { $0.range.contains(key) }
@@ -60,10 +60,14 @@ package struct MergePart: Hashable, Sendable {
 
     /// The highest version of a key.
     var newestVersion: Timestamp {
-        content.operations.lazy.map { content.arena[$0.key] }
-            .filter { $0.first == VersionedSpace.prefix }
-            .map { key in key.suffix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }
-            .map { (inverted: UInt64) in Timestamp(rawValue: ~inverted) }
-            .max() ?? .zero
+        var newest = Timestamp.zero
+        for operation in content.operations {
+            let key = content.arena[operation.key]
+            guard key.first == VersionedSpace.prefix else { continue }
+            var inverted: UInt64 = 0
+            for byte in key.suffix(8) { inverted = inverted << 8 | UInt64(byte) }
+            newest = max(newest, Timestamp(rawValue: ~inverted))
+        }
+        return newest
     }
 }

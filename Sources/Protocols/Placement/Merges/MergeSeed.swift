@@ -26,6 +26,10 @@ package struct MergeSeed: Hashable, Sendable {
     /// At least two neighbours, in the order of their keys.
     package let parts: [MergePart]
 
+    package init(group: GroupID, membership: Membership, parts: [MergePart]) {
+        (self.group, self.membership, self.parts) = (group, membership, parts)
+    }
+
     package var region: RegionDescriptor {
         let epoch = parts.map(\.region.route.epoch).reduce(0, max) + 1
         var region = RegionDescriptor(
@@ -37,7 +41,7 @@ package struct MergeSeed: Hashable, Sendable {
 
     package var sources: [GroupID] { parts.map(\.region.route.region) }
 
-    var byteCount: Int { parts.reduce(0) { $0 + $1.content.byteCount } }
+    package var byteCount: Int { parts.reduce(0) { $0 + $1.content.byteCount } }
 
     /// Where the log begins.
     package func start(_ rules: MergeRules = MergeRules()) -> SnapshotIdentity {

@@ -1,12 +1,12 @@
 /// Fields that several records and messages of placement have. See `placement.proto`.
 
-internal import Base
+package import Base
 internal import Raft
 internal import Raw
-internal import Replication
+package import Replication
 
 extension Bytes {
-    mutating func appendField(_ number: UInt32, text: String) {
+    package mutating func appendField(_ number: UInt32, text: String) {
         appendField(number, optionalBytes: Bytes(text.utf8))
     }
 
@@ -14,7 +14,7 @@ extension Bytes {
         appendField(number, varint: UInt64(clamping: count))
     }
 
-    mutating func appendField(_ number: UInt32, store: StoreID?) {
+    package mutating func appendField(_ number: UInt32, store: StoreID?) {
         appendField(number, optionalVarint: store.map { UInt64($0.number) })
     }
 
@@ -27,7 +27,7 @@ extension Bytes {
         }
     }
 
-    mutating func appendPair(_ number: UInt32, _ first: UInt64, _ second: UInt64) {
+    package mutating func appendPair(_ number: UInt32, _ first: UInt64, _ second: UInt64) {
         appendMessage(number) { bytes in
             bytes.appendField(1, varint: first)
             bytes.appendField(2, varint: second)
@@ -42,7 +42,7 @@ extension Bytes {
 }
 
 extension WireReader {
-    mutating func store(_ field: Field) throws(DecodeError) -> StoreID {
+    package mutating func store(_ field: Field) throws(DecodeError) -> StoreID {
         StoreID(UInt32(clamping: try varint(field)))
     }
 
@@ -64,7 +64,7 @@ extension WireReader {
         labels[name] = value
     }
 
-    mutating func pair(_ field: Field) throws(DecodeError) -> (UInt64, UInt64) {
+    package mutating func pair(_ field: Field) throws(DecodeError) -> (UInt64, UInt64) {
         var reader = try message(field)
         var (first, second): (UInt64, UInt64) = (0, 0)
         while let field = try reader.next() {
@@ -98,17 +98,17 @@ extension WireReader {
 }
 
 /// The frame of a stored record: the lowest version that its reader must know, then its fields.
-enum RecordFrame {
+package enum RecordFrame {
     private static let version: UInt64 = 1
 
-    static var header: Bytes {
+    package static var header: Bytes {
         var bytes = Bytes()
         bytes.appendField(1, varint: version)
         return bytes
     }
 
     /// Returns a reader of the fields after the version.
-    static func open(_ bytes: Bytes, of record: String) throws(DecodeError) -> WireReader {
+    package static func open(_ bytes: Bytes, of record: String) throws(DecodeError) -> WireReader {
         var reader = WireReader(bytes)
         guard let field = try reader.next(), field.number == 1, try reader.varint(field) == version
         else { throw DecodeError(expected: "\(record) of version \(version)", offset: 0) }

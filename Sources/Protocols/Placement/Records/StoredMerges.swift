@@ -5,16 +5,16 @@
 /// be the child of a split that has not been reported.
 package import Base
 internal import Raw
-internal import Replication
-internal import Storage
+package import Replication
+package import Storage
 internal import Transactions
 
 package enum StoredMerges {
     /// The keys in the raw family. Frozen.
     package static let allSeeds = KeyRange(prefix: SystemSpace.key("seed/"))
-    static let allMarks = KeyRange(prefix: SystemSpace.key("merged/"))
+    package static let allMarks = KeyRange(prefix: SystemSpace.key("merged/"))
 
-    static func key(ofSeed group: GroupID) -> Key { key(group, in: allSeeds) }
+    package static func key(ofSeed group: GroupID) -> Key { key(group, in: allSeeds) }
 
     private static func key(_ group: GroupID, in range: KeyRange) -> Key {
         var bytes = range.start.bytes
@@ -22,7 +22,7 @@ package enum StoredMerges {
         return Key(bytes)
     }
 
-    static func put(_ seed: MergeSeed, into batch: inout WriteBatch) {
+    package static func put(_ seed: MergeSeed, into batch: inout WriteBatch) {
         var bytes = RecordFrame.header
         seed.appendFields(to: &bytes)
         batch.put(.raw, key(ofSeed: seed.group), RawRecord.encode(bytes, expiresAt: nil))
@@ -31,11 +31,13 @@ package enum StoredMerges {
         }
     }
 
-    static func hasMerged(_ group: GroupID, in view: any EngineView) throws(StorageError) -> Bool {
+    package static func hasMerged(_ group: GroupID, in view: any EngineView) throws(StorageError)
+        -> Bool
+    {
         try view.get(.raw, key(group, in: allMarks), tier: .disk) != .missing
     }
 
-    static func seeds(in view: any EngineView) throws(StorageError) -> [MergeSeed] {
+    package static func seeds(in view: any EngineView) throws(StorageError) -> [MergeSeed] {
         var values: [Bytes] = []
         _ = try view.scan(.raw, allSeeds, reverse: false, tier: .disk) { _, value in
             values.append(Bytes(value))

@@ -2,6 +2,7 @@
 internal import API
 internal import Base
 internal import Node
+internal import TokenRules
 
 struct SubjectClients {
     enum Action: String {

@@ -6,6 +6,7 @@ internal import API
 internal import Base
 internal import Node
 internal import Replication
+internal import TokenRules
 
 struct TokenClients {
     enum Action: String {
@@ -45,8 +46,8 @@ struct TokenClients {
     /// Whether an effect is about tokens, or answers one of these clients or a subject.
     static func concerns(_ effect: Effect) -> Bool {
         switch effect {
-        case .access: true
-        case .respond(let exchange, _, _), .stream(let exchange, _, _):
+        case .gateway(.access), .shard(.saveTokens), .shard(.fetchKeys): true
+        case .gateway(.respond(let exchange, _, _)), .gateway(.stream(let exchange, _, _)):
             exchange.slot == slot || exchange.slot == SubjectClients.slot
         default: false
         }

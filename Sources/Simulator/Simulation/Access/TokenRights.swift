@@ -6,6 +6,7 @@
 internal import API
 package import Base
 package import Replication
+internal import TokenRules
 
 package struct TokenRights: Sendable {
     package static let admin = "root"

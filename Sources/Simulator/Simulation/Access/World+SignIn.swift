@@ -26,24 +26,24 @@ extension World {
 
     func execute(signInEffect effect: Effect, at place: CorePlace) {
         switch effect {
-        case .access(.verify(let digest, let text, let table)):
+        case .gateway(.access(.verify(let digest, let text, let table))):
             let verdict = subjects.issuer.verify(text, by: table, at: knowledge(at: place).wall)
             let event = GatewayEvent.jwtVerified(digest, revision: table.revision, verdict)
             events.schedule(
                 .arrives(place, .gateway(event)), at: events.now + subjects.verificationDelay)
-        case .access(.fetchKeys(let fetch)):
+        case .shard(.fetchKeys(let fetch)):
             record("\(place.node + 1) fetches the keys")
             let (keys, delay) = subjects.issuer.response
             events.schedule(
                 .arrives(place, .shard(.keysFetched(fetch, keys))), at: events.now + delay)
-        case .access(.screen(let copy)):
+        case .gateway(.access(.screen(let copy))):
             let keys = SimIssuer.keys(in: copy.table)
             report(SubjectRights.check(keys: keys, after: subjects.keys[place] ?? [:]))
             subjects.keys[place] = keys
-        case .respond(let exchange, let response, _):
+        case .gateway(.respond(let exchange, let response, _)):
             guard let index = subjects.index(of: exchange) else { return }
             finish(subjects.calls.remove(at: index), with: response)
-        case .stream(let exchange, let step, let last):
+        case .gateway(.stream(let exchange, let step, let last)):
             guard let index = subjects.index(of: exchange) else { return }
             continueWatch(index, step, code: last?.code)
         default: break

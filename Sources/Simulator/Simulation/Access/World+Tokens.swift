@@ -20,17 +20,19 @@ extension World {
         for effect in tokenEffects {
             execute(signInEffect: effect, at: node.place(core.index))
             switch effect {
-            case .access(.draw(let ticket)):
+            case .gateway(.access(.draw(let ticket))):
                 let text = "peers \(events.now.nanoseconds)"
                 let peers = PeerSecret(text: text, digest: TokenClients.digest(text))
                 let event = GatewayEvent.secretsDrawn(
                     ticket, secret: "", TokenClients.digest(""), peers)
                 post(.gateway(event), to: node.place(core.index), from: -3, delay: 0)
-            case .access(.save(let table)):
+            case .shard(.saveTokens(let table)):
                 node.tokens = table.head
                 schedule(.saveTokens(table), on: node, after: drawHostDelay())
-            case .respond(let exchange, let response, _): finishCall(exchange, with: response)
-            case .stream(let exchange, let step, let record): continueCall(exchange, step, record)
+            case .gateway(.respond(let exchange, let response, _)):
+                finishCall(exchange, with: response)
+            case .gateway(.stream(let exchange, let step, let record)):
+                continueCall(exchange, step, record)
             default: break  // a simulated node has no front and no text log
             }
         }

@@ -5,7 +5,6 @@
 /// Like every client, this one sends one request at a time. `SimClients` has its connection and its
 /// random stream; this part decides what it reads, and where.
 package import Base
-internal import Commands
 internal import Node
 internal import Raft
 internal import Raw
@@ -21,7 +20,7 @@ package struct CrossNodeReader {
     }
 
     /// The key of a response that shows a state which all later reads must reflect.
-    func key(toReadAfter commands: [Command], _ answers: [Answer]) -> Key? {
+    func key(toReadAfter commands: [RawCommand], _ answers: [Answer]) -> Key? {
         commands.count == 1 && answers[0].isOfEffect ? commands[0].key : nil
     }
 
@@ -36,22 +35,21 @@ package struct CrossNodeReader {
     /// A read, or a condition that is a read when it fails.
     func drawCommand(
         for key: Key, in workload: inout Workload, from generator: inout SeededGenerator
-    ) -> Command {
+    ) -> RawCommand {
         guard let value = workload.board[key], generator.chance(1, in: 3) else {
-            return .raw(.get(key))
+            return .get(key)
         }
         let next = workload.value(&generator)
-        return .raw(
-            .compareAndSwap(
-                RawCompareAndSwap(
-                    key: key, expected: value, replacement: .put(next, timeToLive: nil))))
+        return .compareAndSwap(
+            RawCompareAndSwap(
+                key: key, expected: value, replacement: .put(next, timeToLive: nil)))
     }
 }
 
-extension Command {
+extension RawCommand {
     /// The key of a single-key command.
-    fileprivate var key: Key? {
-        if case .raw(.get(let key)) = self { key } else { writtenKey }
+    var key: Key? {
+        if case .get(let key) = self { key } else { writtenKey }
     }
 }
 

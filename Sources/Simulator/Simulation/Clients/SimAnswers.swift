@@ -3,7 +3,6 @@
 /// A response that the contract does not allow is reported as a violation.
 internal import API
 internal import Base
-internal import Commands
 internal import Raw
 
 /// A response that violates the contract.
@@ -75,7 +74,7 @@ struct Members {
 }
 
 struct SimResponseReader {
-    var commands: [Command]
+    var commands: [RawCommand]
     var lane: Lane
 
     func answers(_ response: Response) throws(UnreadableResponse) -> [Answer] {
@@ -107,12 +106,12 @@ struct SimResponseReader {
     }
 
     private func single(
-        _ command: Command, _ response: Response
+        _ command: RawCommand, _ response: Response
     ) throws(UnreadableResponse) -> Answer {
         guard response.status == command.successStatus else {
             return try problem(command, members(response))
         }
-        if case .raw(.get) = command, lane == .bytes {
+        if case .get = command, lane == .bytes {
             guard let tag = response[.entityTag], tag == Fingerprint(of: response.body).quotedTag
             else { throw UnreadableResponse(reason: "the entity tag is not the value's") }
             var expiresAt: WallTime?
@@ -120,12 +119,12 @@ struct SimResponseReader {
             return .read(.value(response.body, expiresAt: expiresAt))
         }
         let object = try members(response)
-        if case .raw(.get) = command { return .read(try entry(object)) }
+        if case .get = command { return .read(try entry(object)) }
         return try success(command, object)
     }
 
     private func answer(
-        to command: Command, inBatch result: Members
+        to command: RawCommand, inBatch result: Members
     ) throws(UnreadableResponse) -> Answer {
         guard result.flags["ok"] == true else {
             guard let error = result.objects["error"] else {
@@ -133,7 +132,7 @@ struct SimResponseReader {
             }
             return try problem(command, error)
         }
-        if case .raw(.get) = command {
+        if case .get = command {
             guard result.flags["found"] == true else { return .read(.absent) }
             guard let found = result.objects["entry"] else {
                 throw UnreadableResponse(reason: "found without entry")
@@ -144,64 +143,60 @@ struct SimResponseReader {
     }
 
     private func success(
-        _ command: Command, _ object: Members
+        _ command: RawCommand, _ object: Members
     ) throws(UnreadableResponse) -> Answer {
         func previous(_ isAsked: Bool) throws(UnreadableResponse) -> Seen? {
             guard isAsked else { return nil }
             return try object.objects["previous"].map(entry) ?? .absent
         }
         switch command {
-        case .raw(let raw):
-            switch raw {
-            case .put(let put):
-                guard try object.tag("etag") == Fingerprint(of: put.value) else {
-                    throw UnreadableResponse(reason: "the entity tag is not the value's")
-                }
-                return .written(previous: try previous(put.returnPrevious))
-            case .delete(let delete):
-                return .deleted(previous: try previous(delete.returnPrevious))
-            case .compareAndSwap:
-                guard let isSwapped = object.flags["swapped"] else { break }
-                return isSwapped ? .swapped : .notSwapped(try previous(true) ?? .absent)
-            case .scan(let scan):
-                var entries: [PageEntry] = []
-                for element in object.arrays["entries"] ?? [] {
-                    entries.append(try pageEntry(element, keysOnly: scan.keysOnly))
-                }
-                return .page(entries, cursor: object.texts["next_cursor"])
-            case .count:
-                guard let count = object.numbers["count"] else { break }
-                return .counted(Int(count))
-            case .deleteRange(_, let isDryRun):
-                guard let count = object.numbers["count"], object.flags["dry_run"] == isDryRun
-                else {
-                    break
-                }
-                return isDryRun ? .counted(Int(count)) : .rangeDeleted(Int(count))
-            case .touch:
-                guard let tag = try object.tag("etag") else { break }
-                return .touched(tag, expiresAt: try object.expiresAt())
-            case .increment:
-                guard let value = object.texts["value"],
-                    let number = Int64(String(decoding: value, as: UTF8.self)),
-                    try object.tag("etag") == Fingerprint(of: value)
-                else { break }
-                return .incremented(number)
-            case .get: break
+        case .put(let put):
+            guard try object.tag("etag") == Fingerprint(of: put.value) else {
+                throw UnreadableResponse(reason: "the entity tag is not the value's")
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open: break
+            return .written(previous: try previous(put.returnPrevious))
+        case .delete(let delete):
+            return .deleted(previous: try previous(delete.returnPrevious))
+        case .compareAndSwap:
+            guard let isSwapped = object.flags["swapped"] else { break }
+            return isSwapped ? .swapped : .notSwapped(try previous(true) ?? .absent)
+        case .scan(let scan):
+            var entries: [PageEntry] = []
+            for element in object.arrays["entries"] ?? [] {
+                entries.append(try pageEntry(element, keysOnly: scan.keysOnly))
+            }
+            return .page(entries, cursor: object.texts["next_cursor"])
+        case .count:
+            guard let count = object.numbers["count"] else { break }
+            return .counted(Int(count))
+        case .deleteRange(_, let isDryRun):
+            guard let count = object.numbers["count"], object.flags["dry_run"] == isDryRun
+            else {
+                break
+            }
+            return isDryRun ? .counted(Int(count)) : .rangeDeleted(Int(count))
+        case .touch:
+            guard let tag = try object.tag("etag") else { break }
+            return .touched(tag, expiresAt: try object.expiresAt())
+        case .increment:
+            guard let value = object.texts["value"],
+                let number = Int64(String(decoding: value, as: UTF8.self)),
+                try object.tag("etag") == Fingerprint(of: value)
+            else { break }
+            return .incremented(number)
+        case .get: break
         }
         throw UnreadableResponse(reason: "members are missing")
     }
 
     private func problem(
-        _ command: Command, _ problem: Members
+        _ command: RawCommand, _ problem: Members
     ) throws(UnreadableResponse) -> Answer {
         let code = problem.texts["code"].map { String(decoding: $0, as: UTF8.self) } ?? ""
         switch ProblemCode(rawValue: code) {
         case .keyNotFound:
-            if case .raw(.get) = command { return .read(.absent) }
-            if case .raw(.touch) = command { return .conditionFailed(actual: nil) }
+            if case .get = command { return .read(.absent) }
+            if case .touch = command { return .conditionFailed(actual: nil) }
         case .preconditionFailed:
             return .conditionFailed(actual: try problem.tag("actual_etag"))
         case .outcomeUnknown: return .unknown(code)
@@ -236,10 +231,10 @@ struct SimResponseReader {
     }
 }
 
-extension Command {
+extension RawCommand {
     /// 201 where success means that the key was absent.
     fileprivate var successStatus: Int {
-        if case .raw(.put(let put)) = self, put.condition == .absent { 201 } else { 200 }
+        if case .put(let put) = self, put.condition == .absent { 201 } else { 200 }
     }
 }
 

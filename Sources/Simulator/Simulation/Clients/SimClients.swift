@@ -1,7 +1,6 @@
 /// The clients of a world: each has one request under way at most, on a connection to one core.
 internal import API
 internal import Base
-internal import Commands
 internal import Raw
 
 struct SimClients {
@@ -9,7 +8,7 @@ struct SimClients {
         var exchange: ExchangeID
         var node: Int
         var calls: Range<Int>
-        var commands: [Command]
+        var commands: [RawCommand]
         var lane: Lane
     }
 
@@ -77,7 +76,7 @@ struct SimClients {
         return client.waiting == nil && client.scan == nil && client.script?.isEmpty == true
     }
 
-    mutating func submit(_ client: Int, _ commands: [Command], at node: Int) {
+    mutating func submit(_ client: Int, _ commands: [RawCommand], at node: Int) {
         clients[client].node = node
         clients[client].script = [ScriptStep(commands: commands)]
     }
@@ -101,7 +100,7 @@ struct SimClients {
     /// An entry of the version cleanup can reach the limit of a small world for a moment. A command
     /// that is refused then has to be served soon after.
     /// - Returns: false if it was refused too often.
-    mutating func repeatVerification(of command: Command) -> Bool {
+    mutating func repeatVerification(of command: RawCommand) -> Bool {
         guard verificationRepeats < 5 else { return false }
         verificationRepeats += 1
         clients[verifier].script?.insert(ScriptStep(commands: [command]), at: 0)
@@ -111,11 +110,11 @@ struct SimClients {
     /// The next request of a client: its commands, and the id and cursor of its scan.
     mutating func next(
         _ client: Int, mayBegin: Bool
-    ) -> (commands: [Command], scan: Int?, cursor: Bytes?)? {
+    ) -> (commands: [RawCommand], scan: Int?, cursor: Bytes?)? {
         if let scan = clients[client].scan {
-            return ([.raw(.scan(scan.scan))], scan.id, scan.cursor)
+            return ([.scan(scan.scan)], scan.id, scan.cursor)
         }
-        let commands: [Command]
+        let commands: [RawCommand]
         if clients[client].script != nil {
             guard clients[client].script?.isEmpty == false,
                 let step = clients[client].script?.removeFirst()
@@ -125,7 +124,7 @@ struct SimClients {
             guard mayBegin else { return nil }
             commands = workload.draw(&generator)
         }
-        guard commands.count == 1, case .raw(.scan(let scan)) = commands[0] else {
+        guard commands.count == 1, case .scan(let scan) = commands[0] else {
             return (commands, nil, nil)
         }
         nextScan += 1
@@ -141,32 +140,29 @@ struct SimClients {
     }
 
     /// Updates the known values and the position of the client's scan.
-    mutating func learn(_ client: Int, _ commands: [Command], _ answers: [Answer]) {
+    mutating func learn(_ client: Int, _ commands: [RawCommand], _ answers: [Answer]) {
         for (command, answer) in zip(commands, answers) {
             switch (command, answer) {
-            case (.raw(.get(let key)), .read(let seen)): workload.learn(key, seen)
-            case (.raw(.put(let put)), .written):
+            case (.get(let key), .read(let seen)): workload.learn(key, seen)
+            case (.put(let put), .written):
                 workload.learn(put.key, .value(put.value, expiresAt: nil))
-            case (.raw(.delete(let delete)), .deleted): workload.learn(delete.key, .absent)
-            case (.raw(.compareAndSwap(let swap)), .notSwapped(let seen)):
+            case (.delete(let delete), .deleted): workload.learn(delete.key, .absent)
+            case (.compareAndSwap(let swap), .notSwapped(let seen)):
                 workload.learn(swap.key, seen)
-            case (.raw(.compareAndSwap(let swap)), .swapped):
+            case (.compareAndSwap(let swap), .swapped):
                 if case .put(let value, _) = swap.replacement {
                     workload.learn(swap.key, .value(value, expiresAt: nil))
                 } else {
                     workload.learn(swap.key, .absent)
                 }
             // These responses reveal no new value.
-            case (.raw(.get), _), (.raw(.put), _), (.raw(.delete), _), (.raw(.compareAndSwap), _),
-                (.raw(.scan), _), (.raw(.count), _),
-                (.raw(.deleteRange), _), (.raw(.touch), _), (.raw(.increment), _),
-                (.transaction, _), (.commitStep, _),
-                (.feed, _), (.rangeDeletion, _), (.restore, _), (.index, _), (.open, _):
+            case (.get, _), (.put, _), (.delete, _), (.compareAndSwap, _), (.scan, _), (.count, _),
+                (.deleteRange, _), (.touch, _), (.increment, _):
                 break
             }
         }
         guard case .page(let entries, let cursor)? = answers.first,
-            case .raw(.scan(var scan))? = commands.first
+            case .scan(var scan)? = commands.first
         else {
             clients[client].scan = nil
             return

@@ -66,11 +66,11 @@ package struct ReadStamp: Hashable, Sendable {
 extension SimClients {
     /// Draws options for half of a cluster's reads. Only point reads are stale, because the
     /// checkers can compare only those with a past state.
-    mutating func drawReadOptions(for commands: [Command], of client: Int) -> SimReadOptions? {
+    mutating func drawReadOptions(for commands: [RawCommand], of client: Int) -> SimReadOptions? {
         guard commands.count == 1, !commands[0].isWrite, asks.chance(1, in: 2) else { return nil }
         var isPoint = false
-        if case .raw(.get) = commands[0] { isPoint = true }
-        if case .raw(.deleteRange) = commands[0] { return nil }
+        if case .get = commands[0] { isPoint = true }
+        if case .deleteRange = commands[0] { return nil }
         let replicas: [ReadRule.Replica?] = [nil, .leader, .follower, .any]
         var ask = SimReadOptions(replica: replicas[Int(asks.next() % 4)])
         if isPoint, asks.chance(2, in: 3) {

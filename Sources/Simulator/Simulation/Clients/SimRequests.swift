@@ -4,7 +4,6 @@
 /// node.
 internal import API
 internal import Base
-internal import Commands
 internal import JSONBytes
 internal import Raw
 
@@ -19,7 +18,7 @@ struct RequestWriter {
     var timeout: String?
     var ask: SimReadOptions?
 
-    func request(for commands: [Command], lane: Lane, cursor: Bytes?) -> Request {
+    func request(for commands: [RawCommand], lane: Lane, cursor: Bytes?) -> Request {
         var request =
             lane == .batch || commands.count > 1
             ? batch(commands) : single(commands[0], lane: lane, cursor: cursor)
@@ -27,37 +26,31 @@ struct RequestWriter {
         return request
     }
 
-    private func single(_ command: Command, lane: Lane, cursor: Bytes?) -> Request {
+    private func single(_ command: RawCommand, lane: Lane, cursor: Bytes?) -> Request {
         switch command {
-        case .raw(let raw):
-            switch raw {
-            case .get(let key):
-                let target =
-                    lane == .bytes
-                    ? path(key, rule) : path("/v1/raw/entry", [parameter("key", key)] + rule)
-                return Request(method: .get, target: target)
-            case .put(let put): return lane == .bytes ? bytesPut(put) : jsonPut(put)
-            case .delete(let delete):
-                var query: [Bytes] = lane == .bytes ? [] : [parameter("key", delete.key)]
-                if delete.returnPrevious { query.append(Bytes("return_previous=true".utf8)) }
-                let target =
-                    lane == .bytes ? path(delete.key, query) : path("/v1/raw/entry", query)
-                return Request(
-                    method: .delete, target: target, headers: headers(delete.condition))
-            case .compareAndSwap:
-                return post("/v1/raw/cas") { object(command, in: &$0, named: false) }
-            case .scan(let scan): return self.scan(scan, cursor: cursor)
-            case .count(let range):
-                return Request(method: .get, target: path("/v1/raw/count", bounds(range) + rule))
-            case .deleteRange:
-                return post("/v1/raw/delete-range") { object(command, in: &$0, named: false) }
-            case .touch: return post("/v1/raw/touch") { object(command, in: &$0, named: false) }
-            case .increment:
-                return post("/v1/raw/increment") { object(command, in: &$0, named: false) }
-            }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
-            invariant(false, "the bank writes its own requests")
-            return Request(method: .get, target: [])
+        case .get(let key):
+            let target =
+                lane == .bytes
+                ? path(key, rule) : path("/v1/raw/entry", [parameter("key", key)] + rule)
+            return Request(method: .get, target: target)
+        case .put(let put): return lane == .bytes ? bytesPut(put) : jsonPut(put)
+        case .delete(let delete):
+            var query: [Bytes] = lane == .bytes ? [] : [parameter("key", delete.key)]
+            if delete.returnPrevious { query.append(Bytes("return_previous=true".utf8)) }
+            let target =
+                lane == .bytes ? path(delete.key, query) : path("/v1/raw/entry", query)
+            return Request(
+                method: .delete, target: target, headers: headers(delete.condition))
+        case .compareAndSwap:
+            return post("/v1/raw/cas") { object(command, in: &$0, named: false) }
+        case .scan(let scan): return self.scan(scan, cursor: cursor)
+        case .count(let range):
+            return Request(method: .get, target: path("/v1/raw/count", bounds(range) + rule))
+        case .deleteRange:
+            return post("/v1/raw/delete-range") { object(command, in: &$0, named: false) }
+        case .touch: return post("/v1/raw/touch") { object(command, in: &$0, named: false) }
+        case .increment:
+            return post("/v1/raw/increment") { object(command, in: &$0, named: false) }
         }
     }
 
@@ -92,7 +85,7 @@ struct RequestWriter {
         return Request(method: .get, target: path("/v1/raw/scan", query + rule))
     }
 
-    private func batch(_ commands: [Command]) -> Request {
+    private func batch(_ commands: [RawCommand]) -> Request {
         post("/v1/raw/batch") { json in
             json.name("ops")
             json.beginArray()
@@ -107,53 +100,48 @@ struct RequestWriter {
 
     // MARK: Parts
 
-    private func object(_ command: Command, in json: inout JSONWriter, named: Bool) {
+    private func object(_ command: RawCommand, in json: inout JSONWriter, named: Bool) {
         func operation(_ name: String) {
             if named { json.member("op", name) }
         }
         switch command {
-        case .raw(let raw):
-            switch raw {
-            case .get(let key):
-                operation("get")
-                json.twin("key", "key_base64", key.bytes)
-            case .put(let put):
-                operation("put")
-                members(of: put, in: &json)
-            case .delete(let delete):
-                operation("delete")
-                json.twin("key", "key_base64", delete.key.bytes)
-                members(of: delete.condition, in: &json)
-                if delete.returnPrevious { json.member("return_previous", true) }
-            case .compareAndSwap(let swap):
-                operation("cas")
-                members(of: swap, in: &json)
-            case .deleteRange(let range, let isDryRun):
-                operation("delete_range")
-                if range == .all {
-                    json.member("all", true)
-                } else {
-                    json.twin("start", "start_base64", range.start.bytes)
-                    if let end = range.end { json.twin("end", "end_base64", end.bytes) }
-                }
-                if isDryRun { json.member("dry_run", true) }
-            case .touch(let touch):
-                operation("touch")
-                json.twin("key", "key_base64", touch.key.bytes)
-                if let ttl = touch.timeToLive {
-                    json.member("ttl_seconds", ttl)
-                } else {
-                    json.member("persist", true)
-                }
-                members(of: touch.condition, in: &json)
-            case .increment(let increment):
-                operation("increment")
-                json.twin("key", "key_base64", increment.key.bytes)
-                json.member("delta", UInt64(increment.delta))
-            case .scan, .count:
-                invariant(false, "the workload puts none of these into a batch")
+        case .get(let key):
+            operation("get")
+            json.twin("key", "key_base64", key.bytes)
+        case .put(let put):
+            operation("put")
+            members(of: put, in: &json)
+        case .delete(let delete):
+            operation("delete")
+            json.twin("key", "key_base64", delete.key.bytes)
+            members(of: delete.condition, in: &json)
+            if delete.returnPrevious { json.member("return_previous", true) }
+        case .compareAndSwap(let swap):
+            operation("cas")
+            members(of: swap, in: &json)
+        case .deleteRange(let range, let isDryRun):
+            operation("delete_range")
+            if range == .all {
+                json.member("all", true)
+            } else {
+                json.twin("start", "start_base64", range.start.bytes)
+                if let end = range.end { json.twin("end", "end_base64", end.bytes) }
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
+            if isDryRun { json.member("dry_run", true) }
+        case .touch(let touch):
+            operation("touch")
+            json.twin("key", "key_base64", touch.key.bytes)
+            if let ttl = touch.timeToLive {
+                json.member("ttl_seconds", ttl)
+            } else {
+                json.member("persist", true)
+            }
+            members(of: touch.condition, in: &json)
+        case .increment(let increment):
+            operation("increment")
+            json.twin("key", "key_base64", increment.key.bytes)
+            json.member("delta", UInt64(increment.delta))
+        case .scan, .count:
             invariant(false, "the workload puts none of these into a batch")
         }
     }

@@ -26,7 +26,7 @@ extension World {
     }
 
     private func send(
-        _ commands: [Command], scan: Int?, cursor: Bytes?, from client: Int, to node: SimNode
+        _ commands: [RawCommand], scan: Int?, cursor: Bytes?, from client: Int, to node: SimNode
     ) {
         let isVerifier = client == clients.verifier
         let exchange = clients.exchange(of: client, incarnation: node.incarnation)
@@ -149,7 +149,7 @@ extension World {
         }
     }
 
-    private func checkVerifierIsServed(_ commands: [Command], _ answers: [Answer]) {
+    private func checkVerifierIsServed(_ commands: [RawCommand], _ answers: [Answer]) {
         for (command, answer) in zip(commands, answers) {
             switch answer {
             case .refused("overloaded") where clients.repeatVerification(of: command): break
@@ -222,22 +222,17 @@ extension Answer {
     }
 }
 
-extension Command {
+extension RawCommand {
     var isCount: Bool {
-        if case .raw(.count) = self { true } else { false }
+        if case .count = self { true } else { false }
     }
 
     /// Conditions that only header fields can carry.
     var hasListCondition: Bool {
         switch self {
-        case .raw(let raw):
-            switch raw {
-            case .put(let put): put.condition.isList
-            case .delete(let delete): delete.condition.isList || delete.condition == .absent
-            case .get, .compareAndSwap, .scan, .count, .deleteRange, .touch, .increment:
-                false
-            }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
+        case .put(let put): put.condition.isList
+        case .delete(let delete): delete.condition.isList || delete.condition == .absent
+        case .get, .compareAndSwap, .scan, .count, .deleteRange, .touch, .increment:
             false
         }
     }

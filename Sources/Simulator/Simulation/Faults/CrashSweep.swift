@@ -3,7 +3,6 @@
 /// For each sync, the batch is lost, kept, kept in part, or kept without being reported. Random
 /// simulations reach these cases only by chance.
 internal import Base
-internal import Commands
 internal import Raw
 
 package struct CrashSweep: Sendable {
@@ -135,35 +134,33 @@ package struct CrashSweep: Sendable {
     private static var script: [[ScriptStep]] {
         let keys = SimKeys.all
         var number = 0
-        func put(_ key: Key, _ condition: RawCondition = .none) -> Command {
+        func put(_ key: Key, _ condition: RawCondition = .none) -> RawCommand {
             number += 1
-            return .raw(
-                .put(
-                    RawPut(key: key, value: Bytes("s\(number)".utf8), condition: condition)))
+            return .put(
+                RawPut(key: key, value: Bytes("s\(number)".utf8), condition: condition))
         }
-        func swap(_ key: Key, _ expected: String?) -> Command {
+        func swap(_ key: Key, _ expected: String?) -> RawCommand {
             number += 1
-            return .raw(
-                .compareAndSwap(
-                    RawCompareAndSwap(
-                        key: key, expected: expected.map { Bytes($0.utf8) },
-                        replacement: .put(Bytes("s\(number)".utf8), timeToLive: nil))))
+            return .compareAndSwap(
+                RawCompareAndSwap(
+                    key: key, expected: expected.map { Bytes($0.utf8) },
+                    replacement: .put(Bytes("s\(number)".utf8), timeToLive: nil)))
         }
-        func deleteAll(from start: Key, to end: Key?) -> Command {
-            .raw(.deleteRange(KeyRange(start: start, end: end), dryRun: false))
+        func deleteAll(from start: Key, to end: Key?) -> RawCommand {
+            .deleteRange(KeyRange(start: start, end: end), dryRun: false)
         }
         var first = keys.map { ScriptStep(put($0)) }
         first.append(ScriptStep(deleteAll(from: .least, to: nil)))
         first.append(ScriptStep(commands: keys.map { put($0) }))
         first.append(ScriptStep(deleteAll(from: keys[3], to: keys[6])))
         var second = keys.prefix(6).map { key in
-            ScriptStep(put(key, .absent), .raw(.get(key)), put(key, .present))
+            ScriptStep(put(key, .absent), .get(key), put(key, .present))
         }
-        second.append(ScriptStep(.raw(.scan(RawScan(range: .all, limit: 3)))))
+        second.append(ScriptStep(.scan(RawScan(range: .all, limit: 3))))
         var third = keys.prefix(6).reversed().map { ScriptStep(swap($0, nil), swap($0, "s1")) }
-        third.append(ScriptStep(.raw(.count(.all))))
+        third.append(ScriptStep(.count(.all)))
         let fourth = keys.prefix(6).map { key in
-            ScriptStep(.raw(.delete(RawDelete(key: key, condition: .present))), put(key))
+            ScriptStep(.delete(RawDelete(key: key, condition: .present)), put(key))
         }
         return [first, second, third, fourth]
     }

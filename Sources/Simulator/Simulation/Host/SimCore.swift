@@ -69,7 +69,7 @@ final class SimCore {
 
     private var queue = CoreQueue()
     private var stepsLeft = 0
-    private var effects: Effects = []
+    private var effects: Deque<Effect> = []
 
     init(index: Int, incarnation: Int, units: consuming Units, rules: HostRules) {
         self.index = index
@@ -153,38 +153,70 @@ final class SimCore {
             trace(unit, .event(event))
         }
         if case .gateway(.request(let exchange, let request)) = event {
-            units.serve(request, exchange, at: now, clock: { now.instant }) { effects.append($0) }
+            units.serve(request, exchange, at: now, clock: { now.instant }) {
+                effects.append(.gateway($0))
+            }
         } else {
-            units.step(event, at: now) { effects.append($0) }
+            units.step(event, at: now) {
+                effects.append(.gateway($0))
+            } ofShard: {
+                effects.append(.shard($0))
+            }
         }
         if unit == .shard, output.inconsistency == nil {
             output.inconsistency = units.inconsistencyOfLastStep()
         }
         while let effect = effects.popFirst() {
-            if case .send(let envelope) = effect {
-                for member in envelope.members { trace(unit, .effect(.send(member))) }
+            if let envelope = effect.envelope {
+                for member in envelope.members { trace(unit, .sent(member)) }
             } else {
                 trace(unit, .effect(effect))
             }
-            execute(effect, &output)
+            switch effect {
+            case _ where TokenClients.concerns(effect): output.ofTokens.append(effect)
+            case .gateway(let effect): execute(effect, &output)
+            case .shard(let effect): execute(effect, &output)
+            }
         }
     }
 
-    private func execute(_ effect: Effect, _ output: inout Output) {
-        guard !TokenClients.concerns(effect) else { return output.ofTokens.append(effect) }
+    private func send(_ envelope: Envelope, _ output: inout Output) {
+        if envelope.to.store == nil, envelope.to.core == index {
+            queue.append(.received(envelope))
+        } else {
+            output.envelopes += envelope.members
+        }
+    }
+
+    private func execute(_ effect: GatewayEffect, _ output: inout Output) {
         switch effect {
-        case .placement(let effect): output.placement.append(effect)
+        case .send(let envelope): send(envelope, &output)
         case .access: break  // taken above
-        case .send(let envelope):
-            if envelope.to.store == nil, envelope.to.core == index {
-                queue.append(.received(envelope))
-            } else {
-                output.envelopes += envelope.members
-            }
         case .respond(let exchange, let response, _):
             rules.sendOnce(response, isRestarted: incarnation > 1) {
                 output.responses.append((exchange, $0))
             }
+        case .readBody(let exchange): output.bodyReads.append(exchange)
+        case .released: break  // a simulated connection holds nothing after its client has left
+        case .news: break  // a simulated node has no slow log and no traces
+        case .stream(let exchange, let step, _): output.streams.append((exchange, step))
+        case .commandStores(let token, .settings(_, let rest), _):
+            queue.append(.gateway(.stores(token, .success(.settings(then: rest)))))
+        case .commandFailpoints, .commandStores:
+            invariant(false, "a simulated node takes its faults from the world")
+        case .compute(let task): output.results.append(task.run())
+        case .scrape(let token):
+            var scrape = Scrape()
+            units.measure(into: &scrape)
+            queue.append(.gateway(.scraped(token, scrape)))
+        }
+    }
+
+    private func execute(_ effect: ShardEffect, _ output: inout Output) {
+        switch effect {
+        case .send(let envelope): send(envelope, &output)
+        case .saveTokens, .fetchKeys: break  // taken above
+        case .placement(let effect): output.placement.append(effect)
         case .sendFromLog(let group, let message): output.fromLog.append((group, message))
         case .sendSnapshot(let group, let id, let term, let beat, let least):
             output.snapshots.append(
@@ -195,10 +227,6 @@ final class SimCore {
         case .discardSnapshot(let group, let position): output.discarded.append((group, position))
         case .changed(let id, let result): output.changed.append((id, result))
         case .stopRead(let token): stoppedReads.insert(token)
-        case .readBody(let exchange): output.bodyReads.append(exchange)
-        case .released: break  // a simulated connection holds nothing after its client has left
-        case .news: break  // a simulated node has no slow log and no traces
-        case .stream(let exchange, let step, _): output.streams.append((exchange, step))
         case .ledBy: break  // a simulated node has no text log
         case .refusedForSpace: break  // `World` decides when a simulated disk has room again
         case .append(let append):
@@ -213,15 +241,6 @@ final class SimCore {
                 "store \(store) has committed entry \(index), and this one leads")
         case .read(let token, let read, let view, let time, _):
             output.reads.append(Read(token: token, read: read, view: view, time: time))
-        case .commandStores(let token, .settings(_, let rest), _):
-            queue.append(.gateway(.stores(token, .success(.settings(then: rest)))))
-        case .commandFailpoints, .commandStores:
-            invariant(false, "a simulated node takes its faults from the world")
-        case .compute(let task): output.results.append(task.run())
-        case .scrape(let token):
-            var scrape = Scrape()
-            units.measure(into: &scrape)
-            queue.append(.gateway(.scraped(token, scrape)))
         }
     }
 }

@@ -14,6 +14,7 @@ internal import Base
 internal import Node
 internal import Placement
 internal import Raft
+internal import RegionPlanning
 internal import Replication
 
 extension World {

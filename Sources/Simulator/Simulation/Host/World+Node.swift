@@ -6,6 +6,7 @@ internal import Node
 internal import Peers
 internal import Placement
 internal import Raft
+internal import RegionPlanning
 internal import Replication
 internal import Storage
 internal import Transactions

@@ -9,6 +9,7 @@ internal import Node
 internal import Peers
 internal import Placement
 internal import Raft
+internal import RegionPlanning
 internal import Replication
 
 struct HostRules: Sendable {

@@ -6,6 +6,7 @@
 internal import Base
 internal import Placement
 internal import Raft
+internal import RegionPlanning
 internal import Replication
 package import Storage
 internal import Transactions

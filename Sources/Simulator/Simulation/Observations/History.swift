@@ -1,7 +1,6 @@
 /// The requests and responses of all clients, with true times. This is the checkers' input.
 package import Base
-package import Commands
-internal import Raw
+package import Raw
 
 /// The state of a key as a client observed it.
 package enum Seen: Hashable, Sendable {
@@ -51,7 +50,7 @@ package struct Call: Sendable {
     /// Shared by the pages of one scan.
     package var scan: Int?
     package var node: Int
-    package var command: Command
+    package var command: RawCommand
     package var invokedAt: Instant
     /// When the call ended for the client; nil while it waits.
     package var endedAt: Instant?
@@ -64,7 +63,7 @@ package struct Call: Sendable {
     /// - Parameter endedAt: nil, and no answer, while the client waits.
     package init(
         id: Int, client: Int = 0, request: Int, scan: Int? = nil, node: Int = 0,
-        _ command: Command, from invokedAt: Instant, to endedAt: Instant?, _ answer: Answer?,
+        _ command: RawCommand, from invokedAt: Instant, to endedAt: Instant?, _ answer: Answer?,
         settledAt: Instant? = nil
     ) {
         self.id = id
@@ -136,7 +135,7 @@ package struct History: Sendable {
     }
 
     mutating func begin(
-        _ commands: [Command], client: Int, node: Int, scan: Int?, ask: SimReadOptions? = nil,
+        _ commands: [RawCommand], client: Int, node: Int, scan: Int?, ask: SimReadOptions? = nil,
         at instant: Instant
     ) -> Range<Int> {
         let first = calls.count
@@ -170,7 +169,7 @@ package struct History: Sendable {
     var touchedKeys: Set<Key> {
         Set(
             calls.compactMap { call -> Key? in
-                if case .raw(.touch(let touch)) = call.command, call.mayHaveWritten {
+                if case .touch(let touch) = call.command, call.mayHaveWritten {
                     touch.key
                 } else {
                     nil
@@ -228,8 +227,11 @@ extension Bytes {
     }
 }
 
-extension Command {
+extension RawCommand {
+    /// The keys that it names.
+    var extent: KeyRange? { key.map { KeyRange(only: $0) } ?? range }
+
     fileprivate var isRangeDelete: Bool {
-        if case .raw(.deleteRange(_, dryRun: false)) = self { true } else { false }
+        if case .deleteRange(_, dryRun: false) = self { true } else { false }
     }
 }

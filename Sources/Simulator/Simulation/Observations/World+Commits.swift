@@ -13,9 +13,9 @@ extension World {
 
     /// Sees every event and effect of a node.
     func observeSteps(_ content: Trace.Content, _ node: SimNode) {
-        if recorder.isRecording, case .effect(.send(let sent)) = content { observeActivity(sent) }
-        if recorder.isRecording, case .effect(let effect) = content { recorder.costs.note(effect) }
-        if case .effect(.send(let sent)) = content { checkPrewrites(in: sent) }
+        if recorder.isRecording, case .sent(let sent) = content { observeActivity(sent) }
+        if recorder.isRecording { recorder.costs.note(content) }
+        if case .sent(let sent) = content { checkPrewrites(in: sent) }
         if options.hasIndexes, case .event(.received(let got)) = content { checkLevel(got, node) }
         if node.level < .release3, case .event(.received(let got)) = content {
             checkIsNoFeed(got, node)
@@ -23,12 +23,12 @@ extension World {
         if case .event(.received(let envelope)) = content, case .heartbeat(let id)? = envelope.step
         {
             locks.noteHeartbeat(of: id.start.rawValue, at: events.now)
-        } else if case .effect(.send(let envelope)) = content, let step = envelope.step {
+        } else if case .sent(let envelope) = content, let step = envelope.step {
             recorder.noteStep(step.scenarioName)
             perform(
                 coordinatorStops.draw(
                     afterStepOf: node.id, hasLocks: locks.count > 0, at: events.now))
-        } else if case .effect(.send(let envelope)) = content,
+        } else if case .sent(let envelope) = content,
             case .reply(let reply) = envelope.body,
             case .commitStep(.prepared(let part))? = reply.outcomes.first,
             let version = part.minCommit

@@ -5,6 +5,7 @@ internal import Node
 internal import Placement
 internal import Raft
 internal import Raw
+internal import RegionPlanning
 internal import Replication
 internal import Storage
 

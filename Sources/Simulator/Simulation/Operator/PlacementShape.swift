@@ -4,6 +4,7 @@
 /// world of a few seconds see stores die, be replaced and return.
 internal import Base
 internal import Placement
+internal import RegionPlanning
 
 package struct PlacementShape: Sendable {
     /// What the operator asks for at random times.

@@ -11,8 +11,6 @@ extension AccessEffect {
         case .audit(_, let note): "audit \(note.token ?? "-") at \(note.route.template)"
         case .screen(let copy): "screen by the tokens of \(copy.table.revision)"
         case .verify(_, _, let table): "verify a JWT by the tokens of \(table.revision)"
-        case .fetchKeys: "fetch the keys of an issuer"
-        case .save(let table): "save the tokens of \(table.revision)"
         }
     }
 }

@@ -3,7 +3,6 @@
 /// A fault counts if it happens during an operation or shortly before. Permanent faults (message
 /// loss, slow links, clock drift) count for every operation.
 internal import Base
-internal import Commands
 internal import Raw
 
 package struct FaultCoverage: Sendable {
@@ -90,22 +89,18 @@ package struct FaultCoverage: Sendable {
     }
 }
 
-extension Command {
+extension RawCommand {
     fileprivate var kind: OperationKind {
         switch self {
-        case .raw(let raw):
-            switch raw {
-            case .get: .get
-            case .put(let put): put.condition == .none ? .put : .conditionalPut
-            case .delete(let delete): delete.condition == .none ? .delete : .conditionalDelete
-            case .compareAndSwap: .compareAndSwap
-            case .deleteRange: .deleteRange
-            case .scan: .scan
-            case .count: .count
-            case .touch: .touch
-            case .increment: .increment
-            }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open: .increment
+        case .get: .get
+        case .put(let put): put.condition == .none ? .put : .conditionalPut
+        case .delete(let delete): delete.condition == .none ? .delete : .conditionalDelete
+        case .compareAndSwap: .compareAndSwap
+        case .deleteRange: .deleteRange
+        case .scan: .scan
+        case .count: .count
+        case .touch: .touch
+        case .increment: .increment
         }
     }
 }

@@ -36,13 +36,17 @@ package struct Trace {
     enum Content: Sendable {
         case event(Event)
         case effect(Effect)
-        case learnt(ExchangeID, [Command], [Answer])
+        /// It takes the place of an effect `send`, once for each member of a run.
+        case sent(Envelope)
+        case learnt(ExchangeID, [RawCommand], [Answer])
         case text(String)
 
         var shown: String {
             switch self {
             case .event(let event): return event.shown
-            case .effect(let effect): return "  " + effect.shown
+            case .effect(.gateway(let effect)): return "  " + effect.shown
+            case .effect(.shard(let effect)): return "  " + effect.shown
+            case .sent(let envelope): return "  → " + envelope.shown
             case .learnt(let exchange, let commands, let answers):
                 let pairs = zip(commands, answers).map { "\($0.shown): \($1.shown)" }
                 return exchange.shown + " " + pairs.joined(separator: "; ")
@@ -77,7 +81,9 @@ package struct Trace {
         mixer.mix(UInt64(truncatingIfNeeded: node))
         switch content {
         case .event(let event): mixer.mix(event)
-        case .effect(let effect): mixer.mix(effect)
+        case .effect(.gateway(let effect)): mixer.mix(effect)
+        case .effect(.shard(let effect)): mixer.mix(effect)
+        case .sent(let envelope): mixer.mix(envelope)
         case .learnt(let exchange, _, let answers): mixer.mix(exchange, answers)
         case .text(let text): mixer.mix(Bytes(text.utf8))
         }
@@ -192,10 +198,9 @@ struct TraceHash {
         }
     }
 
-    mutating func mix(_ effect: Effect) {
+    mutating func mix(_ effect: ShardEffect) {
         switch effect {
         case .placement: mix(101)
-        case .access: mix(151)
         case .append(let append):
             mix(20, append.write.token.number)
             for record in append.records { mix(record) }
@@ -209,19 +214,27 @@ struct TraceHash {
         case .ledBy: break  // the gateways are told too
         case .read(let token, _, _, let time, _): mix(21, token ^ time.wall.milliseconds)
         case .send(let envelope): mix(envelope)
-        case .respond(let exchange, let response, _):
-            mix(22, UInt64(exchange.slot) << 32 | UInt64(UInt32(bitPattern: exchange.stream)))
-            mix(UInt64(response.status))
-            mix(response.body)
         case .sendFromLog(_, let message): mix(82, message.term)
         case .sendSnapshot(_, let id, let term, _, _): mix(60, id.number << 32 ^ term)
         case .stopSnapshots: mix(63)
         case .discardSnapshot(_, let position): mix(61, position.index)
         case .changed(let id, _): mix(62, id.number)
+        case .stopRead(let token): mix(25, token)
+        case .saveTokens, .fetchKeys: mix(151)
+        }
+    }
+
+    mutating func mix(_ effect: GatewayEffect) {
+        switch effect {
+        case .send(let envelope): mix(envelope)
+        case .access: mix(151)
+        case .respond(let exchange, let response, _):
+            mix(22, UInt64(exchange.slot) << 32 | UInt64(UInt32(bitPattern: exchange.stream)))
+            mix(UInt64(response.status))
+            mix(response.body)
         case .scrape(let token): mix(23, token)
         case .commandFailpoints(let token, _): mix(83, token)
         case .commandStores(let token, _, _): mix(72, token)
-        case .stopRead(let token): mix(25, token)
         case .stream(let exchange, let step, _):
             mix(91, UInt64(UInt32(bitPattern: exchange.stream)))
             if case .part(let bytes) = step { mix(bytes) }
@@ -237,7 +250,7 @@ struct TraceHash {
         mix(word)
     }
 
-    private mutating func mix(_ envelope: Envelope) {
+    mutating func mix(_ envelope: Envelope) {
         mix(UInt64(envelope.from.core) << 16 | UInt64(envelope.to.core))
         mix(UInt64(envelope.from.store?.number ?? 0) << 32 | UInt64(envelope.to.store?.number ?? 0))
         switch envelope.body {

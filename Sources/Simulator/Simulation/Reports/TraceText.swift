@@ -84,46 +84,6 @@ extension ShardEvent {
     }
 }
 
-extension Effect {
-    var shown: String {
-        switch self {
-        case .placement(let effect): effect.shown
-        case .access(let effect): effect.shown
-        case .append(let append):
-            "append \(append.write.token): \(append.records.count) entries "
-                + "from \(append.write.firstIndex) on\(append.group.suffix)"
-        case .apply(let apply):
-            "apply up to entry \(apply.through): \(apply.batch.count) writes\(apply.group.suffix)"
-        case .compact(_, let base): "compact the log up to entry \(base.index)"
-        case .damaged(let error): "damaged: \(error)"
-        case .outdone(let store, let index): "store \(store) has committed entry \(index)"
-        case .ledBy(let place): "led by \(place)"
-        case .refusedForSpace: "no room for a write"
-        case .read(let token, let read, let view, let time, _):
-            "read \(token & 0xFFFF_FFFF) at \(time.wall.milliseconds)"
-                + "\(view == nil ? "" : " of a view"): \(read.shown)"
-        case .sendFromLog(let group, let message): "→ from the log: \(message.shown)\(group.suffix)"
-        case .sendSnapshot(_, let id, let term, _, let index):
-            "term \(term): send a snapshot of \(index) or later to replica \(id)"
-        case .stopSnapshots: "stop sending snapshots"
-        case .discardSnapshot(_, let position): "discard the snapshot of \(position)"
-        case .changed(let id, let result): "change \(id.number): \(result)"
-        case .send(let envelope): "→ \(envelope.shown)"
-        case .respond(let exchange, let response, _):
-            "respond \(exchange.shown) \(response.status)"
-        case .stopRead(let token): "stop read \(token & 0xFFFF_FFFF)"
-        case .scrape: "scrape"
-        case .commandFailpoints: "command failpoints"
-        case .commandStores: "command stores"
-        case .news: "news of a request"
-        case .stream(let exchange, _, _): "stream \(exchange.shown)"
-        case .released(let exchange): "released \(exchange.shown)"
-        case .compute: "compute"
-        case .readBody(let exchange): "read body \(exchange.shown)"
-        }
-    }
-}
-
 extension GroupID {
     /// Ends a line about this region. A line without it is about region 1.
     var suffix: String { self == .first ? "" : " (region \(self))" }
@@ -244,7 +204,7 @@ extension EngineRead {
     var shown: String {
         switch self {
         case .get(let key): "get \(key.shown)"
-        case .scan(let scan): Command.raw(.scan(scan)).shown
+        case .scan(let scan): RawCommand.scan(scan).shown
         case .count(let range), .countForDelete(let range): "count \(range.shown)"
         case .newest(let key): "newest \(key.shown)"
         case .atVersion(_, let version): "snapshot at \(version.rawValue)"
@@ -279,36 +239,41 @@ extension RawCondition {
     }
 }
 
+extension RawCommand {
+    var shown: String {
+        switch self {
+        case .get(let key): return "get \(key.shown)"
+        case .put(let put):
+            let ttl = put.timeToLive.map { " for \($0) s" } ?? ""
+            return "put \(put.key.shown)=\(put.value.shownValue)\(ttl)\(put.condition.shown)"
+        case .delete(let delete): return "delete \(delete.key.shown)\(delete.condition.shown)"
+        case .compareAndSwap(let swap):
+            let replacement =
+                switch swap.replacement {
+                case .put(let value, _): value.shownValue
+                case .delete: "nothing"
+                }
+            return "swap \(swap.key.shown): \(swap.expected?.shownValue ?? "nothing") by "
+                + replacement
+        case .scan(let scan):
+            return "scan \(scan.range.shown) limit \(scan.limit)"
+                + (scan.reverse ? " reverse" : "")
+        case .count(let range): return "count \(range.shown)"
+        case .deleteRange(let range, let isDryRun):
+            return "delete range \(range.shown)" + (isDryRun ? " dry run" : "")
+        case .touch(let touch):
+            let ttl = touch.timeToLive.map { "for \($0) s" } ?? "for ever"
+            return "touch \(touch.key.shown) \(ttl)\(touch.condition.shown)"
+        case .increment(let increment):
+            return "increment \(increment.key.shown) by \(increment.delta)"
+        }
+    }
+}
+
 extension Command {
     var shown: String {
         switch self {
-        case .raw(let raw):
-            switch raw {
-            case .get(let key): return "get \(key.shown)"
-            case .put(let put):
-                let ttl = put.timeToLive.map { " for \($0) s" } ?? ""
-                return "put \(put.key.shown)=\(put.value.shownValue)\(ttl)\(put.condition.shown)"
-            case .delete(let delete): return "delete \(delete.key.shown)\(delete.condition.shown)"
-            case .compareAndSwap(let swap):
-                let replacement =
-                    switch swap.replacement {
-                    case .put(let value, _): value.shownValue
-                    case .delete: "nothing"
-                    }
-                return "swap \(swap.key.shown): \(swap.expected?.shownValue ?? "nothing") by "
-                    + replacement
-            case .scan(let scan):
-                return "scan \(scan.range.shown) limit \(scan.limit)"
-                    + (scan.reverse ? " reverse" : "")
-            case .count(let range): return "count \(range.shown)"
-            case .deleteRange(let range, let isDryRun):
-                return "delete range \(range.shown)" + (isDryRun ? " dry run" : "")
-            case .touch(let touch):
-                let ttl = touch.timeToLive.map { "for \($0) s" } ?? "for ever"
-                return "touch \(touch.key.shown) \(ttl)\(touch.condition.shown)"
-            case .increment(let increment):
-                return "increment \(increment.key.shown) by \(increment.delta)"
-            }
+        case .raw(let raw): return raw.shown
         case .commitStep(let step):
             return step.scenarioName + (step.lock.map { " of \($0.start.rawValue)" } ?? "")
         case .feed(.poll(let poll)):

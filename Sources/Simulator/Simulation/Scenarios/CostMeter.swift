@@ -24,9 +24,9 @@ struct CostMeter {
         writes += batch.operations.count
     }
 
-    mutating func note(_ effect: Effect) {
-        if case .read = effect { readerHops += 1 }
-        guard case .send(let envelope) = effect else { return }
+    mutating func note(_ content: Trace.Content) {
+        if case .effect(.shard(.read)) = content { readerHops += 1 }
+        guard case .sent(let envelope) = content else { return }
         switch envelope.body {
         case .request(let request) where envelope.from.unit == .gateway:
             if case .commitStep(let step)? = request.commands.first, step.lock == nil {

@@ -1,6 +1,5 @@
 /// Parses the client commands of scenarios and formats the status of nodes.
 internal import Base
-internal import Commands
 internal import Node
 internal import Raft
 internal import Raw
@@ -9,38 +8,36 @@ enum ScenarioSyntax {
     /// Parses a line such as `write a=1 at 2`. Returns nil if it is no client command.
     static func commands(
         _ verb: String, _ words: [String]
-    ) -> (commands: [Command], node: Int)? {
+    ) -> (commands: [RawCommand], node: Int)? {
         guard words.count >= 2, words[words.count - 2] == "at", let node = Int(words.last ?? "")
         else { return nil }
         let things = Array(words[..<(words.count - 2)])
         let parts = things.first?.split(separator: "=").map(String.init) ?? []
         let isLimited = things.count == 3 && things[1] == "for"
-        func put(_ condition: RawCondition) -> Command {
-            .raw(
-                .put(
-                    RawPut(
-                        key: Key(utf8: parts[0]), value: Bytes(parts[1].utf8),
-                        timeToLive: isLimited ? UInt64(things[2]) : nil, condition: condition,
-                        returnPrevious: false)))
+        func put(_ condition: RawCondition) -> RawCommand {
+            .put(
+                RawPut(
+                    key: Key(utf8: parts[0]), value: Bytes(parts[1].utf8),
+                    timeToLive: isLimited ? UInt64(things[2]) : nil, condition: condition,
+                    returnPrevious: false))
         }
-        let command: Command
+        let command: RawCommand
         switch verb {
         case "write": command = put(.none)
         case "create": command = put(.absent)
         case "replace": command = put(.present)
-        case "erase": command = .raw(.delete(RawDelete(key: Key(utf8: parts[0]))))
-        case "read": return (things.map { .raw(.get(Key(utf8: $0))) }, node - 1)
-        case "count": command = .raw(.count(.all))
-        case "erase-all": command = .raw(.deleteRange(.all, dryRun: false))
+        case "erase": command = .delete(RawDelete(key: Key(utf8: parts[0])))
+        case "read": return (things.map { .get(Key(utf8: $0)) }, node - 1)
+        case "count": command = .count(.all)
+        case "erase-all": command = .deleteRange(.all, dryRun: false)
         case "swap":
             let value = RawCompareAndSwap.Replacement.put(Bytes(things[2].utf8), timeToLive: nil)
-            command = .raw(
-                .compareAndSwap(
-                    RawCompareAndSwap(
-                        key: Key(utf8: things[0]), expected: Bytes(things[1].utf8),
-                        replacement: value)))
+            command = .compareAndSwap(
+                RawCompareAndSwap(
+                    key: Key(utf8: things[0]), expected: Bytes(things[1].utf8),
+                    replacement: value))
         case "scan":
-            command = .raw(.scan(RawScan(range: .all, reverse: false, limit: 100, keysOnly: false)))
+            command = .scan(RawScan(range: .all, reverse: false, limit: 100, keysOnly: false))
         default: return nil
         }
         return ([command], node - 1)

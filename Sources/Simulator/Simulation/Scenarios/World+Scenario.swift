@@ -1,9 +1,9 @@
 /// The commands of scenarios: waits, faults and client requests.
 internal import API
 internal import Base
-internal import Commands
 internal import Node
 internal import Raft
+internal import Raw
 internal import Replication
 internal import Storage
 
@@ -95,7 +95,7 @@ extension World {
 
     // MARK: Clients
 
-    func submit(_ commands: [Command], at node: Int) {
+    func submit(_ commands: [RawCommand], at node: Int) {
         let free = (0..<clients.count).first { clients.isFree($0) }
         guard let free else {
             record("no client is free")

@@ -76,15 +76,19 @@ struct SteadyChecks {
 
     func check(_ effect: Effect) -> Violation? {
         switch effect {
-        case .append(let append): return sizes.check(entry: append.records.map(\.count).max() ?? 0)
-        case .respond(_, let response, _): return sizes.check(response: response.body.count)
-        case .send(let envelope):
-            guard case .reply(let reply) = envelope.body else { return nil }
-            var encoded = Bytes()
-            PeerEnvelope(core: 0, body: .reply(reply)).encode(into: &encoded, at: .origin)
-            return sizes.check(reply: encoded.count, counted: reply.outcomes.map(\.byteCount))
+        case .shard(.append(let append)):
+            return sizes.check(entry: append.records.map(\.count).max() ?? 0)
+        case .gateway(.respond(_, let response, _)):
+            return sizes.check(response: response.body.count)
         default: return nil
         }
+    }
+
+    func check(sent envelope: Envelope) -> Violation? {
+        guard case .reply(let reply) = envelope.body else { return nil }
+        var encoded = Bytes()
+        PeerEnvelope(core: 0, body: .reply(reply)).encode(into: &encoded, at: .origin)
+        return sizes.check(reply: encoded.count, counted: reply.outcomes.map(\.byteCount))
     }
 
     /// Checks the disks after the load has ended and all garbage is gone.

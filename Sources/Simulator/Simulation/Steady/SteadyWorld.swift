@@ -212,6 +212,7 @@ final class SteadyWorld {
         switch content {
         case .event: report(checks.check(step: meter.take(), commandCount: clients.commandCount))
         case .effect(let effect): report(checks.check(effect))
+        case .sent(let envelope): report(checks.check(sent: envelope))
         case .learnt, .text: break
         }
     }

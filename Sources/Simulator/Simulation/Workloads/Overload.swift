@@ -4,7 +4,6 @@
 /// Random workloads cannot check it: they nearly always contain conditional writes, which may
 /// exceed the limit after they have waited.
 internal import Base
-internal import Commands
 internal import Raw
 
 package enum Overload {
@@ -23,7 +22,7 @@ package enum Overload {
                 let text = "o\(client)-\(step)"
                 let padding = String(repeating: " ", count: 1_500)
                 let key = SimKeys.all[(client + step) % SimKeys.all.count]
-                return ScriptStep(.raw(.put(RawPut(key: key, value: Bytes((text + padding).utf8)))))
+                return ScriptStep(.put(RawPut(key: key, value: Bytes((text + padding).utf8))))
             }
         }
         return options

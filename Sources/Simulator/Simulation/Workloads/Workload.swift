@@ -2,15 +2,14 @@
 ///
 /// Clients share the last value seen under each key, so that conditions often hold and often fail.
 internal import Base
-package import Commands
-internal import Raw
+package import Raw
 
 /// One request of a script.
 package struct ScriptStep: Sendable {
-    package var commands: [Command]
+    package var commands: [RawCommand]
 
-    package init(_ commands: Command...) { self.commands = commands }
-    package init(commands: [Command]) { self.commands = commands }
+    package init(_ commands: RawCommand...) { self.commands = commands }
+    package init(commands: [RawCommand]) { self.commands = commands }
 }
 
 struct Workload {
@@ -34,7 +33,7 @@ struct Workload {
     }
 
     /// The commands of one request.
-    mutating func draw(_ generator: inout SeededGenerator) -> [Command] {
+    mutating func draw(_ generator: inout SeededGenerator) -> [RawCommand] {
         let kind = drawKind(&generator)
         guard kind == .batch else { return [command(kind, nil, &generator)] }
         let count = 2 + Int(generator.next() % 4)
@@ -115,60 +114,54 @@ struct Workload {
 
     private mutating func command(
         _ kind: OperationKind, _ only: Key?, _ generator: inout SeededGenerator
-    ) -> Command {
+    ) -> RawCommand {
         let key = only ?? key(&generator)
         switch kind {
-        case .get, .batch: return .raw(.get(key))
+        case .get, .batch: return .get(key)
         case .put, .conditionalPut:
             let condition = kind == .put ? .none : condition(key, &generator)
-            return .raw(
-                .put(
-                    RawPut(
-                        key: key, value: value(&generator), timeToLive: timeToLive(&generator),
-                        condition: condition, returnPrevious: generator.chance(1, in: 4))))
+            return .put(
+                RawPut(
+                    key: key, value: value(&generator), timeToLive: timeToLive(&generator),
+                    condition: condition, returnPrevious: generator.chance(1, in: 4)))
         case .delete, .conditionalDelete:
             let condition = kind == .delete ? .none : condition(key, &generator)
-            return .raw(
-                .delete(
-                    RawDelete(
-                        key: key, condition: condition == .absent ? .present : condition,
-                        returnPrevious: generator.chance(1, in: 4))))
+            return .delete(
+                RawDelete(
+                    key: key, condition: condition == .absent ? .present : condition,
+                    returnPrevious: generator.chance(1, in: 4)))
         case .compareAndSwap:
             let replacement: RawCompareAndSwap.Replacement =
                 generator.chance(1, in: 5)
                 ? .delete : .put(value(&generator), timeToLive: timeToLive(&generator))
-            return .raw(
-                .compareAndSwap(
-                    RawCompareAndSwap(key: key, expected: board[key], replacement: replacement)))
+            return .compareAndSwap(
+                RawCompareAndSwap(key: key, expected: board[key], replacement: replacement))
         case .deleteRange:
-            return .raw(.deleteRange(range(&generator), dryRun: generator.chance(1, in: 5)))
+            return .deleteRange(range(&generator), dryRun: generator.chance(1, in: 5))
         case .scan:
-            return .raw(
-                .scan(
-                    RawScan(
-                        range: range(&generator), reverse: generator.chance(1, in: 3),
-                        limit: 1 + Int(generator.next() % 4), keysOnly: generator.chance(1, in: 4)))
-            )
-        case .count: return .raw(.count(range(&generator)))
+            return .scan(
+                RawScan(
+                    range: range(&generator), reverse: generator.chance(1, in: 3),
+                    limit: 1 + Int(generator.next() % 4), keysOnly: generator.chance(1, in: 4)))
+        case .count: return .count(range(&generator))
         case .touch:
             let tags = board[key].map { [Fingerprint(of: $0)] } ?? []
             let isConditional = !tags.isEmpty && generator.chance(1, in: 3)
-            return .raw(
-                .touch(
-                    RawTouch(
-                        key: key, timeToLive: timeToLive(&generator),
-                        condition: isConditional ? .matchesAny(tags) : .none)))
+            return .touch(
+                RawTouch(
+                    key: key, timeToLive: timeToLive(&generator),
+                    condition: isConditional ? .matchesAny(tags) : .none))
         case .increment: return count(&generator)
         }
     }
 
     /// The counter has its own key, because its values repeat and do not identify a writer.
-    private func count(_ generator: inout SeededGenerator) -> Command {
+    private func count(_ generator: inout SeededGenerator) -> RawCommand {
         switch generator.next() % 16 {
-        case 0: .raw(.delete(RawDelete(key: SimKeys.counter)))
-        case 1...4: .raw(.get(SimKeys.counter))
+        case 0: .delete(RawDelete(key: SimKeys.counter))
+        case 1...4: .get(SimKeys.counter)
         case let choice:
-            .raw(.increment(RawIncrement(key: SimKeys.counter, delta: 1 + Int64(choice % 3))))
+            .increment(RawIncrement(key: SimKeys.counter, delta: 1 + Int64(choice % 3)))
         }
     }
 
@@ -178,20 +171,20 @@ struct Workload {
             nextValue += 1
             return Bytes("v\(nextValue)".utf8)
         }
-        var steps = keys.map { ScriptStep(.raw(.get($0))) }
-        steps.append(ScriptStep(.raw(.scan(RawScan(range: .all, limit: 2)))))
+        var steps = keys.map { ScriptStep(.get($0)) }
+        steps.append(ScriptStep(.scan(RawScan(range: .all, limit: 2))))
         for key in keys {
             let put = RawPut(key: key, value: value(), condition: .absent)
             let any = RawPut(key: key, value: value(), condition: .present)
-            steps.append(ScriptStep(.raw(.put(put)), .raw(.put(any)), .raw(.get(key))))
+            steps.append(ScriptStep(.put(put), .put(any), .get(key)))
         }
-        steps.append(ScriptStep(.raw(.increment(RawIncrement(key: SimKeys.counter, delta: 1)))))
-        steps.append(ScriptStep(.raw(.count(.all))))
-        steps.append(ScriptStep(.raw(.deleteRange(.all, dryRun: false))))
+        steps.append(ScriptStep(.increment(RawIncrement(key: SimKeys.counter, delta: 1))))
+        steps.append(ScriptStep(.count(.all)))
+        steps.append(ScriptStep(.deleteRange(.all, dryRun: false)))
         for key in keys {
-            steps.append(ScriptStep(.raw(.put(RawPut(key: key, value: value())))))
+            steps.append(ScriptStep(.put(RawPut(key: key, value: value()))))
         }
-        steps.append(ScriptStep(.raw(.count(.all))))
+        steps.append(ScriptStep(.count(.all)))
         return steps
     }
 }

@@ -1,6 +1,5 @@
 // Clients that record their requests, responses and times for the simulator's history checkers.
 import Base
-import Commands
 import Foundation
 import Glibc
 import HTTP
@@ -188,16 +187,16 @@ private struct PlannedRequest {
     }
 
     /// Returns nil if the value of the tag is unknown.
-    func command(_ fingerprint: (String) -> Fingerprint?) -> Command? {
+    func command(_ fingerprint: (String) -> Fingerprint?) -> RawCommand? {
         let key = Key(utf8: key)
         switch kind {
-        case .get: return .raw(.get(key))
-        case .delete: return .raw(.delete(RawDelete(key: key)))
-        case .put: return .raw(.put(RawPut(key: key, value: value)))
-        case .create: return .raw(.put(RawPut(key: key, value: value, condition: .absent)))
+        case .get: return .get(key)
+        case .delete: return .delete(RawDelete(key: key))
+        case .put: return .put(RawPut(key: key, value: value))
+        case .create: return .put(RawPut(key: key, value: value, condition: .absent))
         case .replace(let tag):
             return fingerprint(tag).map {
-                .raw(.put(RawPut(key: key, value: value, condition: .matchesAny([$0]))))
+                .put(RawPut(key: key, value: value, condition: .matchesAny([$0])))
             }
         }
     }

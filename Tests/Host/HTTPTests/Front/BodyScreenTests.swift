@@ -3,6 +3,7 @@ import API
 import Base
 import HTTP
 import Testing
+import TokenRules
 
 @Suite struct BodyScreenTests {
     private final class Undecided: BodyScreen {

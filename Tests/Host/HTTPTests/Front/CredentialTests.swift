@@ -3,6 +3,7 @@ import API
 import Base
 import HTTP
 import Testing
+import TokenRules
 
 @Suite struct CredentialTests {
     private let abc = Credential.secret(Secrets.digest(of: Bytes("abc".utf8)))

@@ -3,6 +3,7 @@
 import API
 import Base
 import Testing
+import TokenRules
 
 @Suite struct HeadLimitTests {
     /// Field lines that have `count` names and values of `bytes` bytes in all, `cost` more each.

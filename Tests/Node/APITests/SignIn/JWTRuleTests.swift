@@ -2,6 +2,7 @@
 import API
 import Base
 import Testing
+import TokenRules
 
 @Suite struct JWTRuleTests {
     private static let names = #""issuer":"https://login.example","audience":"notes""#

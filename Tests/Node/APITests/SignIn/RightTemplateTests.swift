@@ -3,6 +3,7 @@ import API
 import Base
 import Replication
 import Testing
+import TokenRules
 
 @Suite struct RightTemplateTests {
     private func expand(_ templates: String..., by members: [String: JWTClaim]) throws -> [String] {

@@ -1,6 +1,7 @@
 // The rates and the streams of a token, on one core and on two.
 import API
 import Base
+import Node
 import Testing
 import TokenRules
 

@@ -5,6 +5,7 @@ import Base
 import Commands
 import KnownBugs
 import Messages
+import Node
 import Raw
 import Replication
 import Shards

@@ -147,9 +147,11 @@ import Testing
         let request = Request(
             method: .get, target: Bytes("/metrics".utf8), headers: RequestHeaders(), body: nil)
         var released: [ExchangeID] = []
-        host.core.units.step(.gateway(.request(exchange, request)), at: host.now) { _ in }
+        host.core.units.step(
+            .gateway(.request(exchange, request)), at: host.now, { _ in }, ofShard: { _ in })
         host.core.units.step(.gateway(.cancelled(exchange)), at: host.now) {
             if case .released(let exchange) = $0 { released.append(exchange) }
+        } ofShard: { _ in
         }
         #expect(released == [exchange])
         let isIdle = host.core.units.gateway.isIdle

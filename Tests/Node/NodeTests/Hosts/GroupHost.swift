@@ -149,7 +149,7 @@ final class GroupMember {
     private func step(_ event: ShardEvent, at now: Now) { step(.shard(event), at: now) }
 
     private func step(_ event: Event, at now: Now) {
-        var effects: Effects = []
+        var effects: ShardEffects = []
         shard.take(event, at: now, into: &effects)
         for effect in effects {
             switch effect {

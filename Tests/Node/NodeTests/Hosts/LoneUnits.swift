@@ -16,7 +16,7 @@ extension Gateway {
 }
 
 extension Shard {
-    mutating func take(_ event: Event, at now: Now, into effects: inout Effects) {
+    mutating func take(_ event: Event, at now: Now, into effects: inout ShardEffects) {
         if case .shard(let own) = event {
             step(own, at: now, into: &effects)
         } else if case .received(let envelope) = event, case .shard(let own) = envelope.open() {

@@ -10,6 +10,7 @@ import ProcessSupport
 import Replication
 import Storage
 import Telemetry
+import TokenRules
 import Transactions
 
 struct NodeHost: ~Copyable {
@@ -104,7 +105,7 @@ struct NodeHost: ~Copyable {
         if asksByEnvelope {
             handle(.gateway(.request(exchange, request)))
         } else {
-            var effects: [Effect] = []
+            var effects: [GatewayEffect] = []
             core.units.serve(request, exchange, at: now, clock: { now.instant }) {
                 effects.append($0)
             }
@@ -136,8 +137,10 @@ struct NodeHost: ~Copyable {
     }
 
     private mutating func step(_ event: Event) {
-        var effects: [Effect] = []
-        core.units.step(event, at: now) { effects.append($0) }
+        var effects: [GatewayEffect] = []
+        var ofShard: [ShardEffect] = []
+        core.units.step(event, at: now, { effects.append($0) }, ofShard: { ofShard.append($0) })
+        for effect in ofShard { execute(effect) }
         for effect in effects { execute(effect) }
     }
 
@@ -200,22 +203,29 @@ struct NodeHost: ~Copyable {
         }
     }
 
-    private mutating func execute(_ effect: Effect) {
+    private mutating func execute(_ effect: ShardEffect) {
         switch effect {
         case .append, .apply, .compact, .damaged, .outdone, .ledBy, .refusedForSpace:
             _ = store.take(effect)
         case .read(let token, let read, let view, let wall, _):
             reads.append((token, read, view, wall))
+        case .stopRead(let token): stopped.insert(token)
+        case .sendFromLog, .sendSnapshot, .stopSnapshots, .discardSnapshot, .changed,
+            .placement, .saveTokens, .fetchKeys:
+            break
+        case .send(let envelope): execute(GatewayEffect.send(envelope))
+        }
+    }
+
+    private mutating func execute(_ effect: GatewayEffect) {
+        switch effect {
+        case .commandStores, .readBody, .stream, .access: break
         case .send(let envelope):
             runLengths.append(envelope.members.count)
             events.append(.received(envelope))
         case .respond(let exchange, let response, _):
             responses[exchange, default: []].append(response)
             if let request = requests[exchange] { Exchanges.note(request, response) }
-        case .stopRead(let token): stopped.insert(token)
-        case .sendFromLog, .sendSnapshot, .stopSnapshots, .discardSnapshot, .changed,
-            .commandStores, .readBody, .stream, .placement, .access:
-            break
         case .compute(let task) where heldTasks != nil: heldTasks?.append(task)
         case .compute(let task): events.append(.gateway(.computed(task.run())))
         case .news(let one): news.append(one)

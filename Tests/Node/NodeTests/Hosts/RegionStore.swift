@@ -33,7 +33,7 @@ final class RegionStore {
     var heldLogs: Set<GroupID> = []
     private var appends: [LogAppend] = []
     private var applies: [LogApply] = []
-    private var reads: [(core: Int, effect: Effect)] = []
+    private var reads: [(core: Int, effect: ShardEffect)] = []
     private var lastNumber: UInt64 = 0
 
     private(set) var results: [GroupChangeID: GroupChangeResult] = [:]
@@ -163,7 +163,7 @@ final class RegionStore {
             }
             guard !events.isEmpty else { continue }
             isBusy = true
-            var effects: Effects = []
+            var effects: ShardEffects = []
             for event in events + [.shard(.turnEnded)] {
                 shards[core].take(event, at: now, into: &effects)
             }
@@ -200,7 +200,7 @@ final class RegionStore {
         }
     }
 
-    private func execute(_ effect: Effect, of core: Int) throws {
+    private func execute(_ effect: ShardEffect, of core: Int) throws {
         switch effect {
         case .append(let append): appends.append(append)
         case .apply(let apply): applies.append(apply)

@@ -128,7 +128,7 @@ struct ShardHost {
     mutating func step(_ event: ShardEvent) { step(.shard(event)) }
 
     mutating func step(_ event: Event) {
-        var effects: Effects = []
+        var effects: ShardEffects = []
         shard.take(event, at: now, into: &effects)
         for effect in effects {
             switch effect {
@@ -141,11 +141,8 @@ struct ShardHost {
             case .stopRead(let token): stopped.insert(token)
             case .append, .apply, .compact, .damaged, .outdone, .ledBy, .refusedForSpace:
                 _ = store.take(effect)
-            case .respond, .news, .readBody, .compute, .released, .scrape, .sendFromLog,
-                .sendSnapshot,
-                .discardSnapshot,
-                .stopSnapshots, .changed, .commandFailpoints, .commandStores, .stream,
-                .placement, .access:
+            case .sendFromLog, .sendSnapshot, .discardSnapshot, .stopSnapshots, .changed,
+                .placement, .saveTokens, .fetchKeys:
                 break
             }
         }

@@ -41,7 +41,7 @@ struct TestStore {
     }
 
     /// False if the effect is none of a disk's.
-    mutating func take(_ effect: Effect) -> Bool {
+    mutating func take(_ effect: ShardEffect) -> Bool {
         switch effect {
         case .append(let append): appends.append(append)
         case .apply(let apply): applies.append(apply)

@@ -209,7 +209,7 @@ import Testing
             route: try cluster.leader(at: "a").route)
         let gateway = UnitAddress(core: 0, unit: .gateway)
         let envelope = Envelope(from: gateway, to: RegionStore.address, body: .request(request))
-        var effects: Effects = []
+        var effects: ShardEffects = []
         shard.take(.received(envelope), at: cluster.now, into: &effects)
         #expect(try #require(shard.nextDeadline) <= cluster.now.instant)
         shard.step(.turnEnded, at: cluster.now, into: &effects)

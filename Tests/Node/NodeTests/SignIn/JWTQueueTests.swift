@@ -3,6 +3,7 @@ import API
 import Base
 import Node
 import Testing
+import TokenRules
 
 @Suite struct JWTQueueTests {
     private let table = SignInGateway.table(revision: 1)

@@ -3,6 +3,7 @@ import Base
 import Placement
 import QueryEngine
 import Raft
+import RegionPlanning
 import Replication
 import Storage
 import Testing

@@ -5,6 +5,7 @@ internal import Commands
 internal import Messages
 internal import Placement
 internal import Raft
+internal import RegionPlanning
 internal import Replication
 internal import Storage
 

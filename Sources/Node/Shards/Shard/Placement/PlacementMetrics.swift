@@ -1,5 +1,6 @@
 /// The metrics about the whole cluster, which the leader of region 1 reports.
 internal import Placement
+internal import RegionPlanning
 internal import Telemetry
 
 extension PlacementGauges {

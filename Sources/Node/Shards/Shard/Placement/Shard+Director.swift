@@ -4,14 +4,15 @@ internal import Base
 internal import Messages
 internal import Placement
 internal import Raft
+internal import RegionPlanning
 internal import Replication
 internal import Storage
 
 extension Shard {
     var directorDeadline: Instant {
-        if case .refused? = placement.seat?.write { return .origin }
         guard let deadline = placement.seat?.director.nextDeadline else { return .distantFuture }
-        return min(deadline, placement.quotas.deadline)
+        let own = min(deadline, placement.seat?.write.deadline ?? .distantFuture)
+        return min(own, placement.quotas.deadline)
     }
 
     /// Begins and ends the director with the leadership, and gives it what is due.
@@ -33,15 +34,8 @@ extension Shard {
             placement.seat?.conditions = conditions
             stepDirector(.surroundingsChanged, at: now)
         }
-        switch placement.seat?.write {
-        case .inFlight(let id)? where !table.regions[RegionTable.firstSlot].proposals.contains(id):
-            // An entry that the log has taken is lost only with the leadership.
-            placement.seat?.write = nil
-            stepDirector(.written(isApplied: true), at: now)
-        case .refused?:
-            placement.seat?.write = nil
-            stepDirector(.written(isApplied: false), at: now)
-        case .inFlight?, nil: break
+        if let isApplied = placement.seat?.write.takeResult(from: &table) {
+            stepDirector(.written(isApplied: isApplied), at: now)
         }
         followQuotaKeeper(at: now)
         if placement.deadline <= now.instant, directorDeadline <= now.instant {
@@ -100,9 +94,8 @@ extension Shard {
             let highest = directory.highestGroup
             withFirst(at: now) { $0.allocate(.ofMerge, of: nil, above: highest, at: $1, on: &$2) }
         case .write(let batch):
-            var proposal: ProposalID?
-            withFirst(at: now) { proposal = $0.proposeAlone(batch, at: $1, on: &$2) }
-            placement.seat?.write = proposal.map { .inFlight($0) } ?? .refused
+            let write = proposeToFirst(batch, at: now)
+            placement.seat?.write = write
         }
     }
 }

@@ -3,6 +3,7 @@ package import Base
 internal import Messages
 package import Placement
 internal import Raft
+internal import RegionPlanning
 package import Replication
 internal import Telemetry
 

@@ -9,6 +9,7 @@ internal import Base
 internal import Messages
 internal import Placement
 internal import Raft
+internal import RegionPlanning
 internal import Replication
 internal import Storage
 

@@ -12,6 +12,7 @@ internal import Base
 internal import Messages
 internal import Placement
 internal import Raft
+internal import RegionPlanning
 internal import Replication
 
 struct StorePlacement: Sendable {
@@ -68,16 +69,11 @@ struct DirectorSeat: Sendable {
         var isSplit = false
     }
 
-    enum Write: Sendable {
-        case inFlight(ProposalID)
-        case refused
-    }
-
     var director: Director
     let term: Term
     /// nil if the director has to look at its surroundings again.
     var conditions: Conditions?
-    var write: Write?
+    var write = KeeperWrite.idle
     /// The result of the last survey.
     var copies = CopyCount()
 }

@@ -3,7 +3,6 @@
 /// A request to the planner is repeated while it has no answer, or the answer is `inProgress` or
 /// `busy`. A change of tokens is repeated only if its receiver has said that it did nothing,
 /// because a late repetition could bring back a token that was revoked meanwhile.
-internal import API
 package import Base
 package import Messages
 package import Placement

@@ -1,6 +1,7 @@
 /// What core 0 knows about the reasons for a split: sizes, and the time of the event loops.
 internal import Base
 internal import Placement
+internal import RegionPlanning
 package import Replication
 internal import Storage
 

@@ -14,6 +14,7 @@ internal import DequeModule
 internal import Messages
 internal import Placement
 internal import Raft
+internal import RegionPlanning
 internal import Replication
 internal import Storage
 

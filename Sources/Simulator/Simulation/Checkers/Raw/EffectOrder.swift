@@ -3,7 +3,6 @@
 /// The linearizability search uses it only as a hint, and its verdict never depends on it.
 /// `StateOrderChecker` relies on it.
 internal import Base
-internal import Commands
 internal import Raw
 internal import Storage
 
@@ -112,12 +111,10 @@ struct EffectOrder {
         if let value = call.command.storedValue?.value { return stored[value] ?? Self.unknown }
         let deletion: Deletion
         switch call.command {
-        case .raw(.deleteRange(let range, _)):
+        case .deleteRange(let range, _):
             let whole = RawSpace.range(range.intersection(region))
             deletion = Deletion(start: whole.start, end: whole.end, isRange: true)
-        case .raw(.get), .raw(.put), .raw(.delete), .raw(.compareAndSwap), .raw(.scan),
-            .raw(.count), .raw(.touch), .raw(.increment),
-            .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
+        case .get, .put, .delete, .compareAndSwap, .scan, .count, .touch, .increment:
             guard let key = call.command.writtenKey else { return Self.unknown }
             deletion = Deletion(start: RawSpace.key(key), isRange: false)
         }

@@ -3,7 +3,6 @@
 /// The check is sound but incomplete. A range delete counts as a separate delete of each key, and a
 /// page as a separate read of each key that it covers. `CountChecker` checks counts.
 internal import Base
-internal import Commands
 internal import Raw
 
 /// The observations and the effect of one operation on a register.
@@ -130,38 +129,32 @@ struct KeyHistories {
         if case .refused = call.answer { return }
         if !call.isAcknowledged, !call.command.isWrite { return }
         switch call.command {
-        case .raw(let raw):
-            switch raw {
-            case .get(let key):
-                guard case .read(let seen) = call.answer else { return }
-                var observations = [observation(seen, key, call)]
-                if case .value(_, let expiresAt) = seen, touchedKeys.contains(key) {
-                    observations.append(.expiring(expiresAt))
-                }
-                append(call, key, observations, .none)
-            case .put(let put):
-                let index = valueIndex[put.value] ?? 0
-                addConditional(call, put.key, put.condition, .set(index))
-            case .delete(let delete): addConditional(call, delete.key, delete.condition, .clear)
-            case .compareAndSwap(let swap): addSwap(call, swap)
-            case .deleteRange(let range, dryRun: false):
-                for key in SimKeys.sorted where range.contains(key) {
-                    append(call, key, [], .clear)
-                }
-            case .scan(let scan): addPage(call, scan)
-            case .touch(let touch): addTouch(call, touch)
-            case .increment(let increment):
-                let delta = Int(increment.delta)
-                guard case .incremented(let sum) = call.answer else {
-                    return append(call, increment.key, [], .add(delta))
-                }
-                let before = Int(sum) - delta
-                append(call, increment.key, [before == 0 ? .absent : .value(before)], .add(delta))
-            // The bank checks the versioned space.
-            case .count, .deleteRange: break
+        case .get(let key):
+            guard case .read(let seen) = call.answer else { return }
+            var observations = [observation(seen, key, call)]
+            if case .value(_, let expiresAt) = seen, touchedKeys.contains(key) {
+                observations.append(.expiring(expiresAt))
             }
-        // The bank checks the versioned space.
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open: break
+            append(call, key, observations, .none)
+        case .put(let put):
+            let index = valueIndex[put.value] ?? 0
+            addConditional(call, put.key, put.condition, .set(index))
+        case .delete(let delete): addConditional(call, delete.key, delete.condition, .clear)
+        case .compareAndSwap(let swap): addSwap(call, swap)
+        case .deleteRange(let range, dryRun: false):
+            for key in SimKeys.sorted where range.contains(key) {
+                append(call, key, [], .clear)
+            }
+        case .scan(let scan): addPage(call, scan)
+        case .touch(let touch): addTouch(call, touch)
+        case .increment(let increment):
+            let delta = Int(increment.delta)
+            guard case .incremented(let sum) = call.answer else {
+                return append(call, increment.key, [], .add(delta))
+            }
+            let before = Int(sum) - delta
+            append(call, increment.key, [before == 0 ? .absent : .value(before)], .add(delta))
+        case .count, .deleteRange: break
         }
     }
 
@@ -332,20 +325,15 @@ extension KeyHistories {
     }
 }
 
-extension Command {
+extension RawCommand {
     /// The value that the command stores if it succeeds.
     var storedValue: (key: Key, value: Bytes, timeToLive: UInt64?)? {
         switch self {
-        case .raw(let raw):
-            switch raw {
-            case .put(let put): return (put.key, put.value, put.timeToLive)
-            case .compareAndSwap(let swap):
-                guard case .put(let value, let ttl) = swap.replacement else { return nil }
-                return (swap.key, value, ttl)
-            case .get, .delete, .scan, .count, .deleteRange, .touch, .increment:
-                return nil
-            }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
+        case .put(let put): return (put.key, put.value, put.timeToLive)
+        case .compareAndSwap(let swap):
+            guard case .put(let value, let ttl) = swap.replacement else { return nil }
+            return (swap.key, value, ttl)
+        case .get, .delete, .scan, .count, .deleteRange, .touch, .increment:
             return nil
         }
     }
@@ -355,19 +343,16 @@ extension Call {
     /// Every value that its answer showed.
     var seenValues: [(key: Key, seen: Seen)] {
         switch (command, answer) {
-        case (.raw(.get(let key)), .read(let seen)): [(key, seen)]
-        case (.raw(.put(let put)), .written(let seen?)): [(put.key, seen)]
-        case (.raw(.delete(let delete)), .deleted(let seen?)): [(delete.key, seen)]
-        case (.raw(.compareAndSwap(let swap)), .notSwapped(let seen)): [(swap.key, seen)]
+        case (.get(let key), .read(let seen)): [(key, seen)]
+        case (.put(let put), .written(let seen?)): [(put.key, seen)]
+        case (.delete(let delete), .deleted(let seen?)): [(delete.key, seen)]
+        case (.compareAndSwap(let swap), .notSwapped(let seen)): [(swap.key, seen)]
         case (_, .page(let entries, _)):
             entries.compactMap { entry in
                 entry.value.map { (entry.key, .value($0, expiresAt: entry.expiresAt)) }
             }
-        case (.raw(.get), _), (.raw(.put), _), (.raw(.delete), _), (.raw(.compareAndSwap), _),
-            (.raw(.scan), _), (.raw(.count), _),
-            (.raw(.deleteRange), _), (.raw(.touch), _), (.raw(.increment), _), (.transaction, _),
-            (.commitStep, _),
-            (.feed, _), (.rangeDeletion, _), (.restore, _), (.index, _), (.open, _):
+        case (.get, _), (.put, _), (.delete, _), (.compareAndSwap, _), (.scan, _), (.count, _),
+            (.deleteRange, _), (.touch, _), (.increment, _):
             []
         }
     }

@@ -4,7 +4,6 @@
 /// A key is present if a write was acknowledged and every possible delete ended before this write
 /// began. Absence is symmetric.
 internal import Base
-internal import Commands
 internal import Raw
 
 struct Presence {
@@ -31,7 +30,7 @@ struct Presence {
                 isAcknowledged: call.isAcknowledged, stores: effect == .stores,
                 removes: effect == .removes,
                 expires: call.command.storedValue?.timeToLive != nil)
-            if case .raw(.deleteRange(let range, _)) = call.command {
+            if case .deleteRange(let range, _) = call.command {
                 for key in SimKeys.sorted where range.contains(key) { add(write, key) }
             } else if let key = call.command.writtenKey {
                 add(write, key)
@@ -110,7 +109,7 @@ struct Presence {
     }
 }
 
-extension Command {
+extension RawCommand {
     fileprivate enum EffectOnPresence {
         case stores, removes
         /// The command may remove the value or keep it.
@@ -119,14 +118,10 @@ extension Command {
 
     fileprivate var effectOnPresence: EffectOnPresence {
         switch self {
-        case .raw(let raw):
-            switch raw {
-            case .put, .increment: .stores
-            case .delete, .deleteRange: .removes
-            case .compareAndSwap(let swap): swap.replacement == .delete ? .removes : .stores
-            case .touch, .get, .scan, .count: .mayEither
-            }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open: .mayEither
+        case .put, .increment: .stores
+        case .delete, .deleteRange: .removes
+        case .compareAndSwap(let swap): swap.replacement == .delete ? .removes : .stores
+        case .touch, .get, .scan, .count: .mayEither
         }
     }
 }

@@ -1,6 +1,5 @@
 /// Checkers that read the store of a restarted node directly, before it serves requests.
 internal import Base
-internal import Commands
 internal import Raw
 
 /// Every acknowledged write is stored unless a later one replaced it. No refused write is stored.
@@ -62,7 +61,7 @@ struct AtomicityChecker {
     func violation() -> Violation? {
         for call in history.calls.reversed() {
             guard call.endedAt == crashedAt, case .unknown? = call.answer,
-                case .raw(.deleteRange(let range, dryRun: false)) = call.command
+                case .deleteRange(let range, dryRun: false) = call.command
             else { continue }
             let keys = SimKeys.sorted.filter { range.contains($0) }
             let left = keys.filter { isLeft($0, by: call) }
@@ -99,9 +98,9 @@ struct AtomicityChecker {
     }
 }
 
-extension Command {
+extension RawCommand {
     /// A touch does not change the value.
-    fileprivate var isTouch: Bool { if case .raw(.touch) = self { true } else { false } }
+    fileprivate var isTouch: Bool { if case .touch = self { true } else { false } }
 }
 
 extension Call {
@@ -109,7 +108,7 @@ extension Call {
 
     fileprivate func mayHaveWritten(_ key: Key) -> Bool {
         guard mayHaveWritten else { return false }
-        if case .raw(.deleteRange(let range, _)) = command { return range.contains(key) }
+        if case .deleteRange(let range, _) = command { return range.contains(key) }
         return command.writtenKey == key
     }
 }

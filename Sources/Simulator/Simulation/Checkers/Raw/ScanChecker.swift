@@ -3,7 +3,6 @@
 ///
 /// A raw cursor pins no snapshot, so there is no further guarantee across pages.
 internal import Base
-internal import Commands
 internal import Raw
 
 struct ScanChecker {
@@ -23,10 +22,10 @@ struct ScanChecker {
         var last: Key?
         var seen: [Key] = []
         var isComplete = false
-        guard case .raw(.scan(let whole))? = pages.first?.command else { return [] }
+        guard case .scan(let whole)? = pages.first?.command else { return [] }
         for call in pages {
             guard case .page(let entries, let cursor)? = call.answer,
-                case .raw(.scan(let scan)) = call.command
+                case .scan(let scan) = call.command
             else { break }
             if entries.count > scan.limit {
                 messages.append("call \(call.id) has \(entries.count) of \(scan.limit) entries")
@@ -66,13 +65,8 @@ struct CountChecker {
         history.calls.compactMap { call in
             let range: KeyRange
             switch call.command {
-            case .raw(let raw):
-                switch raw {
-                case .count(let asked), .deleteRange(let asked, _): range = asked
-                case .get, .put, .delete, .compareAndSwap, .scan, .touch, .increment:
-                    return nil
-                }
-            case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .index, .open:
+            case .count(let asked), .deleteRange(let asked, _): range = asked
+            case .get, .put, .delete, .compareAndSwap, .scan, .touch, .increment:
                 return nil
             }
             guard let end = call.endedAt, let count = call.answer?.count else { return nil }

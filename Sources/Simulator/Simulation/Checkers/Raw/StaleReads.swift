@@ -5,6 +5,7 @@
 /// return data as old as its header states, and a read with a write's version follows that write.
 internal import Base
 internal import Commands
+internal import Raw
 
 struct StaleReads {
     let history: History
@@ -21,8 +22,8 @@ struct StaleReads {
 
     /// Versions are comparable only if the read and the write that it follows are in one region.
     private func spansRegions(_ call: Call, _ ask: SimReadOptions) -> Bool {
-        guard let written = ask.seenCall.flatMap({ history.calls[$0].command.rawExtent }),
-            let read = call.command.rawExtent
+        guard let written = ask.seenCall.flatMap({ history.calls[$0].command.extent }),
+            let read = call.command.extent
         else { return false }
         let both = KeyRange(
             start: min(written.start, read.start).successor,

@@ -6,6 +6,7 @@
 /// that order.
 internal import Base
 internal import Commands
+internal import Raw
 
 struct StateOrderChecker {
     let history: History

@@ -4,7 +4,6 @@
 /// read may return a value in its range that is older than the delete. Stale reads are exempt.
 /// One page or count includes all keys that only the delete changes, or none of them.
 internal import Base
-internal import Commands
 internal import Raw
 
 struct AtomicRangeDeletes {
@@ -17,11 +16,11 @@ struct AtomicRangeDeletes {
     }
 
     private func tornRead(of delete: Call) -> Violation? {
-        guard case .raw(.deleteRange(let range, _)) = delete.command else { return nil }
+        guard case .deleteRange(let range, _) = delete.command else { return nil }
         var keys = SimKeys.sorted.filter(range.contains)
         for call in history.calls[delete.id...] {
             guard call.invokedAt < delete.effectBefore, keys.count > 1 else { break }
-            guard !call.command.isWrite, call.isAcknowledged, let read = call.command.rawExtent
+            guard !call.command.isWrite, call.isAcknowledged, let read = call.command.extent
             else { continue }
             keys.removeAll {
                 !presence.isUnchanged(
@@ -55,7 +54,7 @@ struct AtomicRangeDeletes {
             }
         }
         return history.calls.filter(\.mayHaveWritten).compactMap { delete in
-            guard case .raw(.deleteRange(let range, _)) = delete.command,
+            guard case .deleteRange(let range, _) = delete.command,
                 let old = values.last(where: {
                     $0.writtenAt < delete.invokedAt && range.contains($0.key)
                 }),

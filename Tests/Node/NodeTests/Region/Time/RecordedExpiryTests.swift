@@ -150,7 +150,7 @@ import Testing
         var reader = Shard(
             address: address, engine: host.engine, replica: nil,
             settings: ShardSettings(cores: 2))
-        var effects: Effects = []
+        var effects: ShardEffects = []
         let later = Now(
             instant: host.now.instant + (afterJump ? .milliseconds(1) : .seconds(11)),
             wall: host.now.wall.adding(seconds: 11))

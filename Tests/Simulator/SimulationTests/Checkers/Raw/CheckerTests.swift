@@ -1,7 +1,6 @@
 // Each checker of a history on a bad one, written by hand, and on the good one beside it: a checker
 // that cannot fail proves nothing.
 import Base
-import Commands
 import Raw
 import Simulation
 import Testing
@@ -12,7 +11,7 @@ private struct SampleHistory {
     var borders: [Key] = []
 
     mutating func add(
-        _ request: Int, _ times: ClosedRange<UInt64>, scan: Int? = nil, _ command: Command,
+        _ request: Int, _ times: ClosedRange<UInt64>, scan: Int? = nil, _ command: RawCommand,
         _ answer: Answer
     ) {
         calls.append(
@@ -34,11 +33,11 @@ private struct SampleHistory {
 
 private func bytes(_ text: String) -> Bytes { Bytes(text.utf8) }
 
-private func put(_ key: String, _ value: String, ttl: UInt64? = nil) -> Command {
-    .raw(.put(RawPut(key: Key(utf8: key), value: bytes(value), timeToLive: ttl)))
+private func put(_ key: String, _ value: String, ttl: UInt64? = nil) -> RawCommand {
+    .put(RawPut(key: Key(utf8: key), value: bytes(value), timeToLive: ttl))
 }
 
-private func get(_ key: String) -> Command { .raw(.get(Key(utf8: key))) }
+private func get(_ key: String) -> RawCommand { .get(Key(utf8: key)) }
 
 private func saw(_ value: String?, until: UInt64? = nil) -> Answer {
     let expiresAt = until.map { WallTime(milliseconds: $0) }
@@ -46,7 +45,7 @@ private func saw(_ value: String?, until: UInt64? = nil) -> Answer {
 }
 
 private let done = Answer.written(previous: nil)
-private let everything = Command.raw(.deleteRange(.all, dryRun: false))
+private let everything = RawCommand.deleteRange(.all, dryRun: false)
 
 /// The keys a and z are in different regions.
 @Suite struct CrossRegionCheckerTests {
@@ -75,21 +74,21 @@ private let everything = Command.raw(.deleteRange(.all, dryRun: false))
 
     @Test(arguments: 0...2) mutating func aCountSeesAllOfARangeDeleteOrNothing(count: Int) {
         history.add(3, 10...50, everything, .rangeDeleted(2))
-        history.add(4, 20...30, .raw(.count(.all)), .counted(count))
+        history.add(4, 20...30, .count(.all), .counted(count))
         #expect(history.checkers == (count == 1 ? [.rangeDeletes] : []))
     }
 
     @Test(arguments: [[:], ["z": "2"], ["a": "1", "z": "2"]])
     mutating func aPageSeesAllOfARangeDeleteOrNothing(entries: [String: String]) {
         history.add(3, 10...50, everything, .rangeDeleted(2))
-        history.add(4, 20...30, .raw(.scan(RawScan(range: .all, limit: 9))), page(entries))
+        history.add(4, 20...30, .scan(RawScan(range: .all, limit: 9)), page(entries))
         #expect(history.checkers == (entries.count == 1 ? [.rangeDeletes] : []))
     }
 
     @Test(arguments: ["a", "z"]) mutating func aPageHasOneStatePerRegion(border: String) {
         history.borders = [Key(utf8: border)]
         history.add(
-            3, 10...50, .raw(.scan(RawScan(range: .all, limit: 9))), page(["a": "1", "z": "4"]))
+            3, 10...50, .scan(RawScan(range: .all, limit: 9)), page(["a": "1", "z": "4"]))
         history.add(4, 20...21, put("a", "3"), done)
         history.add(5, 30...31, put("z", "4"), done)
         #expect(history.checkers == (border == "a" ? [.order] : []))
@@ -108,12 +107,11 @@ private let everything = Command.raw(.deleteRange(.all, dryRun: false))
 
     /// Two that swap one value for another cannot both win.
     @Test func linearizabilityOfConditions() {
-        func swap(_ value: String) -> Command {
-            .raw(
-                .compareAndSwap(
-                    RawCompareAndSwap(
-                        key: Key(utf8: "a"), expected: bytes("1"),
-                        replacement: .put(bytes(value), timeToLive: nil))))
+        func swap(_ value: String) -> RawCommand {
+            .compareAndSwap(
+                RawCompareAndSwap(
+                    key: Key(utf8: "a"), expected: bytes("1"),
+                    replacement: .put(bytes(value), timeToLive: nil)))
         }
         var sample = SampleHistory()
         sample.add(1, 0...1, put("a", "1"), done)
@@ -126,7 +124,7 @@ private let everything = Command.raw(.deleteRange(.all, dryRun: false))
     /// Of two increments, one behind the other, the second sees the first.
     @Test(arguments: [(2, true), (1, false), (3, false)] as [(Int64, Bool)])
     func linearizabilityOfACounter(sum: Int64, isGood: Bool) {
-        let add = Command.raw(.increment(RawIncrement(key: Key(utf8: "b/count"), delta: 1)))
+        let add = RawCommand.increment(RawIncrement(key: Key(utf8: "b/count"), delta: 1))
         var sample = SampleHistory()
         sample.add(1, 0...1, add, .incremented(1))
         sample.add(2, 2...3, add, .incremented(sum))
@@ -144,7 +142,7 @@ private let everything = Command.raw(.deleteRange(.all, dryRun: false))
         var sample = SampleHistory()
         sample.add(1, 0...1, put("a", "1", ttl: 1), done)
         sample.add(
-            2, 2...3, .raw(.touch(RawTouch(key: Key(utf8: "a"), timeToLive: 10))),
+            2, 2...3, .touch(RawTouch(key: Key(utf8: "a"), timeToLive: 10)),
             .touched(Fingerprint(of: bytes("1")), expiresAt: WallTime(milliseconds: 10_003)))
         sample.add(3, 2_000...2_001, get("a"), saw(seen, until: until))
         #expect(sample.checkers == (isGood ? [] : [.linearizability]))
@@ -222,7 +220,7 @@ private let everything = Command.raw(.deleteRange(.all, dryRun: false))
         let entries = keys.map {
             PageEntry(key: Key(utf8: $0), value: bytes("of \($0)"), expiresAt: nil)
         }
-        sample.add(2, 2...3, scan: 1, .raw(.scan(scan)), .page(entries, cursor: nil))
+        sample.add(2, 2...3, scan: 1, .scan(scan), .page(entries, cursor: nil))
         #expect(sample.checkers.contains(.scans) == !isGood)
     }
 
@@ -230,7 +228,7 @@ private let everything = Command.raw(.deleteRange(.all, dryRun: false))
     func counts(count: Int, isGood: Bool) {
         var sample = SampleHistory()
         for key in ["a", "b"] { sample.add(1, 0...1, put(key, "of \(key)"), done) }
-        sample.add(2, 2...3, .raw(.count(.all)), .counted(count))
+        sample.add(2, 2...3, .count(.all), .counted(count))
         #expect(sample.checkers == (isGood ? [] : [.counts]))
     }
 

@@ -1,0 +1,173 @@
+/// The limits of tokens on one node: requests, bytes and work per second, and open streams.
+///
+/// A rate is a bucket that holds one second's worth, kept as the time until which its use is paid.
+/// A request passes while the bucket is not empty and may overdraw it, so a batch of any size can
+/// pass, and the rate holds on average. Each core has all buckets, and tells the others what it has
+/// used. So a node exceeds a limit by at most what its other cores admit in one pause.
+///
+/// Each subject of a JWT has buckets and streams of its own, under the id of its caller.
+package import API
+package import Base
+package import TokenRules
+internal import Transactions
+
+package struct TokenMeter: Sendable {
+    private typealias Bucket = TokenUse.Bucket
+
+    private static let second: UInt64 = 1_000_000_000
+    /// One request costs at most a day, which also keeps the sums far from an overflow.
+    private static let costMax = 86_400 * second
+    /// The number of buckets above which new subjects are refused. Each has up to three.
+    private static let bucketsMax = 3 * Limits.subjectsPerCore
+
+    private let isAlone: Bool
+    private var paidUntil: [Bucket: Instant] = [:]
+    private var unshared: [Bucket: UInt64] = [:]
+    /// The open streams of limited tokens on all cores. Neither table contains a zero.
+    private var streams: [UInt64: Int] = [:]
+    private var unsharedStreams: [UInt64: Int] = [:]
+    private var tidiedAt = Instant.origin
+    /// When `share` is due.
+    package private(set) var nextDeadline = Instant.distantFuture
+
+    package init(cores: Int) { isAlone = cores == 1 }
+
+    /// Counts a request, unless a limit refuses it.
+    // Hot path: every request with a token, as far as the conditions.
+    package mutating func admit(
+        _ token: Token, weight: @autoclosure () -> Int, byteCount: Int, at now: Instant
+    ) throws(Problem) {
+        if paidUntil.count >= Self.bucketsMax { try refuseNewSubject(token, at: now) }
+        if let rate = token.terms.bytesPerSecond {
+            try refuseIfEmpty(Bucket(token: token.id, rate: rate, unit: .bytes), token, at: now)
+        }
+        if let rate = token.terms.requestsPerSecond {
+            let bucket = Bucket(token: token.id, rate: rate, unit: .requests)
+            try refuseIfEmpty(bucket, token, at: now)
+            use(weight(), of: bucket, at: now)
+        }
+        charge(token, byteCount: byteCount, at: now)
+        charge(token, work: Limits.workPerRequest, at: now)
+    }
+
+    package mutating func charge(_ token: Token, byteCount: Int, at now: Instant) {
+        guard let rate = token.terms.bytesPerSecond, byteCount > 0 else { return }
+        use(byteCount, of: Bucket(token: token.id, rate: rate, unit: .bytes), at: now)
+    }
+
+    package mutating func charge(_ token: Token, work: Int, at now: Instant) {
+        guard let rate = token.terms.workPerSecond, work > 0 else { return }
+        use(work, of: Bucket(token: token.id, rate: rate, unit: .work), at: now)
+    }
+
+    /// Until when the token's bucket of work is empty; nil if it is not.
+    package func endOfDebt(of token: Token, at now: Instant) -> Instant? {
+        guard let rate = token.terms.workPerSecond,
+            let fullAt = paidUntil[Bucket(token: token.id, rate: rate, unit: .work)],
+            fullAt.nanoseconds > now.nanoseconds + Self.second
+        else { return nil }
+        return Instant(nanoseconds: fullAt.nanoseconds - Self.second)
+    }
+
+    /// Counts a stream, unless its token has too many.
+    package mutating func openStream(of token: Token, at now: Instant) throws(Problem) {
+        if let limit = token.terms.streams, streams[token.id, default: 0] >= limit {
+            throw .rateLimited(token, "streams", limit, wait: .zero)
+        }
+        count(streams: 1, of: token.id, at: now)
+    }
+
+    package mutating func closeStream(of token: UInt64, at now: Instant) {
+        count(streams: -1, of: token, at: now)
+    }
+
+    private mutating func count(streams more: Int, of token: UInt64, at now: Instant) {
+        streams.add(more, to: token)
+        guard !isAlone else { return }
+        unsharedStreams.add(more, to: token)
+        shareSoon(at: now)
+    }
+
+    /// No bucket is evicted for it. History otherwise: (1) a user runs up a debt, (2) it signs in
+    /// as many other subjects, (3) its debt is forgotten.
+    @inline(never)
+    private mutating func refuseNewSubject(_ token: Token, at now: Instant) throws(Problem) {
+        if tidiedAt + .seconds(1) <= now { tidy(at: now) }
+        guard token.signIn != nil, paidUntil.count >= Self.bucketsMax else { return }
+        let rates: [(UInt64?, TokenUse.Unit)] = [
+            (token.terms.requestsPerSecond, .requests), (token.terms.bytesPerSecond, .bytes),
+            (token.terms.workPerSecond, .work),
+        ]
+        let own = rates.compactMap { rate, unit in
+            rate.map { Bucket(token: token.id, rate: $0, unit: unit) }
+        }
+        if !own.isEmpty, own.allSatisfy({ paidUntil[$0] == nil }) { throw .tooManySubjects }
+    }
+
+    private func refuseIfEmpty(_ bucket: Bucket, _ token: Token, at now: Instant) throws(Problem) {
+        let fullAt = paidUntil[bucket] ?? now
+        guard fullAt.nanoseconds >= now.nanoseconds + Self.second else { return }
+        let name = bucket.unit == .bytes ? "bytes_per_second" : "requests_per_second"
+        throw .rateLimited(token, name, bucket.rate, wait: fullAt.since(now) - .seconds(1))
+    }
+
+    private mutating func use(_ count: Int, of bucket: Bucket, at now: Instant) {
+        let (product, isHuge) = UInt64(count).multipliedReportingOverflow(by: Self.second)
+        let exact =
+            isHuge ? min(UInt64(count) / bucket.rate, 86_400) * Self.second : product / bucket.rate
+        let cost = min(exact, Self.costMax)
+        pay(cost, of: bucket, at: now)
+        guard !isAlone else { return }
+        unshared[bucket, default: 0] += cost
+        shareSoon(at: now)
+    }
+
+    private mutating func pay(_ cost: UInt64, of bucket: Bucket, at now: Instant) {
+        let start = max(paidUntil[bucket] ?? now, now)
+        paidUntil[bucket] = Instant(nanoseconds: start.nanoseconds + cost)
+    }
+
+    // MARK: The other cores
+
+    private mutating func shareSoon(at now: Instant) {
+        if !isAlone, nextDeadline == .distantFuture { nextDeadline = now + Limits.tokenUsePause }
+    }
+
+    /// Called at `nextDeadline`. Returns nil if the others know everything.
+    package mutating func share() -> TokenUse? {
+        nextDeadline = .distantFuture
+        guard !unshared.isEmpty || !unsharedStreams.isEmpty else { return nil }
+        defer { (unshared, unsharedStreams) = ([:], [:]) }
+        return TokenUse(used: unshared, streams: unsharedStreams)
+    }
+
+    package mutating func take(_ share: TokenUse, at now: Instant) {
+        // The use lies up to a pause in the past, in which the bucket has filled again.
+        let pause = Limits.tokenUsePause.wholeNanoseconds
+        let then = Instant(nanoseconds: max(now.nanoseconds, pause) - pause)
+        for (bucket, cost) in share.used { pay(cost, of: bucket, at: then) }
+        for (token, more) in share.streams { streams.add(more, to: token) }
+    }
+
+    /// Forgets full buckets, so that those of revoked tokens and of idle subjects do not stay.
+    package mutating func tidy(at now: Instant) {
+        tidiedAt = now
+        // A filter would hash all other buckets again.
+        let full = paidUntil.compactMap { $0.value <= now ? $0.key : nil }
+        for bucket in full { paidUntil[bucket] = nil }
+    }
+}
+
+extension [UInt64: Int] {
+    fileprivate mutating func add(_ more: Int, to key: UInt64) {
+        let sum = self[key, default: 0] + more
+        self[key] = sum == 0 ? nil : sum
+    }
+}
+
+extension Problem {
+    package static let tooManySubjects = Problem(
+        .overloaded,
+        "This node counts the rates of too many other subjects. Nothing was done; repeat the "
+            + "request after Retry-After, or use another node.")
+}

@@ -1,0 +1,42 @@
+/// A change of one token, on its way from a gateway to region 1.
+
+package struct TokenChange: Hashable, Sendable {
+    package enum Action: Hashable, Sendable {
+        /// Creates the token, or replaces its terms and its expiry.
+        case put(TokenTerms, timeToLive: UInt64?, mustBeNew: Bool)
+        /// Replaces only the secret.
+        case rotate
+        case revoke
+        /// Fetches the keys of the token, because a store has met an unknown one.
+        case refreshKeys
+    }
+
+    package var name: String
+    package var action: Action
+    /// The client's choice. If it has made none, the gateway fills in that of a random secret.
+    package var digest: SecretDigest?
+    /// Whether `digest` also applies to a token that exists.
+    package var replacesSecret: Bool
+    /// Whether it adds a token with `jwt` from a backup, which must not depend on the issuer.
+    package var isRestored = false
+
+    package init(
+        _ action: Action, of name: String, digest: SecretDigest? = nil, replacesSecret: Bool = false
+    ) {
+        (self.action, self.name) = (action, name)
+        (self.digest, self.replacesSecret) = (digest, replacesSecret)
+    }
+
+    /// The member `jwt` that it puts.
+    package var rule: JWTRule? {
+        if case .put(let terms, _, _) = action { terms.jwt } else { nil }
+    }
+
+    /// Whether it needs `ProgramLevel.release7`, because an earlier program would drop `jwt`.
+    package var needsSignIn: Bool { rule != nil || action == .refreshKeys }
+
+    /// Whether it needs `ProgramLevel.release6`, because an earlier program would drop the limit.
+    package var limitsWork: Bool {
+        if case .put(let terms, _, _) = action { terms.workPerSecond != nil } else { false }
+    }
+}

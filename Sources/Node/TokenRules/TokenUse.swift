@@ -1,0 +1,25 @@
+/// What limited tokens have used on one core since its gateway last told the others.
+
+package struct TokenUse: Sendable {
+    package enum Unit: Sendable { case requests, bytes, work }
+
+    /// A new rate begins with a full bucket.
+    package struct Bucket: Hashable, Sendable {
+        let token: UInt64
+        package let rate: UInt64
+        package let unit: Unit
+
+        package init(token: UInt64, rate: UInt64, unit: Unit) {
+            (self.token, self.rate, self.unit) = (token, rate, unit)
+        }
+    }
+
+    /// Nanoseconds of each bucket.
+    package let used: [Bucket: UInt64]
+    /// The change of the open streams, by the id of their token.
+    package let streams: [UInt64: Int]
+
+    package init(used: [Bucket: UInt64], streams: [UInt64: Int]) {
+        (self.used, self.streams) = (used, streams)
+    }
+}

@@ -1,0 +1,40 @@
+/// What a store is told at its start about placement. A simulation sets the periods shorter than
+/// production does.
+
+internal import Base
+package import Placement
+
+package struct PlacementOptions: Hashable, Sendable {
+    package var labels: [String: String] = [:]
+    /// Set on the store that has founded its cluster with this program. It counts while region 1
+    /// has no `ClusterState`.
+    package var founding: PlacementSettings?
+    /// The pause between two reports of a store. The periods of the planner are multiples of it.
+    package var reportPause = Duration.seconds(1)
+    /// The work from which a store may be hot.
+    package var busyStoreWork = Limits.busyStoreWork
+    /// The estimated size up to which neighbours merge by themselves. It is far below the size at
+    /// which a region splits, so that a merged one does not.
+    package var mergeBytes = UInt64(Limits.mergeBytes)
+    /// The estimated size above which a merge by hand does not even freeze the regions.
+    package var mergeBytesByHand = UInt64(2 * Limits.mergeBytes)
+    /// The sizes above which a region splits because no move can balance the stores, and because
+    /// its snapshots fail.
+    package var splitBytesForMove = 2 * Limits.regionBytesMin
+    package var splitBytesForSnapshot = Limits.regionBytesMin
+    package var mutations = PlacementMutations()
+
+    package init() {}
+
+    func pauses(_ count: Int) -> Duration { reportPause * count }
+
+    /// The absence after which a store is dead.
+    func patience(of settings: PlacementSettings) -> Duration {
+        pauses(Int(min(settings.replaceAfterSeconds, 1 << 32)))
+    }
+
+    /// The pause after which the director repeats its orders.
+    var tick: Duration { reportPause / 4 }
+    /// The pause between two portions of the map, in which the core does other work.
+    var portionPause: Duration { reportPause / 100 }
+}

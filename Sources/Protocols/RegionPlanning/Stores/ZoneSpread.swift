@@ -1,0 +1,27 @@
+/// How many voters a region can have without depending on one zone.
+///
+/// History with as many as `replicas` allows: (1) a fourth store joins three zones, (2) its zone
+/// has two of four voters, (3) that zone fails, and no majority is left.
+package import Placement
+
+package enum ZoneSpread {
+    /// The most voters up to the limit of which no zone has to hold half; nil if there is no such
+    /// number, as with fewer than three zones.
+    /// - Parameter zones: that of each store.
+    static func survivingVoters(among zones: [some Hashable], upTo limit: Int) -> Int? {
+        let sizes = Dictionary(zones.map { ($0, 1) }, uniquingKeysWith: +).values
+        return stride(from: limit, to: 0, by: -1).first { voters in
+            let minority = (voters - 1) / 2
+            return sizes.reduce(0) { $0 + min($1, minority) } >= voters
+        }
+    }
+
+    /// The voters that a region should have. It is the limit while a store has no zone, so that
+    /// labelling the nodes one by one drops no replica.
+    package static func voters(
+        among zones: [String?], upTo limit: Int, by settings: PlacementSettings
+    ) -> Int {
+        guard settings.spreadBy.first == "zone", !zones.contains(nil) else { return limit }
+        return survivingVoters(among: zones, upTo: limit) ?? limit
+    }
+}
