@@ -133,7 +133,7 @@ def test_the_advice_for_an_unreadable_file_works(start: Callable[..., Node]) -> 
         node.command = lambda: command
     (node.data / "db/CURRENT").chmod(0)
     node.launch()
-    shell(last_message(node, 77)[1].removeprefix("sudo "), node.folder)
+    shell(last_message(node, 77)[1].replace("sudo ", ""), node.folder)
     node.start()
     assert node.send("GET", "/v1/kv/a").body == b"1"
 
