@@ -3,7 +3,7 @@
 .PHONY: build-sim sim sim-few sim-fixed mutants fuzz endurance soak test-scaling test-watch-long \
     test-access-long test-backup-long test-engines test-python-engines test-postgres-engines \
     test-dist test-postgres-versions test-postgres-version test-transactions-long \
-    test-operations-long test-swift-package test-encrypted test-distance
+    test-operations-long test-swift-package test-encrypted test-distance test-guest
 
 SIM := .build/release/martlet-sim
 # Runs a script of the Python suites.
@@ -81,6 +81,13 @@ test-swift-package: setup-test $(BUILT_PROGRAM) ## use the Swift library from an
 test-dist: setup-test tarball ## as root: run the tarball in a minimal Debian 12 and 13
 	@make/packages debootstrap
 	MARTLET_ARCHIVE=$(ARCHIVE) $(call pytest,.venv,dist,long)
+
+# The tests of one file may share a guest, so each file stays with one of the workers.
+GUESTS ?= 2
+test-guest: $(if $(MARTLET_EXTENSION),,postgres)
+test-guest: setup-test $(BUILT_PROGRAM) ## as root: systemd, Docker and losses of power, under QEMU
+	@make/packages debootstrap qemu-system-x86 qemu-utils e2fsprogs cpio
+	$(call pytest,.venv,guest,long) --numprocesses $(GUESTS) --dist loadfile -rfEs --durations 10
 
 test-engines: test-python-engines test-postgres-engines ## TPC-H, Django, JDBC and more
 
