@@ -9,7 +9,7 @@ from .source import Check, File, Lexer, Project
 TOP = {
     "Package.swift", "Sources", "Tests", "openapi.yaml", "docker", "README.md", "ARCHITECTURE.md",
     "LICENSE", "Makefile", "CHANGELOG.md", "codegen", "docs", "make", ".ci", ".github",
-    ".gitignore", ".swift-format",
+    ".gitignore", ".dockerignore", ".swift-format",
 }
 #: The targets of each set share a folder, but must not know each other.
 APART = [{"Gateways", "Shards"}, {"Raft", "Raw", "Transactions"}, {"Commands", "Placement"}]
