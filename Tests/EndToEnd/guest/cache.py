@@ -2,6 +2,7 @@
 
 import fcntl
 import hashlib
+import shlex
 import subprocess
 
 from harness import ROOT, clean_environment, patience, require
@@ -9,6 +10,11 @@ from harness import ROOT, clean_environment, patience, require
 CACHE = ROOT / ".build/guest"
 # The slowest step downloads and installs about a hundred packages.
 STEP_SECONDS = patience(1800)
+
+
+def join(*words):
+    """A command of the shell with these texts, numbers and paths."""
+    return shlex.join(map(str, words))
 
 
 def on_host(script, folder=None):
