@@ -161,16 +161,20 @@ spec:
             - {name: MARTLET_CORES, value: "2"}
           ports:
             - {name: http, containerPort: 7171}
-          # A node opens its port after it has joined and has read its log.
+          # A node opens its port after it has joined and has read its log. Kubernetes also runs
+          # the hook below before it kills a node that has failed a probe. With the grace period of
+          # the pod, the hook could keep that node for ten minutes.
           startupProbe:
             httpGet: {path: /livez, port: http}
             periodSeconds: 2
             failureThreshold: 900
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: {path: /livez, port: http}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: {path: "/readyz?serving=true", port: http}
             periodSeconds: 2

@@ -6,7 +6,7 @@ import os
 import pytest
 from harness import SMALL, WAIT_SECONDS, Node
 from harness.namespaces import ip, own_network
-from shipped import DOCKER, services, unit
+from shipped import DOCKER, pod, services, unit
 
 
 @pytest.mark.parametrize("file", sorted(DOCKER.glob("systemd/*.service")), ids=os.path.basename)
@@ -24,6 +24,12 @@ def test_a_unit_never_gives_up(file):
 @pytest.mark.parametrize("file", ["compose.yaml", "postgres/compose.yaml"])
 def test_containers_return_with_their_engine(file):
     assert {service["restart"] for service in services(file).values()} == {"unless-stopped"}
+
+
+@pytest.mark.parametrize("probe", ["startupProbe", "livenessProbe"])
+def test_the_hook_does_not_keep_a_pod_that_has_failed_a_probe(probe):
+    container, _ = pod("martlet.yaml", POD="", NAMESPACE="", HOST="", ZONE="")
+    assert container[probe]["terminationGracePeriodSeconds"] <= 60
 
 
 def test_a_node_is_restarted_until_it_has_its_address(tmp_path):
