@@ -8,13 +8,15 @@
 #
 # To see a node fail: docker compose -f docker/compose.yaml kill martlet-2
 #
+# The names of the stores resolve only inside the containers. Run commands that ask a particular
+# store there: docker compose -f docker/compose.yaml exec martlet-1 martlet region split m
+#
 # All ports are published on loopback only, because no token is created. The nodes communicate
 # without TLS (--insecure) on a network of these containers. Every program on that network can read
 # and write all data and join the cluster. For other networks, start each node with --tls-cert,
 # --tls-key, --peer-ca and an https address, so that stores verify each other's certificates.
 name: martlet
 
-# A command in this file replaces the command of the image completely.
 x-martlet: &martlet
   image: martlet:latest
   # The image is built here, and is in no registry.
@@ -29,9 +31,9 @@ x-martlet: &martlet
   restart: unless-stopped
 
 services:
-  # The first node creates the cluster. The others join it, copy the data and then vote. After a
-  # restart they use --join only to learn new addresses. A node also answers requests for the host
-  # name in --advertise, which Prometheus uses.
+  # The first node creates the cluster. The others join it, copy the data and then vote, and so does
+  # any node that has lost its volume. After a restart they use --join only to learn new addresses.
+  # A node also answers requests for the host name in --advertise, which Prometheus uses.
   #
   # No node waits for the health of another: a node is healthy only with a majority, so a stopped
   # cluster would never start again. A new node tries to join for a minute.
@@ -41,6 +43,23 @@ services:
     build:
       context: ..
       dockerfile: docker/Dockerfile
+    # An empty node cannot tell a new cluster from one that is down, so a second volume records that
+    # the cluster exists. History otherwise: (1) this node loses its data, (2) it starts before the
+    # others and creates an empty cluster, (3) that cluster acknowledges writes.
+    entrypoint:
+      - sh
+      - -ec
+      - |
+        if [ -e cluster/exists ] || [ -e /data/IDENTITY ] ||
+          martlet healthcheck --url http://martlet-2:7171 --timeout 2s >/dev/null 2>&1
+        then
+          set -- "$$@" --join=http://martlet-2:7171 --join=http://martlet-3:7171
+          [ -e /data/IDENTITY ] || echo "This empty node joins the existing cluster." \
+            "To delete all data and begin a new one: docker compose down --volumes" >&2
+        fi
+        install -D /dev/null cluster/exists
+        exec "$$0" "$$@"
+      - martlet
     command:
       - serve
       - --data-dir=/data
@@ -51,6 +70,7 @@ services:
       - "127.0.0.1:7171:7171"
     volumes:
       - martlet-1-data:/data
+      - cluster:/cluster
 
   martlet-2:
     <<: *martlet
@@ -61,6 +81,7 @@ services:
       - --insecure
       - --advertise=http://martlet-2:7171
       - --join=http://martlet-1:7171
+      - --join=http://martlet-3:7171
     ports:
       - "127.0.0.1:7172:7171"
     volumes:
@@ -76,6 +97,7 @@ services:
       - --insecure
       - --advertise=http://martlet-3:7171
       - --join=http://martlet-1:7171
+      - --join=http://martlet-2:7171
     ports:
       - "127.0.0.1:7173:7171"
     volumes:
@@ -113,6 +135,7 @@ services:
     restart: unless-stopped
 
 volumes:
+  cluster:
   martlet-1-data:
   martlet-2-data:
   martlet-3-data:

@@ -90,6 +90,20 @@ man: $(PROGRAM) ## write the manual page, .build/martlet.1
 	@command -v python3 >/dev/null || make/packages python3
 	make/manual-page $(PROGRAM) > .build/martlet.1
 
-docker: ## build the container image, martlet:latest
-	docker build -f docker/Dockerfile -t martlet:latest \
-	    --build-arg REVISION=$(BUILD_REVISION) --build-arg VERSION=$(VERSION) .
+IMAGE_CONTEXT := .build/image
+IMAGE_OPTIONS = -t martlet:latest --build-arg REVISION=$(BUILD_REVISION) \
+    --build-arg VERSION=$(VERSION)
+# Prints the last stage of a Dockerfile, which then takes /out from its context. Without BuildKit,
+# Docker would run the stage that compiles even if nothing needed it.
+LAST_STAGE := sed -e '/^FROM [^ ]*$$/,$$!d' -e 's/^COPY --from=build /COPY /'
+
+docker: ## build the container image, martlet:latest; MARTLET_PROGRAM names a built program
+ifdef MARTLET_PROGRAM
+	rm -rf $(IMAGE_CONTEXT)
+	install -D -m 0755 $(PROGRAM) $(IMAGE_CONTEXT)/out/usr/bin/martlet
+	strip --strip-debug $(IMAGE_CONTEXT)/out/usr/bin/martlet
+	$(LAST_STAGE) docker/Dockerfile > $(IMAGE_CONTEXT)/Dockerfile
+	docker build $(IMAGE_OPTIONS) $(IMAGE_CONTEXT)
+else
+	docker build $(IMAGE_OPTIONS) -f docker/Dockerfile .
+endif

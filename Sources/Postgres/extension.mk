@@ -1,7 +1,7 @@
 # The PostgreSQL extension. It is built without SwiftPM, so that only these targets need the headers
 # of PostgreSQL. SwiftPM builds SQLSession too, for its unit tests.
 
-.PHONY: setup-postgres postgres install-postgres deb-postgres sql
+.PHONY: setup-postgres postgres install-postgres deb-postgres docker-postgres sql
 
 # The default is the version of Debian 12 or 13. POSTGRES_VERSION=18 selects other packages, and
 # PG_CONFIG=PATH a server that was installed in another way.
@@ -85,6 +85,22 @@ deb-postgres: ## make a Debian package of the extension
 	rm -rf $(EXTENSION_ROOT)
 	umask 022 && $(MAKE) install-postgres DESTDIR=$(EXTENSION_ROOT) PREFIX=/usr && \
 	    make/deb-postgres $(VERSION) $(POSTGRES_VERSION) $(EXTENSION_ROOT) $(EXTENSION_DEB)
+
+POSTGRES_CONTEXT := $(IMAGE_CONTEXT)-postgres
+# The folders are those of the image's PostgreSQL 15, which this machine need not have.
+docker-postgres: ## build the image martlet-postgres:latest; MARTLET_EXTENSION names a built one
+ifdef MARTLET_EXTENSION
+	rm -rf $(POSTGRES_CONTEXT)
+	install -D -s -m 0644 $(MARTLET_EXTENSION) \
+	    $(POSTGRES_CONTEXT)/out/usr/lib/postgresql/15/lib/martlet.so
+	$(INSTALL) -t $(POSTGRES_CONTEXT)/out/usr/share/postgresql/15/extension $(EXTENSION_SCRIPTS)
+	install -D -t $(POSTGRES_CONTEXT)/out/usr/local/bin Sources/Postgres/martlet-dump-sql
+	install -D -t $(POSTGRES_CONTEXT)/out/docker-entrypoint-initdb.d docker/postgres/attach.sh
+	$(LAST_STAGE) docker/postgres/Dockerfile > $(POSTGRES_CONTEXT)/Dockerfile
+	docker build -t martlet-postgres:latest $(POSTGRES_CONTEXT)
+else
+	docker build -t martlet-postgres:latest -f docker/postgres/Dockerfile .
+endif
 
 sql: build postgres ## open psql on a temporary node and PostgreSQL
 	@$(SANDBOX) psql

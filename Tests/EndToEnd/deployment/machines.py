@@ -28,7 +28,7 @@ class Machine(Programs):
         self.prefix = [sys.executable, "-S", wrapper] if ipv6 == "absent" else []
 
     def moved(self, text):
-        text = re.sub(r'(^|[="])(?=/(data|etc|run|var)\b)', rf"\g<1>{self.folder}", text)
+        text = re.sub(r'(^|[=" ])(?=/(data|etc|run|var)\b)', rf"\g<1>{self.folder}", text)
         text = text.replace("/usr/lib/martlet", str(DOCKER / "systemd"))
         return str(PROGRAM) if text in ("/usr/bin/martlet", ".build/release/martlet") else text
 

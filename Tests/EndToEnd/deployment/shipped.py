@@ -20,6 +20,12 @@ def services(file):
     return yaml.safe_load((DOCKER / file).read_text())["services"]
 
 
+def command_of(service):
+    """The words that Compose runs for a service of the image."""
+    words = service.get("entrypoint", image("ENTRYPOINT")) + service["command"]
+    return [word.replace("$$", "$") for word in words]
+
+
 def unit(name):
     """The settings of a systemd unit. Repeated ones are joined with spaces."""
     settings = {}

@@ -1,16 +1,20 @@
-"""Each shipped command line works on a machine with only IPv4."""
+"""Each shipped command line works, also on a machine with only IPv4."""
 
 import re
 import shlex
+import shutil
 from string import Template
 
 import pytest
-from harness import ROOT, send
+from harness import ROOT, send, until, voters
+from harness.tracked import tracked
 from machines import IPV6, PORT, Bridge
 from s3_servers import REGION, ScriptedS3
-from shipped import DOCKER, image, pod, services, unit
+from shipped import DOCKER, command_of, image, pod, services, unit
 
 ARCHIVE_KEY = "1" * 64
+# For tests that do not depend on the amount of IPv6.
+in_one_network = pytest.mark.parametrize("bridge", IPV6[:1], indirect=True)
 
 
 @pytest.fixture(params=IPV6)
@@ -21,15 +25,71 @@ def bridge(request, tmp_path):
 
 
 def test_the_image(bridge):
-    machine = bridge.add("container")
+    machine = bridge.add("martlet")
     server = machine.start(*image("ENTRYPOINT"), *image("CMD"))
     machine.await_page(server, "/readyz")
     machine.await_success(server, *image("HEALTHCHECK"))
+    client = bridge.add("client")
+    client.run(*image("ENTRYPOINT"), "kv", "put", "a", "1", "--url", f"http://martlet:{PORT}")
 
 
-def test_the_compose_file(bridge):
+SERVE = "serve --data-dir=/data --listen=[::]:7171"
+
+
+@pytest.mark.parametrize(
+    ("variables", "arguments", "expected"),
+    [
+        ("", "--cores 1", f"true martlet {SERVE} --cores 1"),
+        ("MARTLET_ALLOW_HOST=db", "--insecure", f"true db {SERVE} --insecure"),
+        ("MARTLET_INSECURE=false", "--cores 1", f"false martlet {SERVE} --cores 1"),
+        ("", "--tls-cert crt", f"- - {SERVE} --tls-cert crt"),
+        ("MARTLET_TLS_CERT=crt", "--cores 1", f"- - {SERVE} --cores 1"),
+        ("", "--config=file", f"- - {SERVE} --config=file"),
+        ("MARTLET_CONFIG=file", "--insecure", f"- - {SERVE} --insecure"),
+        ("", "serve --listen 0.0.0.0:7171", "- - serve --listen 0.0.0.0:7171"),
+        ("", "--version", "- - --version"),
+        ("", "--help", "- - --help"),
+    ],
+)
+def test_the_image_adds_its_defaults_only_to_options(programs, variables, arguments, expected):
+    program = programs.folder / "echo"
+    program.write_text('#!/bin/sh\necho "${MARTLET_INSECURE--} ${MARTLET_ALLOW_HOST--} $*"\n')
+    program.chmod(0o755)
+    words = [*variables.split(), *image("ENTRYPOINT")[:-1], program, *arguments.split()]
+    assert programs.run("env", *words).text == f"{expected}\n"
+
+
+def test_an_image_of_a_built_program_has_no_stage_that_compiles(programs):
+    (docker := programs.folder / "bin/docker").write_text('#!/bin/sh\necho "docker $*"\n')
+    docker.chmod(0o755)
+    built, context = shutil.which("true"), programs.folder / "image"
+    settings = f"MARTLET_PROGRAM={built}", f"MARTLET_EXTENSION={built}", f"IMAGE_CONTEXT={context}"
+    calls = programs.run("make", "-sC", ROOT, "docker", "docker-postgres", *settings).text
+    for folder, file in (context, "martlet"), (programs.folder / "image-postgres", "martlet.so"):
+        assert f" {folder}\n" in calls
+        assert len(list(folder.glob(f"out/usr/**/{file}"))) == 1
+        text = (folder / "Dockerfile").read_text()
+        assert len(re.findall("(?m)^FROM ", text)) == 1 and "swift" not in text
+        assert re.findall("(?m)^COPY .*", text) == ["COPY /out/ /"]
+
+
+def test_the_builds_of_the_images_get_their_sources_and_nothing_else():
+    assert tracked("*?.dockerignore") == [], "Only BuildKit reads these files."
+    first, *others = re.findall("(?m)^[^#].*", (ROOT / ".dockerignore").read_text())
+    assert first == "*"
+    sent = {ROOT / line.removeprefix("!") for line in others}
+    needed = (ROOT / "Makefile").read_text().rpartition("\ninclude ")[2].split()
+    needed += ["Package.swift", "Tests", "docker/postgres/attach.sh"]
+    for file in tracked("Sources/*.c"):
+        needed += [file.parent / name for name in re.findall('#embed "(.*)"', file.read_text())]
+    for path in ((ROOT / name).resolve() for name in needed):
+        assert sent & {path, *path.parents}, path
+
+
+def start_nodes(bridge):
+    """Starts the nodes of the compose file. Returns the command and the process of each machine."""
     commands = {
-        bridge.add(name): [*image("ENTRYPOINT"), *service["command"]]
+        bridge.add(name): command_of(service)
         for name, service in services("compose.yaml").items()
         if service["image"] == "martlet:latest"
     }
@@ -37,9 +97,35 @@ def test_the_compose_file(bridge):
     for machine, server in servers.items():
         machine.await_page(server, "/readyz")
         machine.await_success(server, *image("HEALTHCHECK"))
+    return commands, servers
+
+
+def test_the_compose_file(bridge):
+    _, servers = start_nodes(bridge)
     urls = services("postgres/compose.yaml")["postgres-1"]["environment"]["MARTLET_URL"].split(",")
     clusters = [send(url, "GET", "/v1/stores").json()["cluster_id"] for url in urls]
     assert clusters == [clusters[0]] * len(servers)
+
+
+@in_one_network
+def test_the_first_node_of_the_compose_file_creates_no_second_cluster(bridge):
+    commands, servers = start_nodes(bridge)
+    first, *others = commands
+
+    def has_three_voters():
+        regions = send(first.url, "GET", "/v1/regions").json()["regions"]
+        return all(len(voters(region)) == 3 for region in regions)
+
+    until(has_three_voters)
+    first.run("martlet", "kv", "put", "a", "1")
+    for server in servers.values():
+        server.kill()
+    shutil.rmtree(first.moved("/data"))
+    server = first.start(*commands[first])
+    server.await_that(lambda: "joins the existing cluster" in server.messages, "decision to join")
+    for machine in others:
+        machine.start(*commands[machine])
+    first.await_page(server, "/v1/kv/a")
 
 
 def start_pod(bridge, name, *other_names, creates=False):
