@@ -49,20 +49,30 @@ jobs:
           path: files
 
   image:
+    needs: packages
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: make docker && docker run --rm martlet:latest version
-      - name: Wait for a healthy node
+      - uses: actions/download-artifact@v6
+        with:
+          name: packages
+          path: .build/packages
+      - name: Make the image from the optimised program of the Debian package
+        run: |
+          dpkg-deb --extract .build/packages/martlet_*.deb .build/unpacked
+          make docker MARTLET_PROGRAM=.build/unpacked/usr/bin/martlet
+      - name: Wait for a healthy node, and store a key
         run: |
           docker run --detach --name node --publish 127.0.0.1:7171:7171 martlet:latest
           trap 'docker logs node; docker rm --force --volumes node' EXIT
           timeout 120 sh -c 'until docker ps --quiet --filter name=node --filter health=healthy |
             grep -q .; do sleep 1; done'
-          curl --fail --silent --show-error --max-time 10 http://127.0.0.1:7171/readyz
+          key=http://127.0.0.1:7171/v1/kv/release
+          curl --fail --silent --show-error --max-time 10 --request PUT --data stored "$key"
+          test "$(curl --fail --silent --show-error --max-time 10 "$key")" = stored
       - run: docker save martlet:latest | gzip > "martlet-$(make --silent version)-image.tar.gz"
       - uses: actions/upload-artifact@v5
         with:
