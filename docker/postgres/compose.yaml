@@ -5,7 +5,8 @@
 #
 # The tables of the default schema `app` are stored in Martlet. The servers keep their own files in
 # memory, so each start is that of a new server: it has all tables, but no views, functions or
-# further roles. To keep those, give each server a volume.
+# further roles. To keep those, give each server a volume. A running server sees the new tables of
+# the other after `CALL martlet.refresh()`.
 name: martlet
 
 include:
