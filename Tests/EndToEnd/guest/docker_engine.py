@@ -114,14 +114,6 @@ class Engine(Guest):
         }
         super().__init__(folder, payload=payload, base=disk_with_images(), **settings)
 
-    def command(self):
-        """A kernel with several processors does not boot if its clock counts instructions."""
-        words = super().command()
-        if self.cores > 1 and "-icount" in words:
-            place = words.index("-icount")
-            del words[place : place + 2]
-        return words
-
     def get(self, path, port=7171):
         return self.until(f"curl -fsS -m 20 {quote(f'http://127.0.0.1:{port}{path}')}")
 
