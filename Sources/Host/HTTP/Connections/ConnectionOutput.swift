@@ -195,7 +195,7 @@ extension Connection {
     }
 
     private func queueForMemory() {
-        guard !front.state.requestBytesFit, !isQueued else { return }
+        guard !mayTakeMemory, !isQueued else { return }
         isQueued = true
         front.pause(self)
     }
@@ -215,6 +215,10 @@ extension Connection {
         context.read()
     }
 
+    private var mayTakeMemory: Bool {
+        front.state.requestBytesFit || front.state.letThrough == slot
+    }
+
     /// While memory is short, only connections that receive a body stop reading. Otherwise a few
     /// stalled uploads would block all other clients.
     private var mayRead: Bool {
@@ -222,11 +226,11 @@ extension Connection {
         switch mode {
         case .sniffing, .ending: return true
         case .http1(let session):
-            return waiting == nil && (front.state.requestBytesFit || !session.isReceivingBody)
+            return waiting == nil && (mayTakeMemory || !session.isReceivingBody)
                 && (context?.channel.isWritable ?? false)
                 && (!session.acceptsInput || session.takesMore && session.upload?.isFull != true)
         case .http2(let session):
-            return (front.state.requestBytesFit || !session.isReceivingBody)
+            return (mayTakeMemory || !session.isReceivingBody)
                 && (context?.channel.isWritable ?? false)
         }
     }

@@ -34,7 +34,7 @@ package final class Front {
     private var served = 0
     /// Bytes of the responses since the last flush.
     private var bytesHeld = 0
-    private var paused: [Connection] = []
+    @exclusivity(unchecked) var paused = PausedUploads()
     /// The oldest request first.
     var postponed: [PostponedRead] = []
     /// The kinds of streams that were refused in this tick, and are not tried before the next.
@@ -108,6 +108,7 @@ package final class Front {
         state.counters.connectionsClosed[reason] += 1
         for stream in streams { cancel(connection.exchange(stream)) }
         serving?.close(connection.exchange(0))
+        if state.letThrough == connection.slot { state.letThrough = nil }
         resumePaused()
         if isDraining, isEmpty { becomeEmpty() }
     }
@@ -115,6 +116,7 @@ package final class Front {
     // MARK: Requests and responses
 
     func serve(_ request: Request, _ exchange: ExchangeID) {
+        if state.letThrough == exchange.slot { state.letThrough = nil }
         serving?.serve(request, exchange)
     }
 
@@ -140,7 +142,7 @@ package final class Front {
             bytesHeld += response.body.count
             slots[slot].connection?.respond(exchange.stream, response)
         }
-        if !paused.isEmpty { resumePaused() }
+        if !paused.entries.isEmpty { resumePaused() }
     }
 
     /// Takes the next step of a streamed response, which replaces `respond`. It is dropped if the
@@ -149,7 +151,7 @@ package final class Front {
         if case .part(let bytes) = step { bytesHeld += bytes.count }
         if case .begin = step { _ = forgetRead(exchange) }
         connection(of: exchange)?.stream(exchange.stream, step)
-        if !paused.isEmpty { resumePaused() }
+        if !paused.entries.isEmpty { resumePaused() }
     }
 
     /// Asks for the next piece of a streamed request body, which `Serving.take` then receives.
@@ -203,7 +205,7 @@ package final class Front {
         let slot = Int(exchange.slot)
         guard slot < slots.count, slots[slot].generation == exchange.generation else { return }
         slots[slot].connection?.release(exchange.stream)
-        if !paused.isEmpty { resumePaused() }
+        if !paused.entries.isEmpty { resumePaused() }
     }
 
     /// Serves the requests that were read since the last call, and sends the responses with one
@@ -253,19 +255,6 @@ package final class Front {
         }
     }
 
-    /// Records a connection that does not read because too many bytes of requests are in memory.
-    func pause(_ connection: Connection) { paused.append(connection) }
-
-    private func resumePaused() {
-        guard !paused.isEmpty, state.requestBytesFit else { return }
-        let waiting = paused
-        paused = []
-        for connection in waiting {
-            connection.isQueued = false
-            connection.resumeReading()
-        }
-    }
-
     // MARK: Time
 
     /// Checks all connections once per second while there are any. A timer per request would cost
@@ -294,6 +283,7 @@ package final class Front {
         }
         backlog.hasDelayedOutput = false
         refuseOverdueReads()
+        endTurnOfIdleUpload()
         resumePaused()
         flush()
         if state.counters.connectionsOpen == 0 { isTicking = false } else { scheduleTick() }

@@ -27,6 +27,10 @@ package final class FrontState {
     @exclusivity(unchecked) private var requests: CoreShare
     /// The bytes of requests that were within the limit when they arrived.
     private var grantedRequestBytes = 0
+    /// The slot of the connection that reads although memory is short (`PausedUploads`).
+    @exclusivity(unchecked) var letThrough: UInt32?
+    /// The last tick in which a connection had to stop reading for lack of memory.
+    var pausedAt: UInt32?
     var responses: HeldResponses {
         didSet { counters.responseBytesHeld = responses.bytes }
     }
@@ -103,18 +107,27 @@ package final class FrontState {
     }
 
     /// Counts further bytes of a request. Returns false if the request has to be refused, because
-    /// the input that was in flight when reading stopped exceeds the limit by more than a quarter.
-    /// A limit that has fallen since, because other cores have taken their shares, only pauses.
+    /// the input that was in flight when reading stopped exceeds the limit by more than a quarter,
+    /// and by the body that is let through. A limit that has fallen since, because other cores have
+    /// taken their shares, only pauses.
     func holdRequestBytes(_ count: Int) -> Bool {
         if requests.hasRoom(for: count) {
             grantedRequestBytes = requests.used + count
         } else {
             let limit = max(requests.limit, grantedRequestBytes)
-            guard requests.used + count <= limit + limit / 4 else { return false }
+            let reserve = limit / 4 + (letThrough == nil ? 0 : Limits.bodyBytes)
+            guard requests.used + count <= limit + reserve else { return false }
         }
         requests.used += count
         counters.requestBytesHeld += count
         return true
+    }
+
+    /// Why a body has stalled. It is not the client's fault if this node has stopped reading.
+    var problemOfStalledBody: Problem {
+        let hasPaused = pausedAt.map { !has(Limits.stallTimeout, passedSince: $0) } ?? false
+        return requestBytesFit && !hasPaused
+            ? FrontProblems.bodyTimeout() : FrontProblems.requestsTakeTooMuchMemory()
     }
 
     func releaseRequestBytes(_ count: Int) {

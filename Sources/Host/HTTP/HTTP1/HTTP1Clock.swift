@@ -30,9 +30,7 @@ extension HTTP1Session {
                 return
             }
             state.counters.timeouts[.body] += 1
-            refuse(
-                state.requestBytesFit
-                    ? FrontProblems.bodyTimeout() : FrontProblems.requestsTakeTooMuchMemory())
+            refuse(state.problemOfStalledBody)
         } else if exchanges.isEmpty, state.has(idleTimeout, passedSince: since) {
             state.counters.timeouts[.idle] += 1
             closing = .timeout

@@ -372,10 +372,7 @@ extension HTTP2Session {
         guard state.has(Limits.stallTimeout, passedSince: slab[index].progressAt) else { return }
         if slab[index].phase == .receiving {
             state.counters.timeouts[.body] += 1
-            refuse(
-                index,
-                state.requestBytesFit
-                    ? FrontProblems.bodyTimeout() : FrontProblems.requestsTakeTooMuchMemory())
+            refuse(index, state.problemOfStalledBody)
         } else {
             state.counters.timeouts[.write] += 1
             let code = nghttp2_submit_rst_stream(

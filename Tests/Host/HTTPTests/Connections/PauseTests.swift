@@ -89,6 +89,32 @@ import Testing
         for upload in uploads { try upload.vanish() }
     }
 
+    /// History: each of 64 uploads had half of its body in memory, and all waited for 30 seconds.
+    @Test func uploadsThatFillTheMemoryTogetherEndOneAfterTheOther() throws {
+        let harness = FrontHarness(FrontSettings(connections: 800, cores: 8))
+        let half = Bytes(repeating: 1, count: Limits.bodyBytes / 2)
+        let uploads = try (0..<4).map { _ in
+            let (client, reads) = (try harness.connect(), ReadCounter())
+            try client.channel.pipeline.syncOperations.addHandler(reads, position: .first)
+            try client.send(
+                "PUT /hold HTTP/1.1\r\nHost: localhost\r\nContent-Length: 16777216\r\n\r\n")
+            try client.send(half)
+            return (client: client, reads: reads)
+        }
+        for upload in uploads { upload.client.channel.read() }
+        #expect(uploads.map(\.reads.count) == [1, 0, 0, 0])
+        // The first client sends nothing, so the second gets its turn.
+        harness.pass(seconds: 1)
+        harness.pass(seconds: 1)
+        #expect(uploads.map(\.reads.count) == [1, 1, 0, 0])
+        try uploads[1].client.send(half)
+        #expect(harness.front.counters.requestsInFlight == 1)
+        harness.core.release([0])
+        #expect(uploads.map(\.reads.count) == [1, 1, 1, 1])
+        for upload in uploads { try upload.client.vanish() }
+        #expect(harness.front.counters.requestBytesHeld == 0)
+    }
+
     private final class ReadCounter: ChannelOutboundHandler {
         typealias OutboundIn = ByteBuffer
         var count = 0
