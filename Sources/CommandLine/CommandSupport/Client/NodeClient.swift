@@ -22,6 +22,8 @@ package struct NodeClient {
     /// The URL that the user gave. Advice uses it instead of an address from `/v1/stores`, which
     /// may be the one that fails.
     package var asked: String?
+    /// The store whose advertised address this is, which may only work for other stores.
+    package var advertiser: StoreID?
     /// The space whose keys `target` names.
     package var space = KeyRoutes.raw
     /// The version that a read asks for; nil for the newest state.
@@ -261,6 +263,12 @@ package struct NodeClient {
             return ended(
                 "certificate_rejected", .notAllowed,
                 "--tls-ca FILE   # the authority that signed it; a self-signed one is its own")
+        case .nameHasNoAddress, .connectTimedOut, .connectFailed:
+            guard let advertiser else { fallthrough }
+            return ended(
+                "unreachable", .unreachable,
+                "the same with a --url that leads to store \(advertiser) from here, or from "
+                    + "within the network of the stores   # this command needs that store itself")
         case _ where error.isConnectFailure:
             return ended(
                 "unreachable", .unreachable,

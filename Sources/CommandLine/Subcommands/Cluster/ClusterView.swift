@@ -168,6 +168,7 @@ package struct ClusterView {
     ) throws(CommandFailure) -> NodeClient {
         var connection = try NodeClient(try address(of: id, options), options.rules)
         connection.asked = options.url
+        connection.advertiser = id == own ? nil : id
         return connection
     }
 
