@@ -18,7 +18,7 @@ VERSION = $(shell sed -n 's/.*static let version = "\(.*\)".*/\1/p' \
 export BUILD_REVISION := $(shell git ls-files --error-unmatch Makefile >/dev/null 2>&1 \
     && git describe --always --dirty --abbrev=12 --exclude='*' 2>/dev/null)
 # The folder with Swift's backtrace tool, which a program with static Swift libraries needs to print
-# a stack trace after a crash.
+# the source lines of a crash.
 export SWIFT_ROOT := $(shell swiftc -print-target-info 2>/dev/null \
     | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
 # Adds the tests that a plain `swift test` leaves out; see the end of Package.swift.

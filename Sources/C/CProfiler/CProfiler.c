@@ -1,6 +1,7 @@
 // See CProfiler.h.
 #define _GNU_SOURCE 1
 #include "CProfiler.h"
+#include "Symbols.h"
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -10,15 +11,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
-
-// backtrace.h is in a folder that only GCC searches, and the demanglers have no C headers.
-struct backtrace_state;
-typedef void (*on_error)(void *data, const char *message, int number);
-typedef void (*on_symbol)(void *data, uintptr_t pc, const char *name, uintptr_t at, uintptr_t size);
-struct backtrace_state *backtrace_create_state(const char *file, int threaded, on_error, void *);
-int backtrace_syminfo(struct backtrace_state *, uintptr_t pc, on_symbol, on_error, void *data);
-char *swift_demangle(const char *name, size_t length, char *out, size_t *size, uint32_t flags);
-char *__cxa_demangle(const char *name, char *out, size_t *size, int *status);
 
 static bool is_prepared;
 static int (*start)(const char *path);
@@ -69,9 +61,13 @@ static void keep_name(void *data, uintptr_t pc, const char *name, uintptr_t at, 
     *(const char **)data = name;
 }
 
-// A file without symbols is no failure: its samples get the name of the file.
-static void leave_unnamed(void *data, const char *message, int number) {
+void leave_unnamed(void *data, const char *message, int number) {
     (void)data, (void)message, (void)number;
+}
+
+char *demangled(const char *name) {
+    return strncmp(name, "_Z", 2) == 0 ? __cxa_demangle(name, NULL, NULL, NULL)
+                                       : swift_demangle(name, strlen(name), NULL, NULL, 0);
 }
 
 char *profiler_name(uintptr_t address) {
@@ -85,7 +81,6 @@ char *profiler_name(uintptr_t address) {
         bool has_file = dladdr((void *)address, &found) && found.dli_fname;
         return has_file ? strdup(basename(found.dli_fname)) : NULL;
     }
-    char *plain = strncmp(name, "_Z", 2) == 0 ? __cxa_demangle(name, NULL, NULL, NULL)
-                                              : swift_demangle(name, strlen(name), NULL, NULL, 0);
+    char *plain = demangled(name);
     return plain ? plain : strdup(name);
 }

@@ -31,16 +31,17 @@ package struct CommandFailure: Error {
 
 /// Writes a message to standard error, as text or as a line of JSON.
 package func report(_ diagnosis: Diagnosis, format: LogFormat, status: ExitStatus? = nil) {
-    guard format == .json else { return writeLine(diagnosis.text, to: STDERR_FILENO) }
+    let level = diagnosis.severity.rawValue
+    guard format == .json else { return writeLogLine(diagnosis.text, level: level) }
     var line = JSONObject()
     line.add("ts", String(decoding: WallTime.current.rfc3339, as: UTF8.self))
-    line.add("level", diagnosis.severity.rawValue)
+    line.add("level", level)
     line.add("event", diagnosis.severity == .error ? "start_failed" : "start_warning")
     line.add("msg", diagnosis.fact)
     line.add("code", diagnosis.code)
     if let advice = diagnosis.advice { line.add("try", advice) }
     if let status { line.add("exit", Int(status.rawValue)) }
-    writeLine(line.text, to: STDERR_FILENO)
+    writeLogLine(line.text, level: level)
 }
 
 /// The longest command line that advice repeats; a value can be of any size.

@@ -23,6 +23,35 @@ package func leave(_ status: ExitStatus) -> Never { _exit(status.rawValue) }
 
 package func leave(withStatusOfCommand status: Int32) -> Never { _exit(status) }
 
+/// Ends the process by a signal's default action, so that its parent sees the cause. A signal
+/// handler may call this.
+package func leave(bySignal number: Int32) -> Never {
+    raiseWithDefaultAction(number)
+    // The first process of a container is not killed by its own signals.
+    _exit(128 + number)
+}
+
+package func raiseWithDefaultAction(_ number: Int32) {
+    signal(number, SIG_DFL)
+    // A handler runs with its signal blocked, and Dispatch's threads block all.
+    var unblocked = sigset_t()
+    sigemptyset(&unblocked)
+    sigaddset(&unblocked, number)
+    pthread_sigmask(SIG_UNBLOCK, &unblocked, nil)
+    raise(number)
+}
+
+/// Linux drops a signal for the first process of a container unless it has a handler
+/// (pid_namespaces(7)). A command that has to finish something replaces these handlers.
+package func obeySignalsAsFirstProcess() {
+    guard getpid() == 1 else { return }
+    for number in [SIGINT, SIGTERM, SIGHUP, SIGQUIT] {
+        var present = sigaction()
+        sigaction(number, nil, &present)
+        if !present.isIgnoring { signal(number) { leave(bySignal: $0) } }
+    }
+}
+
 /// Opens /dev/null read-only for each closed standard stream. Otherwise the next file or socket
 /// would get its descriptor and receive the output.
 package func holdStandardStreams() {

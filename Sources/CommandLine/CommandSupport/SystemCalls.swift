@@ -131,6 +131,17 @@ package func resolvedPath(_ path: String) -> String? {
     return String(cString: resolved)
 }
 
+/// Returns the path, or the nearest directory above it that exists.
+package func nearestExisting(_ path: String) -> String {
+    var path = path
+    while access(path, F_OK) != 0 {
+        guard let slash = path.lastIndex(of: "/") else { return "." }
+        if slash == path.startIndex { return "/" }
+        path = String(path[..<slash])
+    }
+    return path
+}
+
 package func environmentVariables() -> [String: String] {
     var variables: [String: String] = [:]
     var entry = environ

@@ -62,6 +62,10 @@ struct Martlet: AsyncParsableCommand {
 enum Program {
     static func main() async {
         holdStandardStreams()
+        obeySignalsAsFirstProcess()
+        // Dispatch would tell syslog that it may not raise the priority of its timers' thread.
+        setenv("LIBDISPATCH_LOG", "NO", 0)
+        CrashReport.prepare(.logfmt, build: Build.sentence)
         let arguments = ProgramArguments.words
         CommandGuard.runIfAsked(arguments)
         if arguments.first == "serve" || arguments.first == "playground" { Profiler.prepare() }

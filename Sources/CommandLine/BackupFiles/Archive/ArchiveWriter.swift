@@ -238,6 +238,6 @@ package final class ArchiveWriter: Sendable {
         var fields = more.compactMapValues { $0.map(LogRecord.Field.text) }
         fields["event"] = .text(event)
         let record = LogRecord(time: .current, level: level, message: message, fields: fields)
-        writeLine(record.logfmt, to: STDERR_FILENO)
+        writeLogLine(record.logfmt, level: level)
     }
 }

@@ -40,8 +40,7 @@ package final class BackupOutput: BackupSink {
         for number in [SIGINT, SIGTERM, SIGHUP] {
             let before = signal(number) { number in
                 if let unfinished { unlink(unfinished) }
-                signal(number, SIG_DFL)
-                raise(number)
+                leave(bySignal: number)
             }
             // nohup, and a shell's background job, start with a signal ignored.
             if unsafeBitCast(before, to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self) {

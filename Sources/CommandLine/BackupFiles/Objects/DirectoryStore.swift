@@ -131,7 +131,8 @@ struct DirectoryStore: ObjectStore {
             }
         return CommandFailure(
             status, "archive_unavailable", "\(path): \(error.reason)",
-            advice: status == .disk ? "df -h; df -i" : "namei -l \(shellQuoted(path))")
+            advice: status == .disk
+                ? "df -h; df -i" : sandboxAdvice(for: path) ?? "namei -l \(shellQuoted(path))")
     }
 }
 

@@ -175,7 +175,8 @@ extension OutputFile {
         case EISDIR, ENOTDIR, ENAMETOOLONG, EBADF:
             return failed("output_unwritable", error.reason, elsewhere, .usage)
         case EACCES, EPERM, EROFS:
-            return failed("output_unwritable", error.reason, elsewhere, .notAllowed)
+            let advice = sandboxAdvice(for: path) ?? elsewhere
+            return failed("output_unwritable", error.reason, advice, .notAllowed)
         default: return failed("output_unwritable", error.reason, elsewhere, .disk)
         }
     }

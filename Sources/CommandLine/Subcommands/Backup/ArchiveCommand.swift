@@ -68,7 +68,7 @@ struct ArchiveMoment: ParsableArguments {
         runInBackground {
             let number = CaughtSignals.next()
             folder.remove()
-            CaughtSignals.raiseWithDefaultAction(number)
+            leave(bySignal: number)
         }
         return try await body(
             ArchiveExport(

@@ -55,7 +55,8 @@ enum CaughtSignals {
         let caught = try begin([SIGTERM, SIGINT, SIGHUP])
         defer {
             for number in caught { signal(number, SIG_DFL) }
-            if let first = wait(orFor: -1, milliseconds: 0).signal { raiseWithDefaultAction(first) }
+            obeySignalsAsFirstProcess()
+            if let first = wait(orFor: -1, milliseconds: 0).signal { leave(bySignal: first) }
         }
         return try body()
     }
@@ -66,12 +67,5 @@ enum CaughtSignals {
         if withGroup { kill(0, SIGTSTP) }
         raiseWithDefaultAction(SIGTSTP)
         signal(SIGTSTP, handler)
-    }
-
-    static func raiseWithDefaultAction(_ number: Int32) {
-        signal(number, SIG_DFL)
-        var unblocked = sigset_t(of: [number])
-        pthread_sigmask(SIG_UNBLOCK, &unblocked, nil)
-        raise(number)
     }
 }

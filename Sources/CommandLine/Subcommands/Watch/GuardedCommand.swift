@@ -17,7 +17,7 @@ struct GuardedCommand {
         /// Ends this process as the command has ended.
         func passOn() -> Never {
             // A shell ends its loop only if Ctrl-C has killed the program that it waits for.
-            if state == .killed(signal: SIGINT) { CaughtSignals.raiseWithDefaultAction(SIGINT) }
+            if state == .killed(signal: SIGINT) { leave(bySignal: SIGINT) }
             leave(withStatusOfCommand: state.shellStatus)
         }
     }

@@ -106,7 +106,7 @@ struct WatchCommand: AsyncParsableCommand {
         words.insert("--guarded", at: words.firstIndex(of: Self._commandName).map { $0 + 1 } ?? 0)
         switch await GuardedCommand.run(["/proc/self/exe"] + words) {
         case .success(let end):
-            if case .killed(let signal) = end.state { CaughtSignals.raiseWithDefaultAction(signal) }
+            if case .killed(let signal) = end.state { leave(bySignal: signal) }
             end.passOn()
         case .failure(let error):
             let fact = "the guard of --exec cannot be started: \(error.reason)"

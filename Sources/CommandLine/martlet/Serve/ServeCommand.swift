@@ -35,6 +35,7 @@ struct ServeCommand: AsyncParsableCommand {
         let (layers, settings) = try settingsOrFailure(
             options, format: isPerson ? .text : .json)
         let format = settings.logFormat ?? (isPerson ? .text : .json)
+        if format == .json { CrashReport.prepare(.json, build: Build.sentence) }
         let repeated = try RepeatedOptions.warnings(for: Self.self)
         for warning in layers.ignored + repeated { report(warning, format: format) }
         let signals = StopSignals()

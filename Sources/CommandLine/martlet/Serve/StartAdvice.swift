@@ -29,6 +29,7 @@ extension StartChecks {
     /// Returns a command that makes an existing folder writable. The folder may contain this node's
     /// data, so another folder is not suggested.
     func regainFolder(_ path: String) -> String {
+        if let advice = sandboxAdvice(for: path) { return advice }
         let shown = shellQuoted(path)
         guard access(path, W_OK) != 0, errno == EROFS else {
             return "sudo chown -R \(shellQuoted(userName())) \(shown) && sudo chmod -R u+rwX "

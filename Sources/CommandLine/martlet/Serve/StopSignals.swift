@@ -3,6 +3,7 @@
 /// process immediately.
 ///
 /// This uses Dispatch sources, because swift-service-lifecycle does not support the second signal.
+private import CommandSupport
 private import Dispatch
 private import Glibc
 internal import Runtime
@@ -49,7 +50,7 @@ final class StopSignals {
                 } else if stops.next() == 1 {
                     continuation.yield(.stop)
                 } else {
-                    StopSignals.endAtOnce(number)
+                    leave(bySignal: number)
                 }
             }
             registered.enter()
@@ -58,19 +59,6 @@ final class StopSignals {
             return source
         }
         registered.wait()
-    }
-
-    /// Ends the process by the signal's default action, so that its parent sees the cause.
-    private static func endAtOnce(_ number: Int32) {
-        signal(number, SIG_DFL)
-        // Dispatch's threads have signals blocked.
-        var unblocked = sigset_t()
-        sigemptyset(&unblocked)
-        sigaddset(&unblocked, number)
-        pthread_sigmask(SIG_UNBLOCK, &unblocked, nil)
-        raise(number)
-        // The first process of a container is not killed by its own signals.
-        _exit(128 + number)
     }
 }
 

@@ -17,10 +17,12 @@ package struct StandardErrorLog: LogHandler {
     package var metadataProvider: Logger.MetadataProvider?
     private let form: Form
     private let sink: LogSink
+    private let journal: Journal
 
     package init(_ form: Form, level: Logger.Level, descriptor: Int32 = STDERR_FILENO) {
         self.form = form
         sink = LogSink(descriptor)
+        journal = Journal(descriptor)
         logLevel = level
     }
 
@@ -56,7 +58,8 @@ package struct StandardErrorLog: LogHandler {
     }
 
     private func text(_ record: LogRecord) -> String {
-        (form == .json ? record.json : record.logfmt).hidingSecrets
+        let line = form == .json ? record.json : record.logfmt
+        return journal.marking(line.hidingSecrets, as: record.level)
     }
 }
 

@@ -1,0 +1,10 @@
+// Writes one line to standard error when a fault ends the process.
+#pragma once
+
+// The places in the line. The space in the last one makes logfmt put it in quotation marks.
+#define CRASH_TIME "@time"
+#define CRASH_SIGNAL "@signal"
+#define CRASH_STACK "@the stack"
+
+// Installs the signal handlers at its first call, and keeps a copy of the line.
+void crash_report_prepare(const char *line);
