@@ -7,11 +7,11 @@
 SERVICE_STAGES := test-cluster test-sockets test-program test-operations test-regions \
     test-durability test-contract test-access test-watch test-placement test-released \
     test-transactions test-backup test-endurance test-encryption test-encrypted-kills \
-    test-indexes test-signin test-swift-failures test-deployment
+    test-indexes test-signin test-swift-failures test-deployment test-memory
 # Those of them that `make test` runs: about two minutes of real nodes, with kills and restores.
 QUICK_STAGES := test-watch test-transactions test-backup test-endurance
 GATE_STAGES := test-contract $(QUICK_STAGES) test-durability test-access test-signin \
-    test-released test-deployment
+    test-released test-deployment test-memory
 TOOL_STAGES := test-python test-postgres test-clients test-failures test-signin-long test-provider
 RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
     '$(MAKE) --no-print-directory \
@@ -19,7 +19,8 @@ RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
 
 .PHONY: test test-all ci stress setup-test setup-tools build-tests test-pure test-sweeps \
     test-exchanges test-stalls test-runner $(SERVICE_STAGES) $(TOOL_STAGES) test-page \
-    test-javascript test-instructions lint tidy fix openapi test-javascript-long test-many-cores
+    test-javascript test-instructions lint tidy fix openapi test-javascript-long test-many-cores \
+    test-memory-long
 
 test: build-tests ## the pure tests, and about two minutes with real nodes
 ifdef GATE
@@ -131,9 +132,12 @@ test-contract test-endurance test-watch test-access test-backup test-released te
     setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,$*,not long and not tools)
 
-# It says why it skips tests, as it does where namespaces are not permitted.
-test-deployment: setup-test $(BUILT_PROGRAM)
-	$(call pytest,.venv,deployment,not long) -rfEs
+# They say why they skip tests, as where namespaces or control groups are not permitted.
+test-deployment test-memory: test-%: setup-test $(BUILT_PROGRAM)
+	$(call pytest,.venv,$*,not long) -rfEs
+
+test-memory-long: setup-test $(BUILT_PROGRAM) ## the largest loads on nodes with the least memory
+	$(call pytest,.venv,memory,long) -rfEs --capture=no
 
 # It runs a Swift test too.
 test-runner: build-tests

@@ -44,9 +44,8 @@ struct NodeParts {
         failpoints: FailpointRegistry, logger: Logger,
         failed: @escaping @Sendable (NodeFailure) -> Void
     ) {
-        let engine = store.engine
+        let (engine, threads) = (store.engine, NodeThreads(cores: settings.cores))
         (self.engine, self.logger, storeMemoryBound) = (engine, logger, store.memoryBound)
-        let threads = NodeThreads(cores: settings.cores)
         (self.threads, presence) = (threads, store.presence)
         group = MultiThreadedEventLoopGroup(numberOfThreads: settings.cores, metricsDelegate: polls)
         let receiver = SnapshotReceiver(
@@ -63,7 +62,7 @@ struct NodeParts {
                 failed(.store(error))
             })
         self.workers = workers
-        let info = Self.info(settings, directory, memoryBound: storeMemoryBound)
+        let info = Self.info(settings, directory, store)
         diagnosis = NodeDiagnosis(settings, info, logger: logger)
         let scraper = Scraper(
             switchboard: switchboard, workers: workers, store: store, diagnosis: diagnosis,
@@ -96,13 +95,14 @@ struct NodeParts {
             splits: splits,
             makeOutbox: { [log = store.log] in
                 PeerOutbox(log: log, thread: threads.catchUp, port: $0)
-            }, tokens: tokens, log: settings.log, traces: diagnosis.traces)
-        let frontSettings = Self.front(settings, tls, services)
+            }, tokens: tokens, log: settings.log, traces: diagnosis.traces,
+            openBudget: Core.Services.sharing(OpenBudget(bytesMax: store.memory.openBytes)))
+        let front = Self.front(settings, tls, services, store.memory)
         let replicas = Self.startReplicas(beginning, using: &generator)
         cores = group.makeIterator().enumerated().map { index, loop in
             loop.execute { EngineStatistics.countNothingOnThisThread() }
             return Self.core(
-                index, loop, frontSettings, info, engine, replicas, beginning, services, logger,
+                index, loop, front, info, engine, replicas, beginning, services, logger,
                 using: &generator)
         }
         switchboard.connect(cores)
@@ -124,7 +124,9 @@ struct NodeParts {
         _ engine: RocksEngine, _ replicas: [Replica], _ beginning: StoreBeginning,
         _ services: Core.Services, _ logger: Logger, using generator: inout SeededGenerator
     ) -> Core {
-        var settings = ShardSettings(cores: services.coreCount, sums: services.sums)
+        var settings = ShardSettings(
+            cores: services.coreCount, sums: services.sums,
+            unsyncedBytesLimit: info.memory.unsyncedBytes)
         settings.placement = beginning.placement
         let tokens = beginning.past.tokens
         let accessHost = AccessHost(core: index, loop: loop, services: services, tokens: tokens)
@@ -135,7 +137,7 @@ struct NodeParts {
                 slice: TimeSlice(clock: Clocks.monotonic), logger: logger),
             gateway: Gateway(
                 address: UnitAddress(core: index, unit: .gateway),
-                cores: services.coreCount, info: info, tokens: tokens,
+                cores: services.coreCount, info: info, tokens: tokens, feedLimits: info.memory.feed,
                 openBudget: services.openBudget, sums: services.sums, generator: &generator),
             shard: Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,
@@ -188,30 +190,34 @@ struct NodeParts {
     }
 
     private static func front(
-        _ settings: NodeSettings, _ tls: TLSAcceptor?, _ services: Core.Services
+        _ settings: NodeSettings, _ tls: TLSAcceptor?, _ services: Core.Services,
+        _ memory: MemoryScale
     ) -> FrontSettings {
         var front = FrontSettings(
             allowedHosts: settings.allowedHosts, allowedOrigins: settings.allowedOrigins,
             takesClearFromLoopbackOnly: tls != nil && !settings.takesClearFromAnywhere,
-            connections: settings.connections, cores: settings.cores, sums: services.sums,
-            servesPeers: true, certifiesPeers: tls != nil, failpoints: services.failpoints)
+            connections: min(settings.connections, memory.connections), cores: settings.cores,
+            sums: services.sums,
+            memory: memory, servesPeers: true, certifiesPeers: tls != nil,
+            failpoints: services.failpoints)
         if let tls { front.makeTLSHandler = { _ in tls.makeHandler() } }
         return front
     }
 
     private static func info(
-        _ settings: NodeSettings, _ directory: DataDirectory, memoryBound: Int
+        _ settings: NodeSettings, _ directory: DataDirectory, _ store: Store
     ) -> NodeInfo {
         var info = NodeInfo(
             version: settings.build.version, revision: settings.build.revision,
             nodeID: "\(directory.identity.cluster)-\(directory.identity.store)",
             store: StoreID(UInt32(clamping: directory.identity.store)),
-            engine: "rocksdb", memoryBoundBytes: UInt64(memoryBound),
+            engine: "rocksdb", memoryBoundBytes: UInt64(store.memoryBound),
             startedAt: Clocks.now(), hasFailpoints: settings.servesFailpoints)
         info.cluster = "\(directory.identity.cluster)"
         info.sampler = settings.collector.map { TraceSampler(partsPerMillion: $0.partsPerMillion) }
         info.hadIndexFormat = directory.identity.features.contains(.indexes)
         info.files = settings.files
+        info.memory = store.memory
         info.encryptionKeyID = directory.masterKeyID
         return info
     }

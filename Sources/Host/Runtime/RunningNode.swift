@@ -3,6 +3,7 @@
 /// The parts are created in the order of their dependencies and stopped in reverse: listeners,
 /// pending requests, the writers of log and data, both databases, directory. The command line shows
 /// the progress to the user.
+internal import API
 internal import Base
 internal import Failpoints
 package import HTTP
@@ -19,7 +20,6 @@ package import Settings
 package import Storage
 internal import Telemetry
 internal import TokenRules
-internal import Transactions
 
 /// A failure after which the caller has to drain and stop the node.
 package enum NodeFailure: Hashable, Sendable {
@@ -247,8 +247,8 @@ package final class RunningNode: Sendable {
     /// The value of `storeMemoryBound` for a node that would start now.
     /// - Parameter diskBytes: the size of the file system that contains the data.
     package static func storeMemoryBound(cacheBytes: Int?, diskBytes: UInt64) -> Int {
-        options(cacheBytes, diskBytes: diskBytes, failpoints: FailpointRegistry())
-            .storeMemoryBound + Limits.openBytesPerNode
+        let options = options(cacheBytes, diskBytes: diskBytes, failpoints: FailpointRegistry())
+        return options.storeMemoryBound + options.memory.openBytes
     }
 
     static func options(

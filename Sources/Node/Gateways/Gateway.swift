@@ -54,7 +54,7 @@ package struct Gateway {
 
     var names: RequestNames
     var requests = OpenRequests()
-    var turn = TurnBudget()
+    var turn: TurnBudget
     var largeValues = LargeValues()
 
     var routing: RoutingTable
@@ -97,9 +97,7 @@ package struct Gateway {
         openBudget: OpenBudget.Sharing? = nil, sums: NodeBudgets.Addition? = nil,
         mutations: Mutations = Mutations(), generator: inout SeededGenerator
     ) {
-        self.address = address
-        self.cores = cores
-        self.info = info
+        (self.address, self.cores, self.info) = (address, cores, info)
         access = AccessControl(tokens, mutations: mutations)
         knownJWTs = KnownJWTs(mutations: mutations)
         meter = TokenMeter(cores: cores)
@@ -108,7 +106,8 @@ package struct Gateway {
         names = RequestNames(generator: &generator)
         open = OpenTransactions(sharing: openBudget, generator: generator)
         let budgets = NodeBudgets(cores: cores, add: sums)
-        lockWaits = LockWaits(budgets)
+        lockWaits = LockWaits(budgets, bytesMax: info.memory.lockWaitBytes)
+        turn = TurnBudget(bytesMax: info.memory.unansweredBytes)
         routing = RoutingTable(store: info.store, core: address.core, cores: cores)
         self.commitLimits = commitLimits
         deliveries = Deliveries(address: address, mutations: mutations)

@@ -156,9 +156,10 @@ struct StartChecks {
     private func unwritable(_ reason: String) -> StartError {
         .dataUnwritable(
             path: settings.dataDirectory, reason: reason,
-            command: anotherNode(
-                orElse: "sudo install -d -o \(shellQuoted(userName())) "
-                    + shellQuoted(settings.dataDirectory)))
+            command: sandboxAdvice(for: settings.dataDirectory)
+                ?? anotherNode(
+                    orElse: "sudo install -d -o \(shellQuoted(userName())) "
+                        + shellQuoted(settings.dataDirectory)))
     }
 
     private func disk() throws(StartError) -> Assessment {
@@ -211,8 +212,8 @@ struct StartChecks {
                 cacheBytes: settings.cacheBytes, diskBytes: UInt64(capacity))
             let total = MachineResources.measured().memoryBytes
             let fact = "the store stays below \(ByteSize(bytes: bound))"
-            // The default cache size is a share of the memory and always fits.
-            guard settings.cacheBytes == nil || bound <= total else {
+            if let shortage = memoryShortage(total) { return .warning(shortage) }
+            guard bound <= total else {
                 return .warning(
                     Diagnosis(
                         .warning, "memory_exceeded",
@@ -223,6 +224,21 @@ struct StartChecks {
             return .fine(
                 "\(fact) of the \(ByteSize(bytes: total)) there are; --cache-size changes it")
         }
+    }
+
+    private func memoryShortage(_ total: Int) -> Diagnosis? {
+        let loops = DescriptorBudget.raised(cores: settings.cores).loops
+        let needed = MachineResources.memoryBytesNeeded(eventLoops: loops)
+        guard total < needed else { return nil }
+        let fewer = MachineResources.measured().eventLoops
+        let more = "MemoryMax=\(needed >> 20)M in the unit, or docker run --memory \(needed >> 20)m"
+        return Diagnosis(
+            .warning, "memory_too_small",
+            "a node with \(counted(loops, "event loop", "event loops")) needs "
+                + "\(ByteSize(bytes: needed)) of memory under load, and there are "
+                + "\(ByteSize(bytes: total))",
+            advice: total >= MachineResources.memoryBytesNeeded(eventLoops: fewer)
+                ? layers.command(changing: .cores, to: ["\(fewer)"]) : more)
     }
 
     private func addresses() throws(StartError) -> Assessment {
@@ -270,16 +286,7 @@ struct StartChecks {
 
     // MARK: Files
 
-    /// The data directory, or the nearest directory above it that exists.
-    var existingAncestor: String {
-        var path = settings.dataDirectory
-        while access(path, F_OK) != 0 {
-            guard let slash = path.lastIndex(of: "/") else { return "." }
-            if slash == path.startIndex { return "/" }
-            path = String(path[..<slash])
-        }
-        return path
-    }
+    var existingAncestor: String { nearestExisting(settings.dataDirectory) }
 }
 
 extension StartChecks {

@@ -166,6 +166,8 @@ package enum Limits {
 
     // MARK: What a node holds in memory
 
+    // A node with little memory keeps to a share of these sizes (`MemoryScale`).
+
     /// Maximum size of the request bodies in memory, arriving or waiting for the disk. The cores
     /// borrow from it (`CoreShare`), because more cores do not mean more memory.
     package static let requestBytes = 256 << 20

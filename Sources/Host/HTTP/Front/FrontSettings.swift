@@ -1,4 +1,5 @@
 /// The settings of a front, fixed before its first connection.
+internal import API
 package import Base
 internal import Failpoints
 package import Injection
@@ -35,15 +36,15 @@ package struct FrontSettings: Sendable {
         allowedHosts: [String] = [], allowedOrigins: [String] = [],
         makeTLSHandler: (@Sendable (any EventLoop) -> any ChannelHandler)? = nil,
         takesClearFromLoopbackOnly: Bool = false, connections: Int, cores: Int = 1,
-        sums: NodeBudgets.Addition? = nil, servesPeers: Bool = false, certifiesPeers: Bool = false,
-        failpoints: FailpointRegistry = FailpointRegistry()
+        sums: NodeBudgets.Addition? = nil, memory: MemoryScale = .full, servesPeers: Bool = false,
+        certifiesPeers: Bool = false, failpoints: FailpointRegistry = FailpointRegistry()
     ) {
         self.servesPeers = servesPeers
         self.certifiesPeers = certifiesPeers
         self.failpoints = failpoints
         let (budgets, least) = (NodeBudgets(cores: cores, add: sums), Limits.heldBytesPerCoreMin)
-        requestBytes = budgets.share(of: .requestBytes, total: Limits.requestBytes, least: least)
-        responseBytes = budgets.share(of: .responseBytes, total: Limits.responseBytes, least: least)
+        requestBytes = budgets.share(of: .requestBytes, total: memory.requestBytes, least: least)
+        responseBytes = budgets.share(of: .responseBytes, total: memory.responseBytes, least: least)
         self.takesClearFromLoopbackOnly = takesClearFromLoopbackOnly
         self.allowedHosts = allowedHosts
         self.allowedOrigins = allowedOrigins

@@ -4,6 +4,7 @@
 /// the machine's resources. `memoryBound` limits the engine's resident memory independent of the
 /// stored data: filters and indexes are in the block cache, and the number of open tables is
 /// limited.
+package import Base
 internal import Failpoints
 package import Injection
 package import Sealing
@@ -28,6 +29,15 @@ package struct RocksOptions: Sendable {
     package var compactionBytesMax: Int
     /// Size of the level into which level 0 is compacted.
     var firstLevelBytes: Int { 4 * max(tableBytes, memtableBytes) }
+    /// The numbers of tables on level 0 at which writes are throttled and stopped. A scan holds a
+    /// block of each, which is as large as a value. RocksDB's defaults shrink with the memory, down
+    /// to two and three times the number that starts a compaction.
+    var levelZeroTables: (throttling: Int, stopping: Int) {
+        (memory.applied(to: 20, least: 8), memory.applied(to: 36, least: 12))
+    }
+    /// The read-ahead of long scans, which is enough to stream from any disk. Each table of a scan
+    /// has a buffer for it and one block, so a small machine relies on the kernel's.
+    let readaheadBytes: Int
     /// Maximum size of a file of RocksDB's info log and of its manifest.
     package var ownLogBytes: Int
     /// Maximum number of concurrent flushes and compactions.
@@ -39,6 +49,8 @@ package struct RocksOptions: Sendable {
     /// invisible to every reader, however old its view is.
     package var isGarbage: [ColumnFamily: @Sendable (UnsafeRawBufferPointer) -> Bool]
 
+    /// The share of their sizes that the limits of the node have.
+    package let memory: MemoryScale
     /// nil if the store may fill its file system.
     package var quota: DirectoryQuota?
     package var failpoints = FailpointRegistry()
@@ -54,7 +66,9 @@ package struct RocksOptions: Sendable {
     ///   - machine: connections get half of its file descriptors.
     ///   - diskBytes: the size of the file system that holds the data, or of the quota.
     package init(for machine: MachineResources, diskBytes: UInt64) {
-        let memoryBytes = machine.memoryBytes
+        let (memoryBytes, scale) = (machine.memoryBytes, machine.memoryScale)
+        memory = scale
+        readaheadBytes = memoryBytes < 2 << 30 ? 0 : 1 << 20
         // A quarter of the memory. Another quarter is for connections, requests and memtables, and
         // the rest for the page cache, which contains the compressed blocks.
         blockCacheBytes = max(8 << 20, memoryBytes / 4)
@@ -76,8 +90,12 @@ package struct RocksOptions: Sendable {
         // One flush has to be able to run beside one compaction, because writes would otherwise
         // wait for compactions. On a small disk only one compaction runs, because the reserved
         // space is for one.
-        backgroundJobs = diskBytes < 16 << 30 ? 2 : max(2, min(machine.cores, 8))
-        openFilesMax = Self.openFiles(under: machine.fileDescriptors)
+        backgroundJobs =
+            diskBytes < 16 << 30 ? 2 : max(2, min(machine.cores, scale.applied(to: 8)))
+        openFilesMax = min(
+            Self.openFiles(under: machine.fileDescriptors),
+            scale.applied(to: Self.openFilesRange.upperBound, least: Self.openFilesRange.lowerBound)
+        )
         isGarbage = [:]
     }
 
@@ -87,9 +105,13 @@ package struct RocksOptions: Sendable {
         DataDirectory.bytesToStart + UInt64(2 * memtableBytes)
     }
 
-    /// Half of the process's file descriptors, and at least enough for the inputs of a large
-    /// compaction and concurrent reads.
-    private static func openFiles(under limit: Int) -> Int { min(max(limit / 2, 64), 8_192) }
+    /// The least is enough for the inputs of a large compaction and concurrent reads.
+    private static let openFilesRange = 64...8_192
+
+    /// Half of the process's file descriptors.
+    private static func openFiles(under limit: Int) -> Int {
+        min(max(limit / 2, openFilesRange.lowerBound), openFilesRange.upperBound)
+    }
 
     /// Maximum number of tables that the data and the log keep open under a limit of file
     /// descriptors. The limit has to allow them, because RocksDB does not survive a table that it

@@ -12,6 +12,7 @@ struct RocksTuning: ~Copyable {
     let database: OpaquePointer
     let cache: OpaquePointer
     let files: RocksFiles
+    let readaheadBytes: Int
     private let families: [ColumnFamily: OpaquePointer]
     private let filters: [OpaquePointer]
 
@@ -20,6 +21,7 @@ struct RocksTuning: ~Copyable {
         // blocks, so that a long scan cannot displace them.
         cache = Self.makeCache(byteCount: options.blockCacheBytes)
         database = Self.makeDatabaseOptions(options)
+        readaheadBytes = options.readaheadBytes
         files = RocksFiles(keys: options.dataKeys)
         files.attach(to: database)
         var families: [ColumnFamily: OpaquePointer] = [:]
@@ -150,6 +152,9 @@ struct RocksTuning: ~Copyable {
             // entries in it, for its key and for its group.
             rocksdb_options_set_memtable_prefix_bloom_size_ratio(made, 0.03)
             rocksdb_options_set_memtable_whole_key_filtering(made, 1)
+            let tables = options.levelZeroTables
+            rocksdb_options_set_level0_slowdown_writes_trigger(made, Int32(tables.throttling))
+            rocksdb_options_set_level0_stop_writes_trigger(made, Int32(tables.stopping))
         } else {
             // Each flush adds a tiny table here. The default of 20 would throttle all writes while
             // a long compaction of the large family has the thread.

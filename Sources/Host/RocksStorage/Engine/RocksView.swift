@@ -17,9 +17,6 @@ final class RocksView: EngineView, @unchecked Sendable {
     private let spare = Mutex<GroupIterator?>(nil)
     let deletedRuns: RunsOfView?
 
-    /// Size of the read-ahead of long scans, which is enough to stream from any disk.
-    private static let readaheadBytes = 1 << 20
-
     init(_ database: RocksDatabase, _ failpoints: FailpointRegistry, runs: RunsOfView) {
         deletedRuns = runs
         self.database = database
@@ -119,7 +116,7 @@ final class RocksView: EngineView, @unchecked Sendable {
         if reverse { rest.end = last } else { rest.start = last.successor }
         guard !rest.isEmpty else { return .complete }
         rocksdb_readoptions_set_fill_cache(options, 0)
-        rocksdb_readoptions_set_readahead_size(options, Self.readaheadBytes)
+        rocksdb_readoptions_set_readahead_size(options, database.tuning.readaheadBytes)
         switch try database.scan(family, rest, reverse, options, .unlimited, visit) {
         case .ended(let outcome): return outcome
         case .spent: fatalError("an unlimited budget cannot be spent")

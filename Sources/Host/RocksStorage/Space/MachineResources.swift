@@ -1,6 +1,6 @@
 /// The resources of the machine that this process may use: the minimum of the hardware, the control
 /// group and the process limits.
-internal import Base
+package import Base
 private import Glibc
 
 package struct MachineResources: Hashable, Sendable {
@@ -16,8 +16,28 @@ package struct MachineResources: Hashable, Sendable {
 
     /// The default number of event loops. One core remains for the threads of log and data, the
     /// kernel and clients on the same machine. With an event loop on every core they displace each
-    /// other from the processor caches, and a request takes a fifth more time.
-    package var eventLoops: Int { max(1, cores - 1) }
+    /// other from the processor caches, and a request takes a fifth more time. A container may see
+    /// more cores than its memory can supply.
+    package var eventLoops: Int {
+        max(1, min(cores - 1, (memoryBytes - Self.memoryBytesOfStore) / Self.memoryBytesPerLoop))
+    }
+
+    /// The memory that a node needs for the program, the cache and the memtables.
+    private static let memoryBytesOfStore = 256 << 20
+    /// The memory for an event loop's minimum shares of requests and responses, with their copies
+    /// on the way to the disk.
+    private static let memoryBytesPerLoop = 256 << 20
+    /// The memory from which on all limits can be reached at once at their full sizes.
+    private static let memoryBytesAmple = 4 << 30
+
+    /// The least memory with which a node survives full load.
+    package static func memoryBytesNeeded(eventLoops: Int) -> Int {
+        memoryBytesOfStore + eventLoops * memoryBytesPerLoop
+    }
+
+    package var memoryScale: MemoryScale {
+        MemoryScale(availableBytes: memoryBytes, of: Self.memoryBytesAmple)
+    }
 
     /// - Parameter root: the folder that contains `/proc` and `/sys`.
     package static func measured(root: String = "") -> MachineResources {
@@ -47,8 +67,10 @@ package struct MachineResources: Hashable, Sendable {
 
     private static func controlGroupMemory(_ root: String) -> Int? {
         // "max" means that there is no limit. The root group of version 2 has no such file.
+        // Above `memory.high` the kernel throttles a process until it hardly runs.
         least(of: "memory", root) { group, isUnified in
-            text(group + (isUnified ? "/memory.max" : "/memory.limit_in_bytes")).flatMap { Int($0) }
+            (isUnified ? ["max", "high"] : ["limit_in_bytes"])
+                .compactMap { text("\(group)/memory.\($0)").flatMap { Int($0) } }.min()
         }
     }
 

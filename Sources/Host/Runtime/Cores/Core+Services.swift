@@ -39,10 +39,7 @@ extension Core {
         var tokens: KeptTokens
         var log: LogControl
         var traces: TraceExporter?
-        let openBudget: OpenBudget.Sharing = {
-            let budget = Mutex(OpenBudget())
-            return { change in budget.withLock { change(&$0) } }
-        }()
+        let openBudget: OpenBudget.Sharing
         let sums: NodeBudgets.Addition = {
             let sums = Mutex(NodeBudgets.Kind.allCases.map { _ in 0 })
             return { kind, change in
@@ -52,6 +49,11 @@ extension Core {
                 }
             }
         }()
+
+        static func sharing(_ budget: OpenBudget) -> OpenBudget.Sharing {
+            let budget = Mutex(budget)
+            return { change in budget.withLock { change(&$0) } }
+        }
 
         func take(_ news: RequestNews, on loop: any EventLoop) {
             switch news {

@@ -8,11 +8,14 @@
 internal import Base
 internal import CMalloc
 internal import Dispatch
+private import RocksStorage
 
 package enum FreedMemory {
+    /// With little memory, large buffers are unmapped at once, although that costs time.
+    private static let scale = MachineResources.measured().memoryScale
     /// Number of free bytes that an arena keeps at its top.
-    private static let kept = 16 << 20
-    private static let arenaBufferMax: Int32 = 2 << 20
+    private static let kept = scale.applied(to: 16 << 20)
+    private static let arenaBufferMax = Int32(scale.applied(to: 2 << 20, least: 128 << 10))
     /// The least time between two trims. After each, reused pages cause a page fault again.
     private static let pauseMin = Duration.seconds(10)
     /// A pause is at least this many times as long as the trim before it. A trim locks one arena

@@ -1,4 +1,5 @@
 /// The persistent parts of a node: the log, the data, and the state of its replicas.
+internal import API
 internal import Base
 internal import Failpoints
 internal import Injection
@@ -6,7 +7,6 @@ internal import Raft
 internal import Replication
 internal import RocksStorage
 internal import Storage
-internal import Transactions
 
 struct Store: Sendable {
     let engine: RocksEngine
@@ -14,8 +14,9 @@ struct Store: Sendable {
     let presence: DirectoryPresence
     let reserve: DiskReserve
     let reserveBytes: UInt64
-    /// Maximum resident memory of log and data.
+    /// Maximum resident memory of log, data and open transactions.
     let memoryBound: Int
+    let memory: MemoryScale
 
     /// Opens the store. The recovered replicas are returned separately, because they contain
     /// every entry that has to be applied again.
@@ -56,7 +57,8 @@ struct Store: Sendable {
         presence = DirectoryPresence(of: directory, log: log)
         reserve = directory.reserve
         reserveBytes = options.reserveBytes
-        memoryBound = options.storeMemoryBound + Limits.openBytesPerNode
+        memoryBound = options.storeMemoryBound + options.memory.openBytes
+        memory = options.memory
     }
 
     /// Checks the disk for the needs of both databases.

@@ -10,10 +10,15 @@ internal import TokenRules
 internal import Transactions
 
 extension Response {
-    package static func limits(pretty: Bool, requestID: Bytes) -> Response {
+    package static func limits(
+        memory: MemoryScale = .full, pretty: Bool, requestID: Bytes
+    ) -> Response {
         .json(pretty: pretty, requestID: requestID) { json in
             json.beginObject()
             for (name, value) in Limits.published { json.member(name, UInt64(value)) }
+            json.member("connections", UInt64(memory.connections))
+            json.member("open_txn_bytes_per_node", UInt64(memory.openBytes))
+            json.member("unsent_response_bytes", UInt64(memory.responseBytes))
             json.endObject()
         }
     }
@@ -54,7 +59,6 @@ extension Limits {
         "open_txn_locks": openLocks,
         "open_txn_reserved_ranges": reservedRanges,
         "region_reserved_ranges": reservedRangesPerRegion,
-        "open_txn_bytes_per_node": openBytesPerNode,
         "lock_wait_seconds": keyWaitSecondsMax,
         "idempotency_key_bytes": idempotencyKeyBytes,
         "idempotency_answer_bytes": outcomeBytes,
@@ -68,9 +72,7 @@ extension Limits {
         "replace_after_seconds_max": replaceAfterSeconds.upperBound,
         "move_bytes_per_second_min": moveBytesPerSecond.lowerBound,
         "move_bytes_per_second_max": moveBytesPerSecond.upperBound,
-        "connections": connections,
         "streams_per_connection": streamsPerConnection,
-        "unsent_response_bytes": responseBytes,
         "stall_bytes": stallBytes,
         "stall_seconds": stallTimeout.components.seconds,
         "header_timeout_seconds": headerTimeout.components.seconds,

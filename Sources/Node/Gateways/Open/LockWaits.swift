@@ -41,9 +41,9 @@ struct LockWaits: Sendable {
     var deadline = Instant.distantFuture
     private(set) var isClosed = false
 
-    init(_ budgets: NodeBudgets) {
-        small = budgets.share(of: .smallLockWaitBytes, total: Limits.lockWaitBytes / 4)
-        large = budgets.share(of: .largeLockWaitBytes, total: Limits.lockWaitBytes / 4 * 3)
+    init(_ budgets: NodeBudgets, bytesMax: Int) {
+        small = budgets.share(of: .smallLockWaitBytes, total: bytesMax / 4)
+        large = budgets.share(of: .largeLockWaitBytes, total: bytesMax / 4 * 3)
     }
 
     // Hot path: every response.

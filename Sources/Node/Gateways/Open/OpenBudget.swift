@@ -30,13 +30,14 @@ package struct OpenBudget: Sendable {
     private var bytesByOwner: [UInt64: Int] = [:]
     private var countBySubject: [UInt64: Int] = [:]
     private var byteCount = 0
+    private let limit: Int
 
-    package init() {}
+    package init(bytesMax: Int = Limits.openBytesPerNode) { limit = bytesMax }
 
     mutating func add(bytes more: Int, to account: Account, isOptional: Bool) -> Bool {
         let own = bytesByOwner[account.token, default: 0] + more
-        let limit = Limits.openBytesPerNode
-        if isOptional, byteCount + more > limit || account.token != 0 && own > limit / 2 {
+        let share = max(limit / 2, MemoryScale.openBytesOfLargest)
+        if isOptional, byteCount + more > limit || account.token != 0 && own > share {
             return false
         }
         if let subject = account.subject {

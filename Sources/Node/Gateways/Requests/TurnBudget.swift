@@ -14,9 +14,11 @@ internal import DequeModule
 package struct TurnBudget: Sendable {
     /// Bytes of keys and values above which a thread encodes a response. A single value has less.
     package static let answerBytesInline = Limits.valueBytes + Limits.answerBytesPerTurn
-    /// Bytes that may wait for that thread before the event loop encodes the response to a write
+
+    private let bytesMax: Int
+    /// Bytes that may wait for the thread before the event loop encodes the response to a write
     /// itself, which holds back further requests. Reads leave most of this to writes.
-    private static let encodingBytesMax = 4 * Limits.unansweredBytes
+    private var encodingBytesMax: Int { 4 * bytesMax }
 
     private var answerBytes = 0
     private var answers: Deque<(exchange: CommandExchange.Handle, byteCount: Int)> = []
@@ -28,7 +30,7 @@ package struct TurnBudget: Sendable {
     /// When work was deferred last; the next turn is due from then on.
     private var deferredAt = Instant.origin
 
-    package init() {}
+    package init(bytesMax: Int = Limits.unansweredBytes) { self.bytesMax = bytesMax }
 
     package var nextDeadline: Instant {
         answers.isEmpty ? .distantFuture : deferredAt
@@ -50,7 +52,7 @@ package struct TurnBudget: Sendable {
 
     /// - Parameter byteCount: the bytes that the response does not share with others.
     package func canDeferAnswer(byteCount: Int) -> Bool {
-        queuedBytes + byteCount <= Limits.unansweredBytes
+        queuedBytes + byteCount <= bytesMax
     }
 
     package mutating func deferAnswer(
@@ -78,9 +80,7 @@ package struct TurnBudget: Sendable {
 
     /// Returns false if too much waits for the thread. The last response may exceed the limit.
     package mutating func beginEncoding(byteCount: Int, isRepeatable: Bool) -> Bool {
-        guard encodingBytes < (isRepeatable ? Limits.unansweredBytes : Self.encodingBytesMax) else {
-            return false
-        }
+        guard encodingBytes < (isRepeatable ? bytesMax : encodingBytesMax) else { return false }
         encodingBytes += byteCount
         return true
     }

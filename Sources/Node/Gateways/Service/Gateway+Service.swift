@@ -30,7 +30,8 @@ extension Gateway {
 
     private func response(to request: ServiceRequest, _ requestID: Bytes, at now: Now) -> Response {
         switch request {
-        case .limits(let pretty): return .limits(pretty: pretty, requestID: requestID)
+        case .limits(let pretty):
+            return .limits(memory: info.memory, pretty: pretty, requestID: requestID)
         case .status(let pretty):
             let report = health.report(on: info, leader: routing.leader(of: .first), at: now)
             return .status(report, pretty: pretty, requestID: requestID)

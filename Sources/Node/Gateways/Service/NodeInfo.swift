@@ -14,6 +14,7 @@ package struct NodeInfo: Sendable {
     package var engine: String
     /// Memory that the engine stays below; nil if nothing bounds it.
     package var memoryBoundBytes: UInt64?
+    package var memory = MemoryScale.full
     /// The id of the master key; nil if the store is not encrypted.
     package var encryptionKeyID: UInt64?
     /// Whether the store had the data format for indexes at its start.

@@ -24,9 +24,16 @@ import Testing
 
     @Test func oneCoreIsLeftToTheOthers() {
         let loops = [1, 2, 64].map {
-            MachineResources(memoryBytes: 1 << 30, cores: $0, fileDescriptors: 1024).eventLoops
+            MachineResources(memoryBytes: 16 << 30, cores: $0, fileDescriptors: 1024).eventLoops
         }
         #expect(loops == [1, 1, 63])
+    }
+
+    @Test func theMemoryLimitsTheEventLoops() {
+        let loops = [64, 512, 1_024, 4_096].map {
+            MachineResources(memoryBytes: $0 << 20, cores: 64, fileDescriptors: 1024).eventLoops
+        }
+        #expect(loops == [1, 1, 3, 15])
     }
 
     /// History: a container with two of 64 processors got 64 event loops.
@@ -38,6 +45,15 @@ import Testing
         try write("800000 100000", to: "/sys/fs/cgroup/pod/box/cpu.max")
         try write(quota, to: "/sys/fs/cgroup/pod/cpu.max")
         #expect(try measure().cores == min(cores, 8), "the least of all groups above")
+    }
+
+    @Test func theLowerOfBothLimitsOfMemoryCounts() throws {
+        try write("0::/unit", to: "/proc/self/cgroup")
+        try write("8388608", to: "/sys/fs/cgroup/unit/memory.max")
+        try write("max", to: "/sys/fs/cgroup/unit/memory.high")
+        #expect(try measure().memoryBytes == 8 << 20)
+        try write("4194304", to: "/sys/fs/cgroup/unit/memory.high")
+        #expect(try measure().memoryBytes == 4 << 20)
     }
 
     @Test(arguments: [("300000", 3), ("-1", 64)])
