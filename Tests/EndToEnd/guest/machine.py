@@ -18,10 +18,6 @@ from guest.system import initrd, system
 # An emulated guest needs up to a minute of CPU time for a step, and may share its core.
 GUEST_SECONDS = patience(600)
 HAS_KVM = os.access("/dev/kvm", os.R_OK | os.W_OK)
-# With -icount the guest's clock follows its instructions, so a slow host causes no timeouts in it.
-ACCELERATOR = "-accel kvm -cpu host" if HAS_KVM else (
-    "-accel tcg -icount shift=0 -cpu Westmere,+rdrand"
-)  # fmt: skip
 # These units only cost time.
 MASKED = """
     systemd-udevd.service systemd-udev-trigger.service systemd-logind.service apparmor.service
@@ -191,14 +187,21 @@ class Guest:
         """
         on_host(script, self.folder)
 
+    def accelerator(self):
+        if HAS_KVM:
+            return "-accel kvm -cpu host"
+        # With -icount the guest's clock follows its instructions, so a slow host causes no timeouts
+        # in it. A kernel with several processors does not boot that way.
+        return "-accel tcg -cpu Westmere,+rdrand" + (" -icount shift=0" if self.cores == 1 else "")
+
     def command(self):
         forwards = "".join(
             f",hostfwd=tcp:127.0.0.1:{outside}-:{inside}" for inside, outside in self.ports.items()
         )
         words = f"""
-            qemu-system-x86_64 -machine q35,sata=off,smbus=off {ACCELERATOR} -smp {self.cores}
-            -m {self.memory_mib} -nodefaults -no-reboot -display none -serial stdio
-            -nic user,model=virtio,restrict=on{forwards}
+            qemu-system-x86_64 -machine q35,sata=off,smbus=off {self.accelerator()}
+            -smp {self.cores} -m {self.memory_mib} -nodefaults -no-reboot -display none
+            -serial stdio -nic user,model=virtio,restrict=on{forwards}
             -chardev socket,id=agent,path=agent,server=on,wait=off
             -device virtio-serial -device virtserialport,chardev=agent
         """.split()
