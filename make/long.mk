@@ -86,7 +86,7 @@ test-dist: setup-test tarball ## as root: run the tarball in a minimal Debian 12
 GUESTS ?= 2
 test-guest: $(if $(MARTLET_EXTENSION),,postgres)
 test-guest: setup-test $(BUILT_PROGRAM) ## as root: systemd, Docker and losses of power, under QEMU
-	@make/packages debootstrap qemu-system-x86 qemu-utils e2fsprogs cpio
+	@make/packages debootstrap qemu-system-x86 qemu-utils e2fsprogs cpio libeatmydata1
 	$(call pytest,.venv,guest,long) --numprocesses $(GUESTS) --dist loadfile -rfEs --durations 10
 
 test-engines: test-python-engines test-postgres-engines ## TPC-H, Django, JDBC and more

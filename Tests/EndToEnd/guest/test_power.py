@@ -5,6 +5,7 @@ import contextlib
 import pytest
 from harness import SMALL, Failure, Programs, guarantee, voters
 
+from guest.cache import on_host
 from guest.load import BORDER, WRITES, Load
 from guest.power import PoweredGuest, stop_all
 
@@ -31,19 +32,24 @@ def test_control_only_synced_files_survive(tmp_path):
     assert (folder / "unsynced").read_text() == ""
 
 
-def test_control_the_check_finds_the_writes_that_an_older_disk_lacks(new_cluster, tmp_path):
+def test_control_a_node_without_syncs_loses_writes(new_cluster, tmp_path):
     cluster, load = new_cluster(1), Load()
-    stop_all(cluster)
-    guest = PoweredGuest(tmp_path / "guest", cluster.nodes)
-    with contextlib.closing(guest):
-        cluster.start(cluster.nodes)
-        load.write_on_host(cluster)
-        load.check(cluster[0])
-        stop_all(cluster)
+    (node,) = cluster.nodes
+    node.stop()
+    guest = PoweredGuest(tmp_path / "guest", [node])
+    guest.payload["no-sync.so"] = on_host("dpkg -L libeatmydata1 | grep 'libeatmydata.so$'").strip()
+    with guest:
+        guest.run("echo /payload/no-sync.so >/etc/ld.so.preload")
+        guest.start(node)
+        # The files of the start are saved, so that the store opens afterwards.
+        guest.run("rm /etc/ld.so.preload; sync")
+        with load.running([node]):
+            guest.wait_for(load.has_advanced(WRITES // 10), load)
+            guest.lose_power()
         guest.return_files()
-    cluster.start(cluster.nodes)
+    cluster.start([node])
     with pytest.raises(Failure, match="has lost"):
-        load.check(cluster[0])
+        load.check(node)
 
 
 @pytest.mark.parametrize("is_encrypted", [False, True], ids=["plain", "encrypted"])
