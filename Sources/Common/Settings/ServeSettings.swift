@@ -24,7 +24,7 @@ package struct ServeSettings: Hashable, Sendable {
     package let encryptionKeyFile: String?
     /// At least one.
     package let listen: [ListenAddress]
-    /// Event loops. Nil: one fewer than the machine has cores.
+    /// Event loops. Nil: as many as suit the cores and the memory of the machine.
     package let cores: Int?
     /// Nil: the storage chooses a size from the available memory.
     package let cacheBytes: Int?

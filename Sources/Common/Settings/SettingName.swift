@@ -113,7 +113,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
     package var unstated: String {
         switch self {
         case .encryptionKeyFile: "the data is not encrypted"
-        case .cores: "one fewer than the machine has cores"
+        case .cores: "one fewer than the machine has cores, if the memory allows"
         case .cacheSize: "a quarter of the memory"
         case .regionSize:
             "10GiB, less on small disks; in an upgraded cluster, once a split has been requested"

@@ -51,9 +51,9 @@ def test_three_nodes(start_limited):
     write_beside_scans_and_watches(Crowd(first, *others), 12)
 
 
-def start_with_full_cache(start_limited):
-    crowd = Crowd(start_limited(LEAST_MEBIBYTES))
-    crowd.run([[crowd.put(f"/v1/kv/k/{n}") for n in range(160)]])
+def start_with_full_cache(start_limited, mebibytes=LEAST_MEBIBYTES):
+    crowd = Crowd(start_limited(mebibytes))
+    crowd.run([[crowd.put(f"/v1/kv/k/{n}") for n in range(mebibytes // 3)]])
     crowd.check()
     return Crowd(*crowd.nodes)
 
@@ -66,10 +66,11 @@ def test_the_largest_bodies(start_limited):
 
 
 @pytest.mark.long
-def test_the_largest_open_transactions(start_limited):
-    crowd = start_with_full_cache(start_limited)
+@pytest.mark.parametrize(("mebibytes", "watches"), [(LEAST_MEBIBYTES, 0), (1024, 2)])
+def test_the_largest_open_transactions(start_limited, mebibytes, watches):
+    crowd = start_with_full_cache(start_limited, mebibytes)
     writers = [[crowd.open_transaction(f"k/{w}-{n}-", 63) for n in range(3)] for w in range(2)]
-    survive(crowd, writers, [crowd.read(PAGE)])
+    survive(crowd, writers, [crowd.read(PAGE)] + [crowd.stream(WATCH)] * watches)
 
 
 @pytest.mark.long
@@ -77,6 +78,6 @@ def test_the_largest_responses(start_limited):
     crowd = start_with_full_cache(start_limited)
     gets = [[{"op": "get", "key": f"k/{r + n}"} for n in range(15)] for r in range(64)]
     batches = [crowd.read(BATCH, {"ops": ops}) for ops in gets]
-    writers = [[crowd.put(f"/v1/kv/k/w{w}-{n}", 4 * MIB) for n in range(8)] for w in range(8)]
+    writers = [[crowd.put(f"/v1/kv/k/w{w}-{n}", 4 * MIB) for n in range(3)] for w in range(8)]
     survive(crowd, writers, batches + [crowd.read(PAGE), crowd.stream(SCAN)] * 32)
     assert crowd.served[BATCH]

@@ -29,7 +29,8 @@ struct ServeOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "How many threads answer requests. [one fewer than the machine has cores]",
+            "How many threads answer requests. [one fewer than the machine has cores, if the "
+                + "memory allows]",
             valueName: "n"))
     var cores: String?
 
