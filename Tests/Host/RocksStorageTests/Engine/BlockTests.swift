@@ -66,6 +66,10 @@ import Testing
         }
         try subject.rocks.flush()
         subject.rocks.compact(.raw, .all)
+        // A small machine leaves the read-ahead to the kernel.
+        let ample = MachineResources(memoryBytes: 2 << 30, cores: 2, fileDescriptors: 1024)
+        subject.options = RocksOptions(for: ample, diskBytes: 64 << 20)
+        subject.options.dataKeys = RocksOptions.small.dataKeys
         try subject.reopen()
         var (visits, before) = (0, 0)
         let afterCaching = 2 * Limits.bytesPerPage / 300
