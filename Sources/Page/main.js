@@ -12,7 +12,7 @@ import { Overview } from "./overview.js";
 import { empty, icon, state } from "./parts.js";
 import { Regions } from "./regions.js";
 import { Requests } from "./requests.js";
-import { signInCard, signOutButton } from "./signin.js";
+import { account, signInCard } from "./signin.js";
 import { Transactions } from "./transactions.js";
 
 /** @typedef {import("./cluster.js").Verdict} Verdict */
@@ -60,7 +60,7 @@ function header() {
     cluster && html("p", { title: `Revision ${cluster.status.revision}` }, failure
       ? state("bad", `Last seen ${clock(seenAt)}`)
       : `Store ${cluster.status.store_id} · version ${cluster.status.version}`),
-    signOutButton());
+    account(monitor.denial === "unauthenticated" ? undefined : monitor.caller));
 }
 
 /** Why the current view is refused, if it is. The keys need no role. */

@@ -1,6 +1,6 @@
 // Polls the node, and remembers what it has seen. That history is in the browser and is bounded.
 // All of these requests work without a majority.
-import { hasCode, messageOf, request, requestText } from "./api.js";
+import { hasCode, hasToken, messageOf, request, requestText } from "./api.js";
 import { changesBetween, verdictOn } from "./cluster.js";
 import { parseScrape, pointBetween, total } from "./metrics.js";
 
@@ -70,6 +70,8 @@ export class Monitor {
    * @type {"unauthenticated" | "permission_denied" | undefined}
    */
   denial;
+  /** @type {{name?: string, subject?: string} | undefined} Who has signed in. */
+  caller;
   /** @type {import("./metrics.js").Point[]} */
   points = [];
   /**
@@ -102,6 +104,7 @@ export class Monitor {
     if (this.denial) return;
     let answers;
     try {
+      if (hasToken()) this.caller ??= await request("GET", "v1/token");
       answers = await Promise.all([
         request("GET", "v1/status"),
         request("GET", "v1/stores"),

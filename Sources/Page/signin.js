@@ -45,12 +45,18 @@ function openSignIn() {
   });
 }
 
-/** The button of the header. */
-export function signOutButton() {
-  return hasToken() && button("Sign out", () => {
-    setToken("");
-    location.reload();
-  });
+/**
+ * The end of the header: who has signed in, and the button that signs out.
+ * @param {{name?: string, subject?: string}} caller
+ */
+export function account({ name, subject } = {}) {
+  const title = subject === undefined ? `Token ${name}` : `${subject}, with the token ${name}`;
+  return hasToken() && html("div", { id: "account" },
+    name && html("code", { title }, subject ?? name),
+    button("Sign out", () => {
+      setToken("");
+      location.reload();
+    }));
 }
 
 /**

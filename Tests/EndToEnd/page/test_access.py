@@ -31,6 +31,7 @@ def test_tokens_are_created_and_their_secrets_shown_once(page, start):
     admin = take_secret(page)
     assert [status_of_put(node, "a", secret) for secret in (None, admin)] == [401, 200]
     until(lambda: not page.run("return window.isOldPage"), "the page is loaded again")
+    page.wait("#account code", ["root"])
 
     begin(page, "root")
     page.click("dialog button", "Create")
@@ -59,6 +60,25 @@ def sign_in(page, text):
     page.click("dialog button", "Sign in")
 
 
+def test_sign_out_stays_in_the_first_line(page, start, issuer):
+    node = start()
+    Admin(node).create("leads", role="admin", jwt=issuer.rule(claims={"groups": "leads"}))
+    page.open(f"{node.url}/ui/")
+    sign_in(page, issuer.sign("long" * 50, groups=["leads"]))
+    page.wait("header", "Store 1")
+    is_beside_title = """
+        const [title, button] = [...document.querySelectorAll("h1, header button")]
+            .map((element) => element.getBoundingClientRect());
+        return button.top < title.bottom && button.right <= innerWidth;
+    """
+    try:
+        for width in (400, 700, 1100, 1210, 1280):
+            page.resize(width, 900)
+            assert page.run(is_beside_title), width
+    finally:
+        page.resize(1280, 900)
+
+
 def test_a_token_for_jwts_is_created_and_used(page, start, issuer):
     node = start()
     Admin(node).create("leads", role="admin", jwt=issuer.rule(claims={"groups": "<i>"}))
@@ -68,6 +88,7 @@ def test_a_token_for_jwts_is_created_and_used(page, start, issuer):
     page.click("dialog button", "Cancel")
     sign_in(page, issuer.sign("lead", groups=["<i>"]))
     page.wait("#tokens td", f"leadsiss{issuer.url}audnotesgroups<i>")
+    page.wait("#account code", ["lead"])
 
     for proof, fields, shown in [
         ("claim", {"claim": "team", "value": "a"}, "teama"),
@@ -96,4 +117,5 @@ def test_a_token_for_jwts_is_created_and_used(page, start, issuer):
     page.click("header button", "Sign out")
     sign_in(page, user)
     page.wait("main a[href*='key=']", "draft")
+    page.wait("#account code", ["<b>"])
     assert user not in page.run("return location.href + document.documentElement.outerHTML")
