@@ -4,6 +4,7 @@ import json
 import re
 import shutil
 import subprocess
+import uuid
 from pathlib import Path
 
 import martlet
@@ -52,8 +53,10 @@ def test_the_packed_client_has_types_and_runs_the_examples(node, tmp_path):
 
 def open_questions(chromium, site, node):
     (source,) = blocks("clients/javascript.md#a-web-application", "html")
-    (site.folder / "questions.html").write_text(source.replace(ADDRESS, node.url))
-    chromium.open(f"{site.url}/questions.html")
+    # Under one name, the browser's cache could keep the page of an earlier node.
+    name = f"{uuid.uuid4()}.html"
+    (site.folder / name).write_text(source.replace(ADDRESS, node.url))
+    chromium.open(f"{site.url}/{name}")
     chromium.wait("#status", ["Live"])
 
 
@@ -72,10 +75,18 @@ def test_the_web_application(start, site, chromium):
     node.kill()
     node.start()
     with martlet.Client(node.url, timeout=WAIT_SECONDS) as visitor:
-        key = visitor.insert("talk/b/questions/", "Still there?").key.decode()
+        key = "talk/b/questions/1"
+        version = visitor.put(key, "Still there?")
         for voter in "ac":
-            visitor.put(f"talk/{voter}/votes/{key}", "")
-    chromium.wait("li span", ["Still there?", *questions[::-1]])
+            visitor.put(f"talk/{voter}/votes/{key}", str(version))
+        chromium.wait("li span", ["Still there?", *questions[::-1]])
+
+        visitor.put("talk/b/questions/2", "Huge? " * 100_000)
+        visitor.put(key, "Replaced?")
+    shown = [f"▲ 1 {questions[1]}", f"▲ 0 {questions[0]}", "▲ 0 Replaced?"]
+    chromium.wait("li", shown)
+    open_questions(chromium, site, node)
+    chromium.wait("li", lambda texts: sorted(texts) == sorted(shown))
     assert chromium.errors() == []
 
 

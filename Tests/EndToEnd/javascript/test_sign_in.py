@@ -22,8 +22,10 @@ CONSOLE = """
 
 
 @pytest.fixture
-def issuer():
+def issuer(request):
+    """A parameter is the end of its name."""
     with LoginIssuer() as started:
+        started.discovery["issuer"] += getattr(request, "param", "")
         yield started
 
 
@@ -37,7 +39,7 @@ def visit(admin, issuer, site, tmp_path):
     """Follows the guide. The result signs a subject in, with a browser of its own."""
 
     def local(text):
-        text = text.replace("https://login.example", issuer.url)
+        text = text.replace("https://login.example", issuer.discovery["issuer"])
         return text.replace("http://127.0.0.1:7171", admin.node.url)
 
     with contextlib.closing(Programs(tmp_path, admin.node.url)) as programs:
@@ -46,14 +48,14 @@ def visit(admin, issuer, site, tmp_path):
     login, lines = blocks(GUIDE, "js")
     (page,) = blocks("clients/javascript.md#a-web-application", "html")
     (site.folder / "talk.html").write_text(local(re.sub("const db.*\n *const own.*", lines, page)))
-    (site.folder / "login.js").write_text(local(login).replace("60_000", f"{patience(1)}000"))
+    (site.folder / "login.js").write_text(local(login))
 
-    def sign_in(subject):
+    def sign_in(subject, ending="", status="Live"):
         (folder := tmp_path / subject.encode().hex()).mkdir()
         browser = browsers.enter_context(contextlib.closing(Browser(folder)))
         issuer.visitor = subject
-        browser.open(f"{site.url}/talk.html")
-        browser.wait("#status", ["Live"])
+        browser.open(f"{site.url}/talk.html{ending}")
+        browser.wait("#status", [status])
         return browser
 
     with contextlib.ExitStack() as browsers:
@@ -81,10 +83,11 @@ def test_two_users_share_questions_and_have_one_vote_each(admin, visit):
 
     entries = admin.send("GET /v1/scan?prefix=talk/u/").json()["entries"]
     question, vote = (entry["key"] for entry in entries)
+    version = entries[0]["version"]
     for key in (question, vote):
         assert attempt("put", key, "Changed") == attempt("delete", key) == "permission_denied"
     for key in (f"votes/{question}/2", f"votes/{question}\n", f"2/votes/{question}"):
-        assert attempt("put", f"talk/u%2Fvotes/{key}", "") == "ok"
+        assert attempt("put", f"talk/u%2Fvotes/{key}", version) == "ok"
     ask(other, "When?")
     other.send("/refresh", {})
     for browser in (one, other):
@@ -101,6 +104,36 @@ def test_the_page_outlasts_its_jwt(admin, issuer, visit):
     ask(browser, "Still there?")
     assert browser.texts("#kept span, #status") == ["Still there?", "Live"]
     assert browser.errors() == []
+
+
+@pytest.mark.parametrize("issuer", ["/"], indirect=True)
+def test_an_issuer_with_a_final_slash_returns_to_the_whole_address(site, visit):
+    ending = "?room=a%26b&state=mine#top"
+    assert visit("u", ending).run("return location.href") == f"{site.url}/talk.html{ending}"
+
+
+def test_a_failed_sign_in_is_shown(issuer, visit):
+    issuer.refusal = "<b>access_denied"
+    visit("u", status="Sign-in failed: <b>access_denied")
+
+
+def test_calls_share_a_renewal_and_a_failed_one_keeps_the_question(issuer, visit):
+    browser = visit("u")
+    issuer.expires_in = 7200
+    tokens = """
+        const later = Date.now() + arguments[0] * 1000;
+        Date.now = () => later;
+        return import("/login.js").then(({ token }) => Promise.all([token(), token()]));
+    """
+    first, renewed = (browser.run(tokens, pause) for pause in (0, 3600))
+    assert first[0] == first[1] != renewed[0] == renewed[1]
+
+    issuer.grants.clear()
+    browser.run("Date.now = () => new Date().getTime() + 86_400_000")
+    browser.type("input", "Lost?")
+    browser.click("form button")
+    browser.wait("#status", "Reload to sign in again")
+    assert browser.run('return document.querySelector("input").value') == "Lost?"
 
 
 def test_a_transaction_keeps_its_locks(admin, issuer, in_node):

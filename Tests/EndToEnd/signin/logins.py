@@ -18,6 +18,8 @@ class LoginIssuer(Issuer):
         # The subject of the next visitor, and the `expires_in` of the next JWTs.
         self.visitor, self.expires_in = None, 300
         self.grants = {}
+        # If it is set, the error with which visitors are sent back.
+        self.refusal = None
 
     def grant(self, request):
         self.grants[code := secrets.token_hex()] = request
@@ -34,19 +36,23 @@ class LoginHandler(Handler):
         if path != "/authorize":
             return super().do_GET()
         request = dict(parse_qsl(query), sub=self.server.visitor)
-        reply = urlencode({"code": self.server.grant(request), "state": request["state"]})
+        refusal = self.server.refusal
+        result = {"error": refusal} if refusal else {"code": self.server.grant(request)}
+        reply = urlencode(result | {"state": request["state"]})
         self.respond(302, b"", {"Location": f"{request['redirect_uri']}?{reply}"})
 
     def do_POST(self):
         issuer = self.server
         form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
         if form["grant_type"] == "refresh_token":
-            request = issuer.grants.pop(form["refresh_token"])
+            if not (request := issuer.grants.pop(form["refresh_token"], None)):
+                return self.respond(400, b'{"error":"invalid_grant"}', {})
         else:
             request = issuer.grants.pop(form["code"])
             digest = hashlib.sha256(form["code_verifier"].encode()).digest()
             assert base64url_encode(digest).decode() == request["code_challenge"]
             assert form["redirect_uri"] == request["redirect_uri"]
-        signed = issuer.sign(request["sub"], aud=form["client_id"], expires_in=issuer.expires_in)
+        claims = {"iss": issuer.discovery["issuer"], "aud": form["client_id"]}
+        signed = issuer.sign(request["sub"], expires_in=issuer.expires_in, **claims)
         tokens = {"id_token": signed, "refresh_token": issuer.grant(request)}
         self.respond(200, json.dumps(tokens).encode(), {})
