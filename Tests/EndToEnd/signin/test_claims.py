@@ -184,10 +184,28 @@ def test_keycloak(site):
     user["realm_access"] = {"roles": ["buyer", "staff"]}
     user["resource_access"] = {"notes": {"roles": ["a", "b"]}, "account": {"roles": ["c"]}}
     prefix = "roles/{/resource_access/notes/roles}/"
-    site.create("staff", prefix, issuer=iss, claims={"/realm_access/roles": "staff"})
-    assert site.prefixes(**user) == ["roles/a/", "roles/b/"]
+    claims = {"/realm_access/roles": "staff"}
+    site.create("staff", prefix, "teams/{groups}/", issuer=iss, claims=claims)
+    assert site.prefixes(**user, groups=["/staff"]) == ["roles/a/", "roles/b/", "teams/%2Fstaff/"]
     for without_mapper in "account", None:
         assert "audience" in site.refusal(**user | {"aud": without_mapper})
+
+
+@pytest.mark.parametrize(
+    ("iss", "aud", "sub"),
+    [
+        ("https://shop.auth0.example/", "client", "auth0|1"),
+        ("https://cognito-idp.example/eu-west-1_a", "client", guid(1)),
+        ("https://securetoken.example/shop", "shop", "uid"),
+        ("https://shop.supabase.example/auth/v1", "authenticated", guid(1)),
+        ("https://clerk.shop.example", "notes", "user_1"),
+    ],
+)
+def test_hosted_issuers(site, iss, aud, sub):
+    site.create("users", "users/{sub}/", "mail/{email}/", issuer=iss, audience=aud)
+    user = issued(iss=iss, aud=aud, sub=sub, email="a@shop.example")
+    assert site.prefixes(**user, user_metadata={"email_verified": True}) == [f"users/{sub}/"]
+    assert "audience" in site.refusal(**user | {"aud": None})
 
 
 def test_entra_id(site):
