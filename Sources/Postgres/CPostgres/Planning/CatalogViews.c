@@ -3,17 +3,15 @@
 #include "plans.h"
 
 #include "access/sysattr.h"
+#include "catalog/pg_proc.h"
 #include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
-#include "utils/jsonb.h"
-#include "utils/snapmgr.h"
-#include "utils/varlena.h"
 
 typedef struct {
     const char *name;
-    // The columns that identify a row, if PostgreSQL's own one has to make way for it.
+    // If PostgreSQL's own row has to make way, KEY_schema and KEY_name identify it.
     const char *key;
 } Catalog;
 
@@ -21,22 +19,39 @@ static const Catalog catalogs[] = {
     {"pg_tables", NULL},
     {"pg_indexes", NULL},
     {"pg_class", NULL},
-    {"tables", "table_schema, table_name"},
+    {"tables", "table"},
     {"table_constraints", NULL},
     {"check_constraints", NULL},
     {"key_column_usage", NULL},
     {"constraint_table_usage", NULL},
     {"constraint_column_usage", NULL},
-    {"referential_constraints", "constraint_schema, constraint_name"},
+    {"referential_constraints", "constraint"},
 };
 
-// InvalidOid before the update of the extension, or if the session may not read it, like pg_dump.
+// InvalidOid before the update of the extension.
 static Oid own_view(const char *name) {
-    Oid schema = get_namespace_oid("martlet", true), view = get_relname_relid(name, schema);
-    if (!OidIsValid(view)) return InvalidOid;
+    return get_relname_relid(name, get_namespace_oid("martlet", true));
+}
+
+// A session may also be barred from all views, like that of pg_dump.
+bool may_read_own_view(const char *name) {
+    Oid view = own_view(name);
     const char *restricted = GetConfigOption("restrict_nonsystem_relation_kind", true, false);
-    if (restricted && strcasestr(restricted, "view")) return InvalidOid;
-    return pg_namespace_aclcheck(schema, GetUserId(), ACL_USAGE) == ACLCHECK_OK ? view : InvalidOid;
+    return OidIsValid(view) && !(restricted && strcasestr(restricted, "view")) &&
+           pg_namespace_aclcheck(get_rel_namespace(view), GetUserId(), ACL_USAGE) == ACLCHECK_OK &&
+           pg_class_aclcheck(view, GetUserId(), ACL_SELECT) == ACLCHECK_OK;
+}
+
+bool is_forbidden(Oid function, void *context UNUSED) {
+    return pg_proc_aclcheck(function, GetUserId(), ACL_EXECUTE) != ACLCHECK_OK;
+}
+
+// A view reads relations as its owner, but calls functions as the current role.
+static bool calls_forbidden(Node *node, void *context) {
+    if (!node) return false;
+    if (IsA(node, Query)) return query_tree_walker((Query *)node, calls_forbidden, context, 0);
+    return check_functions_in_node(node, is_forbidden, context) ||
+           expression_tree_walker(node, calls_forbidden, context);
 }
 
 // The table or view that an entry reads.
@@ -66,50 +81,51 @@ bool may_name_catalog(const char *source) {
     return strcasestr(source, "to_regclass");
 }
 
-static bool has_constant(Node *node, char *word) {
-    if (!node) return false;
-    if (IsA(node, Query))
-        return query_tree_walker((Query *)node, has_constant, word, QTW_IGNORE_RANGE_TABLE);
-    if (!IsA(node, Const)) return expression_tree_walker(node, has_constant, word);
-    const Const *value = (Const *)node;
-    if (value->constisnull) return false;
-    if (value->consttype == CHAROID) return DatumGetChar(value->constvalue) == word[0] && !word[1];
-    return (value->consttype == TEXTOID || value->consttype == VARCHAROID) &&
-           strcmp(TextDatumGetCString(value->constvalue), word) == 0;
-}
-
 static bool calls_to_regclass(Node *node, void *context) {
     if (!node) return false;
     if (IsA(node, FuncExpr) && ((FuncExpr *)node)->funcid == own_to_regclass()) return true;
     return expression_tree_walker(node, calls_to_regclass, context);
 }
 
+typedef struct {
+    Index entry;
+    // Whether only a condition counts that every row has to meet, and that spells out the names.
+    bool is_exact;
+} Question;
+
 // Whether a condition on pg_class has a name, a result of to_regclass, or the kind of an index.
-static bool asks_for_index(Node *node, Index *entry) {
-    if (!node) return false;
+static bool asks_for_index(Node *node, Question *question) {
+    if (!node || (question->is_exact && (is_orclause(node) || is_notclause(node)))) return false;
     if (!IsA(node, OpExpr) && !IsA(node, ScalarArrayOpExpr))
-        return expression_tree_walker(node, asks_for_index, entry);
+        return expression_tree_walker(node, asks_for_index, question);
     const char *operator =
         get_opname(IsA(node, OpExpr) ? ((OpExpr *)node)->opno : ((ScalarArrayOpExpr *)node)->opno);
-    if (strcmp(operator, "=") != 0 && strncmp(operator, "~~", 2) != 0) return false;
+    if (strcmp(operator, "=") != 0 && (question->is_exact || strncmp(operator, "~~", 2) != 0))
+        return false;
+    List *columns = pull_vars_of_level(node, 0);
+    if (question->is_exact && list_length(columns) > 1) return false;
     ListCell *cell;
-    foreach (cell, pull_vars_of_level(node, 0)) {
+    foreach (cell, columns) {
         const Var *column = lfirst(cell);
-        if ((Index)column->varno != *entry) continue;
+        if ((Index)column->varno != question->entry) continue;
         if (column->varattno == Anum_pg_class_relname ||
-            (column->varattno == Anum_pg_class_relkind && has_constant(node, "i")) ||
-            (column->varattno == Anum_pg_class_oid && calls_to_regclass(node, NULL)))
+            (column->varattno == Anum_pg_class_oid && calls_to_regclass(node, NULL)) ||
+            (column->varattno == Anum_pg_class_relkind && !question->is_exact &&
+             has_constant(node, "i")))
             return true;
     }
     return false;
 }
 
 // A tool that lists all relations, like psql's \d with a pattern, would fail on an index without a
-// row in pg_index. So only a query that asks for indexes gets them. A union has no system columns.
-static bool needs_indexes(Query *query, Index number) {
+// row in pg_index. So only a query that asks for indexes gets them, and only if it will not open
+// them. A union has no system columns.
+static bool needs_indexes(Node *statement, Query *query, Index number) {
     RangeTblEntry *entry = rt_fetch(number, query->rtable);
+    Node *conditions = (Node *)query->jointree;
     if (query->resultRelation == (int)number || get_parse_rowmark(query, number) ||
-        entry->tablesample || !asks_for_index((Node *)query->jointree, &number))
+        entry->tablesample || !asks_for_index(conditions, &(Question){number, false}) ||
+        opens_relations(statement, entry, asks_for_index(conditions, &(Question){number, true})))
         return false;
     return bms_next_member(queried_columns(query, entry), -1) > -FirstLowInvalidHeapAttributeNumber;
 }
@@ -124,23 +140,28 @@ static bool redirect_visibility(Node *node, Index *entry) {
     if (!IsA(column, Var) || (Index)column->varno != *entry || column->varlevelsup > 0 ||
         column->varattno != Anum_pg_class_oid)
         return false;
+    Oid function = own_function("is_visible", (Oid[]){OIDOID, OIDOID}, 2);
+    if (is_forbidden(function, NULL)) return false;
     column->varnosyn = *entry;
     column->varattno = column->varattnosyn = Anum_pg_class_relnamespace;
-    call->funcid = own_function("is_visible", (Oid[]){OIDOID, OIDOID}, 2);
+    call->funcid = function;
     call->args = lappend(call->args, column);
     return false;
 }
 
-// The new query reads the catalog again, and so checks its privileges.
+// The new query reads the catalog again, and so checks its privileges. Returns NULL if the role may
+// not run it. OFFSET makes it look up each key, instead of reading the whole view.
 static Query *union_for(const Catalog *catalog, Oid oid) {
+    if (!may_read_own_view(catalog->name)) return NULL;
     StringInfo text = makeStringInfo();
-    appendStringInfo(text, "SELECT * FROM %s",
+    appendStringInfo(text, "SELECT * FROM %s c",
                      quote_qualified_identifier(get_namespace_name(get_rel_namespace(oid)),
                                                 catalog->name));
     if (catalog->key)
-        appendStringInfo(text,
-                         " WHERE NOT (%s) OPERATOR(pg_catalog.=) ANY (SELECT %s FROM martlet.%s)",
-                         catalog->key, catalog->key, catalog->name);
+        appendStringInfo(text, " WHERE NOT EXISTS (SELECT FROM martlet.%s o WHERE "
+                               "o.%s_schema OPERATOR(pg_catalog.=) c.%s_schema AND "
+                               "o.%s_name OPERATOR(pg_catalog.=) c.%s_name OFFSET 0)",
+                         catalog->name, catalog->key, catalog->key, catalog->key, catalog->key);
     Oid own = own_view(catalog->name);
     Relation relation = table_open(oid, AccessShareLock);
     for (int i = 0; i < RelationGetNumberOfAttributes(relation); i++) {
@@ -153,76 +174,93 @@ static Query *union_for(const Catalog *catalog, Oid oid) {
     table_close(relation, NoLock);
     appendStringInfo(text, " FROM martlet.%s", catalog->name);
     RawStmt *raw = linitial(pg_parse_query(text->data));
-    return linitial(pg_analyze_and_rewrite_fixedparams(raw, text->data, NULL, 0, NULL));
+    Query *query = linitial(pg_analyze_and_rewrite_fixedparams(raw, text->data, NULL, 0, NULL));
+    return calls_forbidden((Node *)query, NULL) ? NULL : query;
 }
 
-Query *complete_catalogs(Query *query) {
-    ListCell *cell;
-    foreach (cell, query->rtable) {
-        RangeTblEntry *entry = lfirst(cell);
-        Oid relation = relation_of(entry);
-        const Catalog *catalog = catalog_with(relation);
-        if (!catalog) continue;
-        Index number = foreach_current_index(cell) + 1;
-        if (relation == RelationRelationId && needs_indexes(query, number)) {
-            RangeTblEntry *table = entry;
-            entry = lfirst(cell) = makeNode(RangeTblEntry);
-            entry->rtekind = RTE_SUBQUERY, entry->eref = table->eref;
-            query_tree_walker(query, redirect_visibility, &number, QTW_IGNORE_RANGE_TABLE);
-        }
-        // Before version 1.4, programs had to look for tables of this type.
-        if (strcmp(catalog->name, "tables") == 0 && has_constant((Node *)query, "FOREIGN"))
-            continue;
-        if (entry->rtekind == RTE_SUBQUERY) entry->subquery = union_for(catalog, relation);
+static Expr *choice(Expr *condition, Expr *chosen, Expr *otherwise) {
+    CaseWhen *branch = makeNode(CaseWhen);
+    branch->expr = condition, branch->result = chosen, branch->location = -1;
+    CaseExpr *result = makeNode(CaseExpr);
+    result->casetype = exprType((Node *)chosen), result->casecollid = exprCollation((Node *)chosen);
+    result->args = list_make1(branch), result->defresult = otherwise, result->location = -1;
+    return (Expr *)result;
+}
+
+// Before version 1.4, programs had to look for tables of the type FOREIGN. The plan makes the
+// choice, because it may be used again with other parameters.
+static void choose_table_type(Query *both, AttrNumber column, List *requests) {
+    if (requests == NIL) return;
+    Query *own = llast_node(RangeTblEntry, both->rtable)->subquery;
+    TargetEntry *target = get_tle_by_resno(own->targetList, column);
+    Node *type = (Node *)target->expr;
+    Const *foreign = makeConst(exprType(type), -1, exprCollation(type), -1,
+                               CStringGetTextDatum("FOREIGN"), false, false);
+    target->expr = choice(make_orclause(requests), (Expr *)foreign, target->expr);
+}
+
+typedef struct {
+    Node *statement;
+    bool has_indexes;
+} Completion;
+
+static void complete_entry(Query *query, Index number, Completion *completion) {
+    RangeTblEntry *entry = rt_fetch(number, query->rtable);
+    Oid relation = relation_of(entry);
+    const Catalog *catalog = catalog_with(relation);
+    if (!catalog) return;
+    bool has_types = strcmp(catalog->name, "tables") == 0;
+    if (relation == RelationRelationId ? !needs_indexes(completion->statement, query, number)
+                                       : entry->rtekind != RTE_SUBQUERY)
+        return;
+    if (has_types && has_constant((Node *)query, "FOREIGN")) return;
+    Query *both = union_for(catalog, relation);
+    if (!both) return;
+    if (has_types) {
+        AttrNumber column = get_attnum(relation, "table_type");
+        choose_table_type(both, column, requests_for_foreign(completion->statement, entry, column));
     }
-    return query;
+    if (relation == RelationRelationId) {
+        Alias *names = entry->eref;
+        entry = lfirst(list_nth_cell(query->rtable, number - 1)) = makeNode(RangeTblEntry);
+        entry->rtekind = RTE_SUBQUERY, entry->eref = names;
+        query_tree_walker(query, redirect_visibility, &number, QTW_IGNORE_RANGE_TABLE);
+        completion->has_indexes = true;
+    }
+    entry->subquery = both;
+}
+
+// Inner queries come first, so that no union is completed again.
+static bool complete_queries(Node *node, Completion *completion) {
+    if (!node) return false;
+    if (!IsA(node, Query)) return expression_tree_walker(node, complete_queries, completion);
+    Query *query = (Query *)node;
+    query_tree_walker(query, complete_queries, completion, 0);
+    for (int number = 1; number <= list_length(query->rtable); number++)
+        complete_entry(query, number, completion);
+    return false;
+}
+
+// An index takes no space in PostgreSQL, like its table. NULL would sort as the largest size.
+static Node *with_zero_sizes(Node *node, void *context) {
+    if (!node) return NULL;
+    if (IsA(node, Query))
+        return (Node *)query_tree_mutator((Query *)node, with_zero_sizes, context, 0);
+    node = expression_tree_mutator(node, with_zero_sizes, context);
+    if (!IsA(node, FuncExpr) || !is_size_function(((FuncExpr *)node)->funcid)) return node;
+    NullTest *test = makeNode(NullTest);
+    test->arg = copyObject(linitial(((FuncExpr *)node)->args));
+    test->nulltesttype = IS_NULL, test->location = -1;
+    Const *zero = makeConst(INT8OID, -1, InvalidOid, 8, Int64GetDatum(0), false, FLOAT8PASSBYVAL);
+    CoalesceExpr *size = makeNode(CoalesceExpr);
+    size->coalescetype = INT8OID, size->args = list_make2(node, zero), size->location = -1;
+    return (Node *)choice((Expr *)test, (Expr *)makeNullConst(INT8OID, -1, 0), (Expr *)size);
+}
+
+Node *complete_catalogs(Node *statement) {
+    Completion completion = {statement, false};
+    complete_queries(statement, &completion);
+    return completion.has_indexes ? with_zero_sizes(statement, NULL) : statement;
 }
 
 Oid own_to_regclass(void) { return own_function("to_regclass", (Oid[]){TEXTOID}, 1); }
-
-// What one call in a query knows about the indexes.
-typedef struct {
-    Jsonb *numbers;
-    // Every commit, own change and rollback that it could see changes one of these.
-    uint32 moment[4];
-} KnownIndexes;
-
-// A condition calls to_regclass for each row, so the indexes are read only once for a snapshot.
-static Oid index_number(FmgrInfo *call, Oid schema, const char *name) {
-    if (!call->fn_extra)
-        call->fn_extra = MemoryContextAllocZero(call->fn_mcxt, sizeof(KnownIndexes));
-    KnownIndexes *known = call->fn_extra;
-    Snapshot snapshot = GetActiveSnapshot();
-    uint32 moment[] = {snapshot->xmax, snapshot->xcnt + snapshot->subxcnt, snapshot->curcid,
-                       GetCurrentSubTransactionId()};
-    if (!known->numbers || memcmp(known->moment, moment, sizeof moment) != 0) {
-        Jsonb *all = DatumGetJsonbP(OidFunctionCall0(own_function("index_numbers", NULL, 0)));
-        Jsonb *copy = memcpy(MemoryContextAlloc(call->fn_mcxt, VARSIZE(all)), all, VARSIZE(all));
-        if (known->numbers) pfree(known->numbers);
-        known->numbers = copy;
-        memcpy(known->moment, moment, sizeof moment);
-    }
-    const char *key = psprintf("%u.%s", schema, name);
-    JsonbValue *found = getKeyJsonValueFromContainer(&known->numbers->root, key, strlen(key), NULL);
-    if (!found) return InvalidOid;
-    return DatumGetInt32(DirectFunctionCall1(numeric_int4, NumericGetDatum(found->val.numeric)));
-}
-
-// A refresh asks whether a name is free in PostgreSQL.
-PG_FUNCTION_INFO_V1(martlet_to_regclass);
-Datum martlet_to_regclass(PG_FUNCTION_ARGS) {
-    Datum local = to_regclass(fcinfo);
-    List *parts;
-    if (!fcinfo->isnull || is_importing || !OidIsValid(own_view("pg_class")) ||
-        !SplitIdentifierString(text_to_cstring(PG_GETARG_TEXT_PP(0)), '.', &parts) || parts == NIL)
-        return local;
-    RangeVar *name = makeRangeVarFromNameList(textToQualifiedNameList(PG_GETARG_TEXT_PP(0)));
-    ListCell *cell;
-    foreach (cell, schemas_for(name)) {
-        if (!OidIsValid(lfirst_oid(cell)) || !schema_cluster(lfirst_oid(cell))) continue;
-        Oid index = index_number(fcinfo->flinfo, lfirst_oid(cell), name->relname);
-        fcinfo->isnull = !OidIsValid(index);
-        if (!fcinfo->isnull) PG_RETURN_OID(index);
-    }
-    PG_RETURN_NULL();
-}

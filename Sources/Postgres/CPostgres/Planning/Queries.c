@@ -61,11 +61,14 @@ static PlannedStmt *run_planner(Query *query, const char *text, int options,
 
 static PlannedStmt *plan_query(Query *query, const char *text, int options,
                                ParamListInfo parameters) {
+    const Query *original = query;
     if (OidIsValid(get_foreign_data_wrapper_oid("martlet", true))) {
         refuse_system_columns((Node *)query, NIL);
         query = (Query *)redirect_functions((Node *)query);
     }
     PlannedStmt *plan = run_planner(query, text, options, parameters);
+    // The rights of the role decide which catalogs are completed.
+    plan->dependsOnRole |= query != original;
     // PostgreSQL compiles a plan with a high cost, which takes hundreds of milliseconds. Here the
     // cost stands for requests and for guessed sizes, and compiling saves neither.
     ListCell *cell;

@@ -1,6 +1,6 @@
 // Replaces calls of PostgreSQL's own functions that would not know about Martlet: those for
-// sequences (Sequences.c), the one that prints a constraint (Constraints.c), and to_regclass. The
-// same pass completes the catalogs (CatalogViews.c).
+// sequences (Sequences.c), the one that prints a constraint (Constraints.c), and to_regclass. It
+// then completes the catalogs (CatalogViews.c).
 #include "plans.h"
 
 #include "access/htup_details.h"
@@ -127,10 +127,11 @@ static Node *redirect(Node *node, void *context) {
     if (!node) return NULL;
     if (IsA(node, Query))
         return (Node *)redirect_sequence_scans(
-            complete_catalogs(query_tree_mutator((Query *)node, redirect, context, 0)));
+            query_tree_mutator((Query *)node, redirect, context, 0));
     node = expression_tree_mutator(with_default_arguments(node), redirect, context);
     Oid function = replacement_of(node);
-    if (!OidIsValid(function)) return node;
+    if (!OidIsValid(function) || (function == own_to_regclass() && is_forbidden(function, NULL)))
+        return node;
     if (IsA(node, FuncExpr)) {
         ((FuncExpr *)node)->funcid = function;
         return node;
@@ -142,7 +143,7 @@ static Node *redirect(Node *node, void *context) {
 }
 
 Node *redirect_functions(Node *node) {
-    return has_replacement(node, NULL) ? redirect(node, NULL) : node;
+    return has_replacement(node, NULL) ? complete_catalogs(redirect(node, NULL)) : node;
 }
 
 bool redirect_raw_calls(Node *node, void *context) {

@@ -124,10 +124,21 @@ const char *value_for_explain(Node *value);
 // CatalogViews.c
 bool is_incomplete_catalog(const RangeTblEntry *entry);
 bool may_name_catalog(const char *source);
-// Changes the query in place, after its calls of functions have been redirected.
-Query *complete_catalogs(Query *query);
+// Changes the copy in which the calls of functions have been redirected.
+Node *complete_catalogs(Node *statement);
+bool may_read_own_view(const char *name);
+// Whether the current role may not call a function.
+bool is_forbidden(Oid function, void *context);
 // InvalidOid before version 1.4.
 Oid own_to_regclass(void);
+
+// CatalogUses.c
+bool has_constant(Node *node, char *word);
+bool is_size_function(Oid function);
+// Whether the statement needs a relation in PostgreSQL for each row of this entry of pg_class.
+bool opens_relations(Node *statement, const RangeTblEntry *catalog, bool has_exact_name);
+// Conditions without columns. One is true if the statement looks for FOREIGN in this column.
+List *requests_for_foreign(Node *statement, const RangeTblEntry *catalog, AttrNumber column);
 
 // Aggregates.c
 void add_aggregate_path(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,

@@ -23,6 +23,7 @@
 #define LockHeldByMe(tag, mode) LockHeldByMe(tag, mode, false)
 #define pg_namespace_ownercheck(schema, role) object_ownercheck(NamespaceRelationId, schema, role)
 #define pg_namespace_aclcheck(...) object_aclcheck(NamespaceRelationId, __VA_ARGS__)
+#define pg_proc_aclcheck(...) object_aclcheck(ProcedureRelationId, __VA_ARGS__)
 #define build_expression_pathkey(root, expression, nullable, ...) \
     build_expression_pathkey(root, expression, __VA_ARGS__)
 #define create_foreignscan_path(root, rel, target, rows, startup, total, keys, outer, local, own) \

@@ -87,7 +87,7 @@ def test_queries_of_migrations(sql, local):
 def test_to_regclass_reads_the_indexes_once_and_sees_each_change(sql):
     sql.run(TABLES)
     sql.run("BEGIN")
-    scans = "SELECT pg_stat_get_xact_numscans('pg_foreign_data_wrapper'::regclass)"
+    scans = "SELECT pg_stat_get_xact_numscans('pg_foreign_table'::regclass)"
     before = int(sql.value(scans))
     assert sql.value("SELECT count(to_regclass('by_x')) FROM generate_series(1, 100)") == "100"
     assert 0 < int(sql.value(scans)) - before < 100

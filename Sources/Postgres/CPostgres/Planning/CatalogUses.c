@@ -1,0 +1,229 @@
+// Finds out what a statement does with the columns of a catalog, so that CatalogViews.c adds only
+// rows that it can use. A use may be in another query than the catalog, such as outside a WITH.
+#include "plans.h"
+
+#include "catalog/pg_language.h"
+#include "catalog/pg_proc.h"
+#include "optimizer/optimizer.h"
+#include "parser/parsetree.h"
+#include "utils/fmgroids.h"
+#include "utils/syscache.h"
+
+typedef struct {
+    const RangeTblEntry *catalog;
+    Bitmapset *columns;
+    // The queries around the current node, the innermost first.
+    List *queries;
+    // `expand` puts this text, if any, in the place of the columns, and notes that it has met one.
+    const char *value;
+    bool is_found;
+    // The arguments and results of the walkers below.
+    bool has_exact_name;
+    List *conditions;
+} Trace;
+
+static Node *expand(Node *node, Trace *trace);
+
+static Node *expand_in(List *queries, void *node, Trace *trace) {
+    List *outer = trace->queries;
+    trace->queries = queries;
+    Node *result = expand(node, trace);
+    trace->queries = outer;
+    return result;
+}
+
+// Returns NULL if no single expression defines the column.
+static Node *expand_output(Query *query, AttrNumber column, List *outer, Trace *trace) {
+    List *queries = lcons(query, list_copy(outer));
+    ListCell *cell;
+    foreach (cell, query->setOperations ? query->rtable : NIL) {
+        RangeTblEntry *arm = lfirst(cell);
+        if (arm->rtekind == RTE_SUBQUERY) expand_output(arm->subquery, column, queries, trace);
+    }
+    TargetEntry *target = get_tle_by_resno(
+        query->commandType == CMD_SELECT ? query->targetList : query->returningList, column);
+    return target && !query->setOperations ? expand_in(queries, target->expr, trace) : NULL;
+}
+
+static Node *expand_column(const Var *column, Trace *trace) {
+    List *queries = list_copy_tail(trace->queries, column->varlevelsup);
+    if (queries == NIL || column->varattno <= 0) return NULL;
+    RangeTblEntry *entry = rt_fetch(column->varno, linitial_node(Query, queries)->rtable);
+    if (entry == trace->catalog) {
+        if (!bms_is_member(column->varattno, trace->columns)) return NULL;
+        trace->is_found = true;
+        if (!trace->value) return NULL;
+        return (Node *)makeConst(column->vartype, column->vartypmod, column->varcollid, -1,
+                                 CStringGetTextDatum(trace->value), false, false);
+    }
+    ListCell *cell;
+    switch (entry->rtekind) {
+    case RTE_SUBQUERY: return expand_output(entry->subquery, column->varattno, queries, trace);
+    case RTE_JOIN:
+        return expand_in(queries, list_nth(entry->joinaliasvars, column->varattno - 1), trace);
+#if PG_MAJORVERSION_NUM >= 18
+    case RTE_GROUP:
+        return expand_in(queries, list_nth(entry->groupexprs, column->varattno - 1), trace);
+#endif
+    case RTE_FUNCTION: expand_in(queries, entry->functions, trace); return NULL;
+    case RTE_CTE:
+        queries = entry->self_reference ? NIL : list_copy_tail(queries, entry->ctelevelsup);
+        foreach (cell, queries ? linitial_node(Query, queries)->cteList : NIL) {
+            CommonTableExpr *part = lfirst(cell);
+            if (strcmp(part->ctename, entry->ctename) == 0)
+                return expand_output((Query *)part->ctequery, column->varattno, queries, trace);
+        }
+        return NULL;
+    default: return NULL;
+    }
+}
+
+// Copies an expression, with the definitions of the columns that it takes from other queries.
+static Node *expand(Node *node, Trace *trace) {
+    if (!node) return NULL;
+    if (IsA(node, Query)) {
+        expand_output((Query *)node, 1, trace->queries, trace);
+        return node;
+    }
+    if (!IsA(node, Var)) return expression_tree_mutator(node, expand, trace);
+    Node *definition = expand_column((Var *)node, trace);
+    return definition ? definition : node;
+}
+
+static bool uses_catalog(void *node, Trace *trace) {
+    trace->is_found = false;
+    expand(node, trace);
+    return trace->is_found;
+}
+
+static bool walk_query(Query *query, bool (*walker)(Node *, Trace *), Trace *trace) {
+    trace->queries = lcons(query, trace->queries);
+    bool result = query_tree_walker(query, walker, trace, 0);
+    trace->queries = list_delete_first(trace->queries);
+    return result;
+}
+
+bool is_size_function(Oid function) {
+    return function == F_PG_RELATION_SIZE_REGCLASS ||
+           function == F_PG_RELATION_SIZE_REGCLASS_TEXT || function == F_PG_TABLE_SIZE ||
+           function == F_PG_INDEXES_SIZE || function == F_PG_TOTAL_RELATION_SIZE;
+}
+
+// PostgreSQL's own functions accept a missing relation, except those that change an index. Those of
+// extensions, such as pg_prewarm and pgstatindex, do not.
+static bool needs_relation(Oid function) {
+    return function == F_REGCLASS || function == F_GIN_CLEAN_PENDING_LIST ||
+           function == F_BRIN_SUMMARIZE_NEW_VALUES || function == F_BRIN_SUMMARIZE_RANGE ||
+           function == F_BRIN_DESUMMARIZE_RANGE ||
+           (GetSysCacheOid1(PROCOID, Anum_pg_proc_prolang, function) == ClanguageId &&
+            func_volatile(function) == PROVOLATILE_VOLATILE);
+}
+
+static bool inspects_relation(Oid function) {
+    Oid *types;
+    int count;
+    get_func_signature(function, &types, &count);
+    return function < FirstNormalObjectId && count > 0 && types[0] == REGCLASSOID;
+}
+
+static bool opens_relation(Node *node, Trace *trace) {
+    if (!node) return false;
+    if (IsA(node, Query)) return walk_query((Query *)node, opens_relation, trace);
+    if (IsA(node, FuncExpr)) {
+        FuncExpr *call = (FuncExpr *)node;
+        if (call->args && needs_relation(call->funcid) && uses_catalog(linitial(call->args), trace))
+            return true;
+        if (inspects_relation(call->funcid) && IsA(linitial(call->args), RelabelType))
+            return opens_relation((Node *)linitial_node(RelabelType, call->args)->arg, trace);
+    }
+    // A cast of a name fails. That of a number prints no name, which a later statement would need.
+    // But a program that spells out the name of an index knows it, and wants its row.
+    bool is_number = IsA(node, RelabelType) || IsA(node, ArrayCoerceExpr) || IsA(node, FuncExpr);
+    bool is_cast = IsA(node, CoerceViaIO) || (is_number && !trace->has_exact_name);
+    if (is_cast && (exprType(node) == REGCLASSOID || exprType(node) == REGCLASSARRAYOID) &&
+        uses_catalog(node, trace))
+        return true;
+    return expression_tree_walker(node, opens_relation, trace);
+}
+
+bool opens_relations(Node *statement, const RangeTblEntry *catalog, bool has_exact_name) {
+    Bitmapset *columns =
+        bms_add_member(bms_make_singleton(Anum_pg_class_oid), Anum_pg_class_relname);
+    return opens_relation(statement, &(Trace){catalog, columns, .has_exact_name = has_exact_name});
+}
+
+bool has_constant(Node *node, char *word) {
+    if (!node) return false;
+    if (IsA(node, Query))
+        return query_tree_walker((Query *)node, has_constant, word, QTW_IGNORE_RANGE_TABLE);
+    if (!IsA(node, Const)) return expression_tree_walker(node, has_constant, word);
+    const Const *value = (Const *)node;
+    if (value->constisnull) return false;
+    if (value->consttype == CHAROID) return DatumGetChar(value->constvalue) == word[0] && !word[1];
+    return (value->consttype == TEXTOID || value->consttype == VARCHAROID) &&
+           strcmp(TextDatumGetCString(value->constvalue), word) == 0;
+}
+
+// Whether an expression has a value only at its own place in the statement.
+static bool needs_its_place(Node *node, void *context) {
+    if (!node) return false;
+    switch (nodeTag(node)) {
+    case T_Param: return ((Param *)node)->paramkind != PARAM_EXTERN;
+    case T_ArrayCoerceExpr: return needs_its_place((Node *)((ArrayCoerceExpr *)node)->arg, context);
+    case T_Const:
+    case T_List:
+    case T_ArrayExpr:
+    case T_BoolExpr:
+    case T_CoalesceExpr:
+    case T_CoerceToDomain:
+    case T_CoerceViaIO:
+    case T_CollateExpr:
+    case T_DistinctExpr:
+    case T_FuncExpr:
+    case T_OpExpr:
+    case T_RelabelType:
+    case T_ScalarArrayOpExpr: return expression_tree_walker(node, needs_its_place, context);
+    default: return true;
+    }
+}
+
+static Node *with_type(Node *comparison, const char *type, Trace *trace) {
+    trace->value = type;
+    return expand(comparison, trace);
+}
+
+static Expr *differs(Node *one, Node *other) {
+    return (Expr *)makeFuncExpr(F_BOOLNE, BOOLOID, list_make2(copyObject(one), other), InvalidOid,
+                                InvalidOid, COERCE_EXPLICIT_CALL);
+}
+
+// A comparison asks for FOREIGN if it treats that type unlike BASE TABLE and unlike an unknown one.
+static void add_condition(Node *comparison, Trace *trace) {
+    Node *foreign = with_type(comparison, "FOREIGN", trace);
+    if (needs_its_place(foreign, NULL) || contain_volatile_functions(foreign) ||
+        expression_returns_set(foreign)) {
+        if (has_constant(linitial(trace->queries), "FOREIGN"))
+            trace->conditions = lappend(trace->conditions, makeBoolConst(true, false));
+        return;
+    }
+    List *both = list_make2(differs(foreign, with_type(comparison, "BASE TABLE", trace)),
+                            differs(foreign, with_type(comparison, "", trace)));
+    trace->conditions = lappend(trace->conditions, make_andclause(both));
+}
+
+static bool find_comparisons(Node *node, Trace *trace) {
+    if (!node) return false;
+    if (IsA(node, Query)) return walk_query((Query *)node, find_comparisons, trace);
+    bool is_call = IsA(node, OpExpr) || IsA(node, ScalarArrayOpExpr) || IsA(node, DistinctExpr) ||
+                   IsA(node, FuncExpr);
+    if (IsA(node, CaseExpr) ? uses_catalog(((CaseExpr *)node)->arg, trace)
+                            : is_call && exprType(node) == BOOLOID && uses_catalog(node, trace))
+        add_condition(node, trace);
+    return expression_tree_walker(node, find_comparisons, trace);
+}
+
+List *requests_for_foreign(Node *statement, const RangeTblEntry *catalog, AttrNumber column) {
+    Trace trace = {.catalog = catalog, .columns = bms_make_singleton(column)};
+    find_comparisons(statement, &trace);
+    return trace.conditions;
+}
