@@ -196,8 +196,7 @@ struct NodeParts {
         var front = FrontSettings(
             allowedHosts: settings.allowedHosts, allowedOrigins: settings.allowedOrigins,
             takesClearFromLoopbackOnly: tls != nil && !settings.takesClearFromAnywhere,
-            connections: min(settings.connections, memory.connections), cores: settings.cores,
-            sums: services.sums,
+            connections: settings.connections, cores: settings.cores, sums: services.sums,
             memory: memory, servesPeers: true, certifiesPeers: tls != nil,
             failpoints: services.failpoints)
         if let tls { front.makeTLSHandler = { _ in tls.makeHandler() } }

@@ -2,6 +2,9 @@
 /// counts once.
 ///
 /// Otherwise a hundred readers of one 4 MiB value would count as 400 MiB and be refused.
+///
+/// The largest response is the same on every machine. Where the node's limit is below it, a core
+/// holds one larger body at a time beside that limit.
 package import Base
 
 package struct HeldResponses: Sendable {
@@ -14,14 +17,16 @@ package struct HeldResponses: Sendable {
     /// with shared storage have the same address, and no other array can have it while one of them
     /// exists.
     private var holders: [Int: Int] = [:]
+    /// The part of `bytes` in bodies above the node's limit.
+    private var oversizeBytes = 0
 
     package init(_ share: CoreShare) { self.share = share }
 
     package init(limit: Int) { share = NodeBudgets().share(of: .responseBytes, total: limit) }
 
-    /// The limit of the whole node.
-    package var limit: Int { share.total }
     package var bytes: Int { share.used }
+    /// Whether the node has too little memory for the usual limit.
+    package var isReduced: Bool { share.total < Limits.responseBytes }
 
     /// Whether this core holds that part of its minimum, and the node that part of its limit.
     package func reaches(partOfLimit divisor: Int) -> Bool { excess(over: divisor) >= 0 }
@@ -29,8 +34,8 @@ package struct HeldResponses: Sendable {
     package func exceeds(partOfLimit divisor: Int) -> Bool { excess(over: divisor) > 0 }
 
     private func excess(over divisor: Int) -> Int {
-        let ofOthers = limit - share.limit
-        return bytes - max(share.minimum / divisor, limit / divisor - ofOthers)
+        let ofOthers = share.total - share.limit
+        return bytes - max(share.minimum / divisor, share.total / divisor - ofOthers)
     }
 
     package mutating func hold(_ body: Bytes) {
@@ -40,7 +45,7 @@ package struct HeldResponses: Sendable {
         }
         let count = holders[address, default: 0]
         holders[address] = count + 1
-        if count == 0 { share.used += body.count }
+        if count == 0 { add(body.count) }
     }
 
     package mutating func release(_ body: Bytes) {
@@ -50,7 +55,12 @@ package struct HeldResponses: Sendable {
         }
         guard let count = holders[address] else { invariant(false, "a body was held"); return }
         holders[address] = count > 1 ? count - 1 : nil
-        if count == 1 { share.used -= body.count }
+        if count == 1 { add(-body.count) }
+    }
+
+    private mutating func add(_ count: Int) {
+        share.used += count
+        if abs(count) > share.total { oversizeBytes += count }
     }
 
     /// Whether this body may be held: it is tiny, another response already holds it, or it is
@@ -62,10 +72,14 @@ package struct HeldResponses: Sendable {
     }
 
     package func hasRoom(for count: Int, isPreferred: Bool) -> Bool {
-        guard count > Self.tiny, bytes + count > share.minimum else { return true }
+        let total = bytes - oversizeBytes + count
+        guard count > Self.tiny, total > share.minimum else { return true }
+        guard count <= share.total else {
+            return count <= Limits.responseBytes && oversizeBytes == 0
+        }
         let limit = share.limit
         let reserve = count <= Limits.smallAnswerBytes ? limit / 4 : isPreferred ? limit / 8 : 0
-        return bytes + count <= limit + reserve
+        return total <= limit + reserve
     }
 
     private static func address(_ body: Bytes) -> Int? {

@@ -2,6 +2,7 @@
 ///
 /// Each keeps room for the largest legal request.
 package import Base
+internal import QuerySyntax
 package import Transactions
 
 extension MemoryScale {
@@ -21,14 +22,19 @@ extension MemoryScale {
         applied(to: Limits.unansweredBytes, least: Limits.batchAnswerBytes)
     }
 
+    /// It has its full size from half of the ample memory on.
     package var openBytes: Int {
-        shrinkingLater(Limits.openBytesPerNode, least: Self.openBytesOfLargest)
+        let full = Limits.openBytesPerNode
+        return min(full, applied(to: 2 * full, least: Self.openBytesOfLargest))
     }
 
     /// The largest open transaction, with the memory of its keys and locks.
     package static let openBytesOfLargest = Limits.openBytesPerNode / 3
 
-    package var connections: Int { shrinkingLater(Limits.connections) }
+    /// With a quarter of the places, a few long queries still leave some for short ones.
+    package var groupingQueriesPerCore: Int {
+        applied(to: Limits.groupingQueriesPerCore, least: Limits.groupingQueriesPerCore / 4)
+    }
 
     package var feed: FeedLimits {
         var limits = FeedLimits()
@@ -36,11 +42,6 @@ extension MemoryScale {
         limits.roundBytes = applied(to: limits.roundBytes, least: limits.largeBytes)
         limits.backlogBytes = 2 * limits.roundBytes
         return limits
-    }
-
-    /// For a limit that has its full size from half of the ample memory on.
-    private func shrinkingLater(_ full: Int, least: Int = 0) -> Int {
-        min(full, applied(to: 2 * full, least: least))
     }
 
     /// For a limit that relies on its ratio to `requestBytes`.

@@ -60,7 +60,7 @@ package struct Gateway {
     var routing: RoutingTable
     var deliveries: Deliveries
 
-    var runs = HostedRuns()
+    var runs: HostedRuns
     let commitLimits: CommitLimits
     /// Whether names also join for a leader that will refuse that. Only the simulator sets it.
     package var alwaysJoinsNames = false
@@ -107,6 +107,7 @@ package struct Gateway {
         open = OpenTransactions(sharing: openBudget, generator: generator)
         let budgets = NodeBudgets(cores: cores, add: sums)
         lockWaits = LockWaits(budgets, bytesMax: info.memory.lockWaitBytes)
+        runs = HostedRuns(memory: info.memory)
         turn = TurnBudget(bytesMax: info.memory.unansweredBytes)
         routing = RoutingTable(store: info.store, core: address.core, cores: cores)
         self.commitLimits = commitLimits

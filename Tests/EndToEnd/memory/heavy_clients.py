@@ -117,9 +117,9 @@ class Crowd:
 
     # Others
 
-    def read(self, path, body=None):
+    def read(self, path, body=None, headers=None):
         method = "POST" if body else "GET"
-        return lambda client: self.is_served(path, client.send(method, path, body))
+        return lambda client: self.is_served(path, client.send(method, path, body, headers))
 
     def stream(self, path, is_reading=True):
         """Reads a response that may never end. The node may drop a client that does not read."""

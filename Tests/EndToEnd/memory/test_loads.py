@@ -1,8 +1,12 @@
 """A node with the least memory that it asks for survives every load, and loses nothing."""
 
+import re
+import subprocess
+
 import pytest
-from harness import MIB, until
-from heavy_clients import Crowd
+from control_groups import LimitedNode, limited
+from harness import MIB, WAIT_SECONDS, Node, until
+from heavy_clients import TEXT, Crowd, value
 
 LEAST_MEBIBYTES = 512
 PAGE = "/v1/scan?prefix=k/&encoding=base64"
@@ -39,8 +43,7 @@ def test_further_event_loops_with_their_least_memory(start_limited):
     write_beside_scans_and_watches(Crowd(start_limited(1024, "--cores", "3")), 24)
 
 
-@pytest.mark.long
-def test_three_nodes(start_limited):
+def start_three(start_limited):
     first = start_limited(LEAST_MEBIBYTES)
     others = [start_limited(LEAST_MEBIBYTES, "--join", first.url) for _ in range(2)]
 
@@ -48,7 +51,12 @@ def test_three_nodes(start_limited):
         return [store["role"] for store in first.get("/v1/stores")["stores"]]
 
     until(lambda: len(roles()) == 3 and "learner" not in roles(), "three voters")
-    write_beside_scans_and_watches(Crowd(first, *others), 12)
+    return first, *others
+
+
+@pytest.mark.long
+def test_three_nodes(start_limited):
+    write_beside_scans_and_watches(Crowd(*start_three(start_limited)), 12)
 
 
 def start_with_full_cache(start_limited, mebibytes=LEAST_MEBIBYTES):
@@ -81,3 +89,66 @@ def test_the_largest_responses(start_limited):
     writers = [[crowd.put(f"/v1/kv/k/w{w}-{n}", 4 * MIB) for n in range(3)] for w in range(8)]
     survive(crowd, writers, batches + [crowd.read(PAGE), crowd.stream(SCAN)] * 32)
     assert crowd.served[BATCH]
+
+
+def test_a_response_above_the_shared_limit_is_sent(start_limited):
+    node = start_limited(LEAST_MEBIBYTES)
+    for number in range(10):
+        node.succeed("PUT", f"/v1/kv/k/{number}", value(number, 4 * MIB))
+    response = node.send(
+        "POST", BATCH, {"ops": [{"op": "get", "key": f"k/{n}"} for n in range(10)]}
+    )
+    assert response.status == 200
+    assert len(response.body) > node.get("/v1/limits")["unsent_response_bytes"]
+
+
+def test_uploads_that_share_http2_connections_never_stall(start_limited, tmp_path):
+    node = start_limited(LEAST_MEBIBYTES)
+    (tmp_path / "value").write_bytes(value("k"))
+    load = ["h2load", "-n256", "-c4", "-m32", "-H:method: PUT", f"-d{tmp_path}/value"]
+    command = [*load, f"--log-file={tmp_path}/log", f"{node.url}/v1/kv/k"]
+    subprocess.run(command, check=True, capture_output=True, timeout=WAIT_SECONDS)
+    statuses = re.findall(r"\t(\S+)\t", (tmp_path / "log").read_text())
+    assert len(statuses) == 256 and "200" in statuses and set(statuses) <= {"200", "429"}
+    assert node.metric("martlet_http_timeouts_total", "body") == 0
+
+
+@pytest.mark.long
+def test_a_killed_node_starts_again_with_the_least_memory(tmp_path):
+    """It first has ample memory, so it leaves the largest logs to read."""
+    with Node(tmp_path) as node, limited(LEAST_MEBIBYTES) as words:
+        crowd = Crowd(node)
+        crowd.run([[crowd.put(f"/v1/kv/k/{w}-{n}") for n in range(12)] for w in range(64)])
+        node.kill()
+        with LimitedNode(tmp_path, words) as small:
+            crowd.nodes = [small]
+            crowd.check()
+            print(f"peak {small.peak_mebibytes} MiB")
+
+
+@pytest.mark.long
+def test_queries_with_the_most_groups(start_limited):
+    """Each keeps its groups while it waits for its next step."""
+    crowd = start_with_full_cache(start_limited)
+    for first in range(0, 100_000, 5_000):
+        rows = (
+            (n, {"name": TEXT[n % 9_000 : n % 9_000 + 700]}) for n in range(first, first + 5_000)
+        )
+        puts = [{"op": "put", "key": f"t/{n:05}", "value_json": row} for n, row in rows]
+        crowd.nodes[0].succeed("POST", "/v1/txn", {"then": puts})
+    query = {"prefix": "t/", "columns": [{"name": "name", "type": "text"}], "group_by": ["name"]}
+    ask = crowd.read(
+        "/v1/query", query | {"aggregates": [{"op": "count"}]}, {"Request-Timeout": "600"}
+    )
+    survive(crowd, [[ask]] * 40)
+
+
+@pytest.mark.long
+def test_a_follower_that_stops_and_catches_up(start_limited):
+    first, second, third = start_three(start_limited)
+    crowd = Crowd(first, second)
+    with third.frozen():
+        write_beside_scans_and_watches(crowd, 8)
+    until(lambda: not any(s.get("regions_behind") for s in first.get("/v1/stores")["stores"]))
+    third.require_running()
+    print(f"peak {[node.peak_mebibytes for node in (first, second, third)]} MiB")

@@ -16,7 +16,7 @@ import Transactions
         #expect(memory.lockWaitBytes == Limits.lockWaitBytes)
         #expect(memory.unansweredBytes == Limits.unansweredBytes)
         #expect(memory.openBytes == Limits.openBytesPerNode)
-        #expect(memory.connections == Limits.connections)
+        #expect(memory.groupingQueriesPerCore == 32)
         #expect(memory.feed == FeedLimits())
     }
 

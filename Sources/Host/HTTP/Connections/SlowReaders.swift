@@ -12,7 +12,8 @@ extension Front {
     private static let busyDelay = TimeAmount.milliseconds(20)
 
     /// Called once per tick. Beyond a quarter of the limit it frees memory down to an eighth, and
-    /// begins with the clients that hold most.
+    /// begins with the clients that hold most. A single response can exceed a quarter of a reduced
+    /// limit, so there it begins only when another response has found no room.
     func dropSlowReaders(among connections: [Connection], delay: TimeAmount) {
         let isBusy = delay > Self.busyDelay || backlog.hasDelayedOutput
         var slow: [(connection: Connection, byteCount: Int)] = []
@@ -21,13 +22,18 @@ extension Front {
                 slow.append((connection, count))
             }
         }
-        guard state.responses.reaches(partOfLimit: 4) else { return }
+        let isNeeded = !state.responses.isReduced || !postponed.isEmpty || state.hasJustShed
+        guard isNeeded, state.responses.reaches(partOfLimit: 4) else { return }
         slow.sort { $0.byteCount < $1.byteCount }
         while state.responses.exceeds(partOfLimit: 8), let next = slow.popLast() {
             state.counters.timeouts[.write] += 1
             next.connection.close(.timeout)
         }
     }
+}
+
+extension FrontState {
+    fileprivate var hasJustShed: Bool { shedAt.map { $0 &+ 1 >= tick } ?? false }
 }
 
 extension Connection {

@@ -31,6 +31,8 @@ package final class FrontState {
     @exclusivity(unchecked) var letThrough: UInt32?
     /// The last tick in which a connection had to stop reading for lack of memory.
     var pausedAt: UInt32?
+    /// The last tick in which a response was replaced for lack of memory.
+    var shedAt: UInt32?
     var responses: HeldResponses {
         didSet { counters.responseBytesHeld = responses.bytes }
     }

@@ -35,11 +35,12 @@ extension FrontState {
 
     func shed(_ requestID: Bytes?, isRead: Bool, byteCount: Int) -> Response {
         counters.answersShed += 1
+        shedAt = tick
         let problem =
             if !isRead {
                 FrontProblems.responseWasDropped()
-            } else if byteCount > responses.limit {
-                FrontProblems.responseNeverFits(byteCount, limit: responses.limit)
+            } else if byteCount > Limits.responseBytes {
+                FrontProblems.responseNeverFits(byteCount, limit: Limits.responseBytes)
             } else {
                 FrontProblems.responsesTakeTooMuchMemory()
             }

@@ -37,8 +37,8 @@ extension Front {
         guard response.repetition != nil || !postponed.isEmpty else { return false }
         let exchange = connection.exchange(stream)
         let index = postponed.lastIndex { $0.exchange == exchange }
-        // No wait makes room for a body above the whole limit.
-        guard let repetition = response.repetition, response.body.count <= state.responses.limit,
+        // No wait makes room for a body above the largest limit.
+        guard let repetition = response.repetition, response.body.count <= Limits.responseBytes,
             repetition.shortage != nil
                 || !state.responses.admits(response.body, isPreferred: isPreferred),
             index.map({ !isOverdue(postponed[$0]) }) ?? (postponed.count < PostponedRead.countMax),

@@ -16,7 +16,7 @@ extension Response {
         .json(pretty: pretty, requestID: requestID) { json in
             json.beginObject()
             for (name, value) in Limits.published { json.member(name, UInt64(value)) }
-            json.member("connections", UInt64(memory.connections))
+            json.member("grouping_queries_per_core", UInt64(memory.groupingQueriesPerCore))
             json.member("open_txn_bytes_per_node", UInt64(memory.openBytes))
             json.member("unsent_response_bytes", UInt64(memory.responseBytes))
             json.endObject()
@@ -72,6 +72,7 @@ extension Limits {
         "replace_after_seconds_max": replaceAfterSeconds.upperBound,
         "move_bytes_per_second_min": moveBytesPerSecond.lowerBound,
         "move_bytes_per_second_max": moveBytesPerSecond.upperBound,
+        "connections": connections,
         "streams_per_connection": streamsPerConnection,
         "stall_bytes": stallBytes,
         "stall_seconds": stallTimeout.components.seconds,
@@ -81,7 +82,6 @@ extension Limits {
         "staleness_seconds": stalenessSecondsMax,
         "forwarded_bytes": peerQueueBytes,
         "streams_per_core": scanStreamsPerCore,
-        "grouping_queries_per_core": groupingQueriesPerCore,
         "waiting_query_bytes_per_core": waitingQueryBytesPerCore,
         "query_columns": columnsPerQuery,
         "column_name_bytes": columnNameBytes,

@@ -5,6 +5,7 @@
 /// Each part is an exchange of its own, which reports to its run and not to a client. So a part
 /// waits for a leader, follows a detour and expires like any other request. A run ends only after
 /// all of its parts, even if it is abandoned. Only a full page leaves parts behind.
+internal import API
 package import Base
 package import Commands
 package import Coordination
@@ -47,11 +48,12 @@ package struct HostedRuns: Sendable {
 
     private var hosted = Slab<HostedRun>()
     private var groupingCount = 0
-    /// The queries beyond `Limits.groupingQueriesPerCore`, the oldest first.
+    private let groupingMax: Int
+    /// The queries beyond that number, the oldest first.
     private var waiting: [HostedRun.Handle] = []
     private var waitingBytes = 0
 
-    package init() {}
+    package init(memory: MemoryScale = .full) { groupingMax = memory.groupingQueriesPerCore }
 
     /// Whether the run may begin or wait. Only the groups of queries need a limit of their own.
     package func hasRoom(for run: [Command]) -> Bool {
@@ -67,7 +69,7 @@ package struct HostedRuns: Sendable {
         let handle = hosted.insert(
             HostedRun(coordinator: coordinator, exchange: exchange, hasGroups: hasGroups))
         guard hasGroups else { return handle }
-        if groupingCount < Limits.groupingQueriesPerCore, waiting.isEmpty {
+        if groupingCount < groupingMax, waiting.isEmpty {
             groupingCount += 1
         } else {
             let byteCount = run[0].queryStep?.byteCount ?? 0
@@ -80,7 +82,7 @@ package struct HostedRuns: Sendable {
 
     /// Gives a free place to the query that has waited longest. The caller sends its parts.
     package mutating func admitNext() -> HostedRun.Handle? {
-        guard !waiting.isEmpty, groupingCount < Limits.groupingQueriesPerCore else { return nil }
+        guard !waiting.isEmpty, groupingCount < groupingMax else { return nil }
         let handle = waiting.removeFirst()
         waitingBytes -= hosted[handle]?.waitingBytes.take() ?? 0
         groupingCount += 1
