@@ -136,7 +136,8 @@ private struct ClusterClock {
     /// A cluster without versions, such as one with an older program, has only the `Date` header.
     init(of stored: StoredKeys) async throws(CommandFailure) {
         let server = stored.server
-        let response = try await stored.token.admitted { () async throws(CommandFailure) in
+        let response = try await server.admitted(within: nil) {
+            () async throws(CommandFailure) in
             try await server.exchange("GET", Bytes("/v1/version".utf8))
         }
         askedAt = .now

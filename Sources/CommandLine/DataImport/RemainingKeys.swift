@@ -13,6 +13,9 @@ struct RemainingKeys {
     private let stored: StoredKeys
     private let advice: ImportAdvice
 
+    /// One page of keys, which costs about as much as the start of the command.
+    private static let othersCountedMax = Limits.entriesPerPage
+
     /// Counts the keys, and with `--prune` deletes the rows of a longer version of the input.
     /// - Parameter isChosen: whether the prefix is from the file's name. Another import may have
     ///   chosen it at the same time.
@@ -53,15 +56,18 @@ struct RemainingKeys {
             warnings.append(Diagnosis(.warning, "rows_remain", fact, advice: command))
         }
         guard let prefix = advice.options.keyPrefix, !prefix.isEmpty else { return }
-        let total = try await stored.repeating { [stored] () async throws(CommandFailure) in
-            try await stored.count(prefix)
+        let (total, isComplete) = try await stored.repeating {
+            [stored] () async throws(CommandFailure) -> (count: Int, isComplete: Bool) in
+            // A prefix that was empty has only the keys of this import, and of any concurrent one.
+            if case .empty = load.replaced.state { return (try await stored.count(prefix), true) }
+            return try await stored.count(prefix, upTo: load.keys.count + Self.othersCountedMax)
         }
         let others = max(0, total - load.keys.count)
-        count = others
+        count = isComplete ? others : nil
         guard others > surplus else { return }
         let fact =
-            "\(CSVReader.shown([prefix])) also has \(counted(others)) that this import has not "
-            + "written"
+            "\(CSVReader.shown([prefix])) also has \(isComplete ? "" : "at least ")"
+            + "\(counted(others)) that this import has not written"
         warnings.append(Diagnosis(.warning, "other_keys", fact, advice: scanCommand))
     }
 

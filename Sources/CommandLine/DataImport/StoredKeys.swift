@@ -1,4 +1,8 @@
 /// The requests with which an import learns what the cluster already stores.
+///
+/// Each request waits for the token's limits by itself. History: (1) a step read a batch and then
+/// wrote it, (2) the read used up the rate, so the write was refused, (3) each repetition of the
+/// step read again.
 internal import Base
 internal import CommandSupport
 internal import HTTPCore
@@ -14,6 +18,8 @@ struct StoredKeys {
 
     /// The number of names that are tried in the search for an empty prefix.
     private static let prefixesMax = 20
+    /// The pages that a bounded count may need beyond its full ones. Deleted keys end a page early.
+    private static let shortPagesMax = 10
     /// Stands in advice for a prefix that the user has to choose.
     private static let prefixToChoose = "EMPTY_PREFIX/"
     /// The number of the largest values that every node can send in one response, in base64.
@@ -21,8 +27,8 @@ struct StoredKeys {
     private static let tooLarge = "answer_too_large"
 
     init(server: NodeClient) {
-        self.server = server
-        token = ImportToken(at: server)
+        self.server = server.withoutLimitWaits
+        token = ImportToken(at: self.server)
     }
 
     /// The same requests for a report or for advice, which are not worth a long wait for a limit.
@@ -49,6 +55,21 @@ struct StoredKeys {
 
     func count(_ prefix: String) async throws(CommandFailure) -> Int {
         Int(clamping: try await get("count", prefix).number("count") ?? 0)
+    }
+
+    /// Counts keys until it has seen `limit`, so that the size of the table does not set the cost.
+    func count(
+        _ prefix: String, upTo limit: Int
+    ) async throws(CommandFailure) -> (count: Int, isComplete: Bool) {
+        var (count, range, query) = (0, prefix, ["keys_only=true"])
+        for _ in 0...limit / Limits.entriesPerPage + Self.shortPagesMax where count < limit {
+            let size = "limit=\(min(limit - count, Limits.entriesPerPage))"
+            let page = try await get("scan", range, query + [size])
+            count += page.objects("entries").count
+            guard let cursor = page.text("next_cursor") else { return (count, true) }
+            (range, query) = ("", ["cursor=\(percentEncoded(cursor))"])
+        }
+        return (count, false)
     }
 
     /// Returns the first of `sales/`, `sales-2/` and so on that has no keys, or else
@@ -138,7 +159,9 @@ struct StoredKeys {
             } catch {
                 if isOptional, error.diagnosis?.code == "rate_limited" { throw error }
                 // A wait for the token's limit must not use up the time for an election.
-                if isFirstFailure, token.hasWaited { pauses = RetryPauses(within: server.timeout) }
+                if isFirstFailure, LimitWaits.hasWaited {
+                    pauses = RetryPauses(within: server.timeout)
+                }
                 isFirstFailure = false
                 guard error.isWorthRepeating, await pauses.wait() else { throw error }
             }
@@ -157,7 +180,8 @@ struct StoredKeys {
     private func answer(
         changes: NodeClient.Change, _ request: () async throws(CommandFailure) -> ClientResponse
     ) async throws(CommandFailure) -> AnswerObject {
-        let response = try await token.admitted(isOptional: isOptional, request)
+        let patience = isOptional ? server.timeout : nil
+        let response = try await server.admitted(within: patience, request)
         return try AnswerObject(server.success(response, changes: changes).body, of: server.origin)
     }
 }

@@ -88,6 +88,19 @@ def test_damage_is_refused_before_anything_is_written(archive, node, tmp_path, v
     assert numbers(archive, "--at", last)[0] == (2 if part else 5)
 
 
+@pytest.mark.parametrize("victim", ["segment", "kv/1", "kv/end", "raw/0", "raw/end"])
+def test_one_space_is_restored_without_the_objects_of_the_other(archive, new_node, victim):
+    timeline, node = Timeline().fill(4), new_node()
+    space, _, part = victim.partition("/")
+    name = f"{timeline.backup(space, 0)}/{part}" if part else timeline.segment(1, 2)
+    lost, kept, value = ("raw", "kv", b"4") if space == "raw" else ("kv", "raw", b"0")
+    file = save(timeline.objects, archive.words[0]) / name
+    for _ in damage(file, timeline.objects[timeline.segment(0, 1)]):
+        assert "error[archive_damaged]" in archive.restore(node, "--space", lost, status=65)
+        assert "warning[archive_damaged]" in archive.restore(node, "--space", kept, "--replace")
+        assert state(node) == {(kept, b"n"): value}
+
+
 @pytest.mark.parametrize("victim", ["kv/1", "kv/end", "raw/0", "raw/end"])
 def test_a_damaged_backup_costs_no_commit(archive, victim):
     timeline = Timeline().fill(8, backups=[0, 4])

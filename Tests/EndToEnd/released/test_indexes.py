@@ -70,7 +70,7 @@ def test_it_restores_the_keys_of_backups_with_indexes(start, programs, tmp_path)
         assert b"the index email=" in run([old], "restore", file).stderr
 
 
-def test_a_restore_warns_that_its_writer_has_saved_no_indexes(start, programs, tmp_path):
+def test_a_restore_declares_the_indexes_of_its_writers_full_backup(start, programs, tmp_path):
     source, archive = start(), Archive(programs, tmp_path / "archive")
     add_users(source, a="ada")
     declare(source, UNIQUE)
@@ -79,4 +79,5 @@ def test_a_restore_warns_that_its_writer_has_saved_no_indexes(start, programs, t
     await_event(writer, "archive_started")
     archive.catch_up(writer, source)
     stop(writer)
-    assert "any indexes are left out" in archive.restore(start())
+    assert "any changes of indexes after" in archive.restore(target := start())
+    assert target.send("PUT", "/v1/kv/users/b", {"email": "ada"}).code == "unique_violation"

@@ -45,6 +45,15 @@ extension Archive {
         }
     }
 
+    func firstLine(of backup: ArchivedBackup) throws(CommandFailure) -> FirstLine? {
+        var start = Bytes()
+        for part in 0..<(backup.record?.partCount ?? 0) where !start.contains(FirstLine.end) {
+            let name = backup.name(ofPart: part)
+            start += try content(of: name, stored: store.get(name))
+        }
+        return FirstLine(of: start)
+    }
+
     /// Reads every object, and goes on after a damaged one. It skips those that a writer deletes
     /// meanwhile.
     /// - Returns: the number of segments and of complete backups, and what they can restore.
@@ -124,7 +133,7 @@ extension Archive {
         while let backup = timeline.backup(of: space, at: moment) {
             // A missing segment is reported before the hours that a large backup takes.
             if space == .versioned, backup.damage == nil {
-                _ = try ArchivePlan(timeline, of: catalog, at: moment)
+                _ = try ArchivePlan(timeline, of: catalog, at: moment, spaces: [space])
             }
             var bar = ProgressBar("verifying", total: backup.parts.count)
             do throws(CommandFailure) {

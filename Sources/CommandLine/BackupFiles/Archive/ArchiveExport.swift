@@ -5,7 +5,7 @@
 package import API
 package import Base
 package import CommandSupport
-internal import Replication
+package import Replication
 internal import Settings
 package import Terminal
 internal import Transactions
@@ -19,6 +19,10 @@ package final class ArchiveExport: BackupSource {
     package private(set) var configuration = MomentConfiguration()
     /// Whether the stream lacks the versioned keys, from the next `rewind` on.
     package var hasOnlyRawKeys = false
+    /// Both, unless one is damaged and the caller can do without it.
+    private var spaces: [KeySpace]
+    /// The indexes of the full backup, if the archive lacks those of the moment.
+    private var indexesOfBackup: [SavedIndex] = []
     /// The entries of both backups and the changes, of which some replace each other.
     private var entryCount = 0
 
@@ -31,21 +35,31 @@ package final class ArchiveExport: BackupSource {
     /// What the first line gains, until that is written.
     private var unwrittenMembers: JSONObject?
 
-    /// - Parameter skipsDamagedRaw: accepts earlier raw keys if their backup is damaged.
+    /// - Parameters:
+    ///   - skipsDamagedRaw: accepts earlier raw keys if their backup is damaged.
+    ///   - spare: a space that is left out if its objects are damaged.
     package init(
         of archive: Archive, cluster: String?, at moment: Moment?, skipsDamagedRaw: Bool,
-        in folder: ScratchFolder
+        spare: KeySpace?, in folder: ScratchFolder
     ) throws(CommandFailure) {
         let catalog = try ArchiveCatalog(
             of: archive, cluster: cluster, earlier: [], needsAllKeys: false)
         var (timeline, version) = try ArchivePlan.locate(moment, in: catalog, now: .current)
         changes = try SortedChanges(in: folder, isEncrypted: archive.keys != nil)
-        let raw = try archive.verifyBase(
-            of: .raw, at: version, in: &timeline, of: catalog, skipsDamage: skipsDamagedRaw)
-        let kv = try archive.verifyBase(
-            of: .versioned, at: version, in: &timeline, of: catalog, skipsDamage: true)
-        (self.archive, plan) = (archive, try ArchivePlan(timeline, of: catalog, at: version))
-        (header, entryCount) = (raw.header ?? header, kv.entryCount + raw.entryCount)
+        var (intact, bases) = (BackupHeader.allSpaces, [BackupReader.Progress]())
+        for space in [KeySpace.raw, .versioned] {
+            do throws(CommandFailure) {
+                bases.append(
+                    try archive.verifyBase(
+                        of: space, at: version, in: &timeline, of: catalog,
+                        skipsDamage: skipsDamagedRaw || space == .versioned))
+            } catch {
+                try Self.leaveOut(space, of: &intact, ifIs: spare, after: error)
+            }
+        }
+        plan = try ArchivePlan(timeline, of: catalog, at: version, spaces: intact)
+        (self.archive, spaces) = (archive, intact)
+        (header, entryCount) = (bases[0].header ?? header, bases.map(\.entryCount).reduce(0, +))
         if moment == nil, let head = catalog.timelines.map(\.head).max(), head > plan.version {
             report(
                 Diagnosis(
@@ -53,9 +67,28 @@ package final class ArchiveExport: BackupSource {
                     "later commits up to \(head.wall.text) lack their backups, and are left out",
                     advice: "martlet archive list \(shellQuoted(archive.location))"), format: .text)
         }
-        try load(from: catalog)
+        do { try load(from: catalog) } catch {
+            try Self.leaveOut(.versioned, of: &spaces, ifIs: spare, after: error)
+        }
+        (header.version, header.spaces) = (plan.version, spaces)
         try configuration.load(plan, of: archive, into: &header)
+        if configuration.saved == nil, spaces.contains(.versioned) {
+            indexesOfBackup = try archive.firstLine(of: plan.kv)?.indexes ?? []
+        }
         rewind()
+    }
+
+    private static func leaveOut(
+        _ space: KeySpace, of spaces: inout [KeySpace], ifIs spare: KeySpace?,
+        after failure: CommandFailure
+    ) throws(CommandFailure) {
+        guard space == spare, failure.isDamage, var warning = failure.diagnosis else {
+            throw failure
+        }
+        (warning.severity, warning.advice) = (.warning, nil)
+        warning.fact += "; this restore does not need that object"
+        report(warning, format: .text)
+        spaces.removeAll { $0 == space }
     }
 
     private func load(from catalog: ArchiveCatalog) throws(CommandFailure) {
@@ -82,15 +115,16 @@ package final class ArchiveExport: BackupSource {
         } catch {
             throw catalog.explain(error, of: timeline.cluster, after: unaffected)
         }
-        (header.version, header.spaces) = (plan.version, BackupHeader.allSpaces)
     }
 
     package var name: String { TextTable.printable(archive.location) }
 
-    /// Both times of the result, for the user.
+    /// The times of the result, for the user.
     package var times: String {
-        "versioned keys are from version \(plan.version.dated), and raw keys from their backup of "
-            + plan.raw.version.wall.text
+        let versioned = "versioned keys are from version \(plan.version.dated)"
+        let raw = "from their backup of \(plan.raw.version.wall.text)"
+        guard spaces.contains(.raw) else { return versioned }
+        return spaces.count == 1 ? "raw keys are \(raw)" : "\(versioned), and raw keys \(raw)"
     }
 
     package var firstLine: FirstLine? {
@@ -103,13 +137,18 @@ package final class ArchiveExport: BackupSource {
     private var addedMembers: JSONObject {
         var members = configuration.saved?.members ?? JSONObject()
         members.add("raw_time", plan.raw.version.wall.text)
+        if !indexesOfBackup.isEmpty {
+            members.add(indexes: indexesOfBackup)
+            members.add("indexes_time", plan.kv.version.wall.text)
+        }
         return members
     }
 
     // MARK: The stream
 
     package func rewind() {
-        let backups = hasOnlyRawKeys ? [plan.raw] : [plan.kv, plan.raw]
+        let backups =
+            hasOnlyRawKeys ? [plan.raw] : [plan.kv, plan.raw].filter { spaces.contains($0.space) }
         var header = header
         header.spaces = backups.map(\.space)
         readers = backups.map { BackupPartReader($0, of: archive) }

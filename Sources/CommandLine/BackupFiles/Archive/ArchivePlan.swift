@@ -16,20 +16,24 @@ struct ArchivePlan: Sendable {
     let raw: ArchivedBackup
     let chain: [(segment: ArchivedSegment, through: Timestamp)]
 
+    /// - Parameter spaces: those whose objects have to exist.
     init(
-        _ timeline: ArchiveTimeline, of catalog: ArchiveCatalog, at version: Timestamp
+        _ timeline: ArchiveTimeline, of catalog: ArchiveCatalog, at version: Timestamp,
+        spaces: [KeySpace] = KeySpace.allCases
     ) throws(CommandFailure) {
         guard let kv = timeline.backup(of: .versioned, at: version),
             let raw = timeline.backup(of: .raw, at: version)
         else { throw .nothingArchived }
         (self.timeline, self.version, self.kv, self.raw) = (timeline, version, kv, raw)
-        for backup in [kv, raw] {
+        for backup in [kv, raw] where spaces.contains(backup.space) {
             if let damage = backup.damage {
                 throw catalog.explain(damage, of: backup, in: timeline)
             }
         }
         do throws(CommandFailure) {
-            chain = try timeline.chain(after: kv.version, through: version)
+            chain =
+                spaces.contains(.versioned)
+                ? try timeline.chain(after: kv.version, through: version) : []
         } catch {
             throw catalog.explain(error, of: timeline.cluster, after: version.predecessor)
         }

@@ -37,7 +37,7 @@ extension ArchiveWriter {
     /// deletes nothing, because it does not know the `--keep` of the first.
     /// - Returns: what can now be restored, for the user.
     package func backUpNow(onlyRaw: Bool) async throws(CommandFailure) -> String {
-        let server = try connection.connect(to: .versioned)
+        let server = try connect()
         try await checkContinuation(of: server.segment().content.cursor.cluster)
         var follower = ArchiveFollower(self, server: server, reportsToNode: false)
         let known = try await follower.catchUp()
@@ -71,7 +71,7 @@ extension ArchiveWriter {
     /// The backup has the version of a stored segment. History with a later one: (1) the backup has
     /// a commit, (2) a return to a disk image undoes it, (3) the segments go on from before it.
     func takeBackup(of space: KeySpace, at known: ArchiveProgress) async throws(CommandFailure) {
-        let server = try connection.connect(to: .versioned)
+        let server = try connect()
         let limits = try await server.limitsOfWriter()
         if let streams = limits?.streams, streams < WriterLimits.streamsNeeded {
             log(

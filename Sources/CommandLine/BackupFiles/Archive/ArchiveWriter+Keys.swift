@@ -72,7 +72,7 @@ extension ArchiveWriter {
     }
 
     private func signOfSecrecy() async throws(CommandFailure) -> String? {
-        let server = try connection.connect(to: .versioned)
+        let server = try connect()
         // The role `backup` may not read the status, so this sign comes first.
         if try await server.limitsOfWriter() != nil { return "the cluster requires tokens" }
         let status = try await server.patiently { () async throws(CommandFailure) in

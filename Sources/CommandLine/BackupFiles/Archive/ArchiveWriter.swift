@@ -51,9 +51,14 @@ package final class ArchiveWriter: Sendable {
     var current: ArchiveProgress? { progress.withLock { $0 } }
     var isStopping: Bool { stopRequested.load(ordering: .relaxed) }
 
+    /// The writer waits for its token's limits itself, so that segments go before backups.
+    func connect() throws(CommandFailure) -> NodeClient {
+        try connection.connect(to: .versioned).withoutLimitWaits
+    }
+
     /// Runs until `stop`. It throws only for mistakes that show before its first segment.
     package func run() async throws(CommandFailure) -> Never {
-        let server = try connection.connect(to: .versioned)
+        let server = try connect()
         var follower = ArchiveFollower(self, server: server, reportsToNode: true)
         for space in KeySpace.allCases { Task { await self.keepBackups(of: space) } }
         Task { await self.keepPruning() }

@@ -18,6 +18,8 @@ package struct FirstLine {
     package let versionedRange: KeyRange?
     /// For a moment of an archive: the time of its raw keys.
     package let rawTime: String?
+    /// For such a moment: the time of its indexes, if they are those of its full backup.
+    package let indexesTime: String?
     package let time: String?
 
     /// Returns nil if the line is no JSON, which a verification or the node reports.
@@ -36,6 +38,7 @@ package struct FirstLine {
         rawRange = line["spaces"]?.encoded.contains("\"raw\"") == true ? range : nil
         versionedRange = line["spaces"]?.encoded.contains("\"kv\"") == true ? range : nil
         (time, rawTime) = (line.text("time"), line.text("raw_time"))
+        indexesTime = line.text("indexes_time")
     }
 
     static let end = UInt8(ascii: "\n")

@@ -49,8 +49,7 @@ package struct MomentConfiguration {
             (damage, header.tokens) = (error, nil)
             if var warning = error.diagnosis {
                 warning.severity = .warning
-                warning.fact +=
-                    ", so this moment has no tokens, settings and quotas, and no indexes"
+                warning.fact += ", so this moment has no tokens, settings and quotas"
                 report(warning, format: .text)
             }
             return

@@ -5,18 +5,14 @@ package import CommandSupport
 internal import HTTPCore
 
 extension NodeClient {
-    /// How long one read waits for the limits of its token. A segment is unstored meanwhile.
-    private static let limitWaitSecondsMax = 3
+    /// How long these reads wait for the limits of their token where others would not. A segment
+    /// is unstored meanwhile.
+    private static let limitPatience = Duration.seconds(3)
 
     /// Sends a GET, and returns the response whatever its status.
     func readPatiently(_ route: String) async throws(CommandFailure) -> ClientResponse {
-        var secondsLeft = Self.limitWaitSecondsMax
-        while true {
-            let response = try await exchange("GET", Bytes("/v1/\(route)".utf8))
-            let seconds = max(1, response["retry-after"].flatMap { Int($0) } ?? 1)
-            guard response.status == 429, seconds <= secondsLeft else { return response }
-            secondsLeft -= seconds
-            do { try await Task.sleep(for: .seconds(seconds)) } catch { return response }
+        try await admitted(within: Self.limitPatience) {
+            () async throws(CommandFailure) in try await exchange("GET", Bytes("/v1/\(route)".utf8))
         }
     }
 

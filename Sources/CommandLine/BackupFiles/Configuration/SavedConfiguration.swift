@@ -86,9 +86,7 @@ package struct SavedConfiguration: Equatable, Sendable {
         own.add("needs_tokens", needsTokens)
         var members = JSONObject()
         members.addRaw("configuration", own.text)
-        if !indexes.isEmpty {
-            members.addRaw("indexes", "[\(indexes.map(\.json).joined(separator: ","))]")
-        }
+        if !indexes.isEmpty { members.add(indexes: indexes) }
         return members
     }
 

@@ -1,6 +1,7 @@
 /// The definition of an index, from the member `indexes` of a backup or of `GET /v1/indexes`.
 package import Base
 package import CommandSupport
+internal import Terminal
 
 package struct SavedIndex: Hashable, Sendable {
     /// Its name, and the body of the request that declares it.
@@ -25,5 +26,11 @@ package struct SavedIndex: Hashable, Sendable {
                 keys: KeyRange(prefix: Key(object.bytes("prefix") ?? [])),
                 isUnique: object.flag("unique") == true, json: AnswerValue.object(members).encoded)
         }
+    }
+}
+
+extension JSONObject {
+    mutating func add(indexes: [SavedIndex]) {
+        addRaw("indexes", "[\(indexes.map(\.json).joined(separator: ","))]")
     }
 }

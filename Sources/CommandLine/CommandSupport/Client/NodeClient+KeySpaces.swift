@@ -93,10 +93,10 @@ extension NodeClient {
     private func isTrueInOtherSpace(
         _ isTrue: (NodeClient) async throws(CommandFailure) -> Bool
     ) async -> Bool {
-        var other = self
+        var other = withoutLimitWaits
         other.space = space.other
         do throws(CommandFailure) {
-            return try await mayReadOtherSpace() ? try await isTrue(other) : false
+            return try await withoutLimitWaits.mayReadOtherSpace() ? try await isTrue(other) : false
         } catch {
             return false
         }

@@ -36,6 +36,7 @@ package struct NodeClient {
     package var successor: StoreID?
     /// The user's `Idempotency-Key`, if the command takes one.
     package var repetition: RepetitionOptions?
+    var waitsForLimits = true
     private let rules: ClientRules
 
     /// Limits the time to connect, so that a command does not appear to hang.
@@ -138,7 +139,7 @@ package struct NodeClient {
         _ request: ClientRequest, changes: Change
     ) async throws(CommandFailure) -> ClientResponse {
         guard space == .versioned, changes == .key else {
-            return try await send(request, changes: changes)
+            return try await sendWithinLimits(request, changes: changes)
         }
         return try await RepeatedWrite(request, at: self).send()
     }
@@ -149,9 +150,12 @@ package struct NodeClient {
     ) async throws(CommandFailure) -> ClientResponse {
         var failures: [CommandFailure] = []
         do throws(ClientError) {
-            return try await nodes.send(withTimeout(request), isWrite: changes != .nothing) {
+            let response = try await nodes.send(withTimeout(request), isWrite: changes != .nothing)
+            {
                 failures.append(await explain($0, changes: changes))
             }
+            if response.status != 429 { LimitWaits.noteAdmission() }
+            return response
         } catch {
             throw Self.summary(failures)
         }

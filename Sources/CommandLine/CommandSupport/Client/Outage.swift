@@ -23,6 +23,8 @@ package struct Outage {
     private var since: ContinuousClock.Instant?
     /// The time from then to the end of the last wait for the token's limits, which is no outage.
     private var limitWait = Duration.zero
+    /// Until when it waits for a debt that the command's earlier requests may have left.
+    private var ownDebtEnd: ContinuousClock.Instant?
 
     private static let pauses = RetryPauses(within: nil, first: .milliseconds(50))
     /// The timeouts that a transfer waits. With the default, they are a minute.
@@ -45,6 +47,7 @@ package struct Outage {
     package mutating func end() {
         if since != nil { self = Outage(of: work, at: server, expectsLimits: expectsLimits) }
         hasSucceeded = true
+        LimitWaits.noteAdmission()
     }
 
     /// Returns when the next attempt may begin, at the next address, or throws the failure.
@@ -58,12 +61,24 @@ package struct Outage {
         let start = since ?? now
         since = start
         let patience = server.timeout * Self.timeoutsOfTransfer + min(limitWait, Self.limitWaitMax)
-        let mayWait = (hasSucceeded || isExpected) && (work == .waiting || now < start + patience)
+        let mayWait =
+            hasSucceeded || isExpected
+            ? work == .waiting || now < start + patience : outlastsOwnDebt(failure, at: now)
         // Each node counts the token's use by itself, so an untried one needs no pause.
         let pause = hasAddressLeft ? .zero : min(failure.retryAfter ?? .zero, Self.limitPauseMax)
         guard await failover.goOn(mayWait: mayWait, atLeast: work == .transfer ? pause : .zero)
         else { throw failure }
         if failure.retryAfter != nil { limitWait = .now - start }
+    }
+
+    private mutating func outlastsOwnDebt(
+        _ failure: CommandFailure, at now: ContinuousClock.Instant
+    ) -> Bool {
+        guard LimitWaits.hasBegun, let debt = failure.retryAfter else { return false }
+        LimitWaits.noteWait(of: debt, isLong: debt > server.timeout)
+        let end = ownDebtEnd ?? now + debt + server.timeout
+        ownDebtEnd = end
+        return now < end
     }
 
     private func mayPass(_ status: ExitStatus) -> Bool {

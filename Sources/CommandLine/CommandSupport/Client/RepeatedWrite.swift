@@ -51,7 +51,7 @@ package struct RepeatedWrite {
 
     private func attempt(_ request: ClientRequest) async -> Result<ClientResponse, CommandFailure> {
         do throws(CommandFailure) {
-            return .success(try await server.send(request, changes: .key))
+            return .success(try await server.sendWithinLimits(request, changes: .key))
         } catch {
             return .failure(error)
         }

@@ -4,6 +4,7 @@ internal import BackupFiles
 internal import Base
 internal import CommandSupport
 internal import Glibc
+internal import Replication
 internal import Settings
 internal import Terminal
 
@@ -60,7 +61,7 @@ struct ArchiveMoment: ParsableArguments {
 
     /// The temporary files are removed afterwards, also if a signal ends the command.
     func withExport<Value>(
-        of archive: Archive, _ body: (ArchiveExport) async throws -> Value
+        of archive: Archive, spare: KeySpace? = nil, _ body: (ArchiveExport) async throws -> Value
     ) async throws -> Value {
         try CaughtSignals.begin(CaughtSignals.endings)
         let folder = try ScratchFolder(in: tempDir)
@@ -73,7 +74,7 @@ struct ArchiveMoment: ParsableArguments {
         return try await body(
             ArchiveExport(
                 of: archive, cluster: only.cluster, at: at, skipsDamagedRaw: skipDamagedRaw,
-                in: folder))
+                spare: spare, in: folder))
     }
 }
 

@@ -139,11 +139,20 @@ struct RestoreCommand: AsyncParsableCommand {
         }
     }
 
+    /// The space whose objects in an archive the command can do without. The raw backup also has
+    /// the tokens and `history_seconds`, and the segments lead to the configuration.
+    private var spareSpace: KeySpace? {
+        if space == "kv", !withTokens, !withSettings { return .raw }
+        return space == "raw" && !withTokens && !withConfiguration ? .versioned : nil
+    }
+
     private func restore(_ archive: Archive, at server: NodeClient) async throws {
         // The verification may take hours, so a wrong address or token has to show before it.
         _ = try await server.call("GET", server.target("restores"), json: json)
         let needsObject = withTokens || withConfiguration
-        let (result, ending, configuration) = try await moment.withExport(of: archive) { export in
+        let (result, ending, configuration) = try await moment.withExport(
+            of: archive, spare: spareSpace
+        ) { export in
             if needsObject, var damage = export.configuration.damage {
                 damage.diagnosis?.advice? +=
                     ", or restore only the keys, and then an earlier --at with --without-keys"

@@ -53,8 +53,9 @@ struct RestoreEnding {
                     + "only their backups", advice: "write them again, if there were any")
         }
         if backup.rawTime != nil, backup.configuration == nil {
+            let subject = backup.indexesTime.map { "changes of indexes after \($0)" } ?? "indexes"
             warn(
-                "any indexes are left out, because the archive has not saved those of this moment",
+                "any \(subject) are left out, because the archive lacks those of this moment",
                 advice: server.command("index list", because: "and declare the missing ones"))
         }
         do throws(CommandFailure) {

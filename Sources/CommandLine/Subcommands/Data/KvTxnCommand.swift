@@ -47,7 +47,7 @@ struct KvTxnCommand: AsyncParsableCommand {
         if ServerProblem(response).code == ProblemCode.answerTooLarge.rawValue,
             repetition.idempotencyKey == nil
         {
-            response = try await server.send(request, changes: .key)
+            response = try await server.sendWithinLimits(request, changes: .key)
         }
         let body = try server.success(response, changes: .key, json: json).body
         let hasSucceeded = try server.answer(body).flag("succeeded") != false

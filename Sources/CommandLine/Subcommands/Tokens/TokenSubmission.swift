@@ -126,7 +126,7 @@ struct TokenSubmission {
         let request = ClientRequest(
             "PUT", Self.target(name), headers: headers, body: Bytes(body.text.utf8),
             timeout: max(server.timeout, Self.timeoutMin))
-        let response = try await server.send(request, changes: .tokens)
+        let response = try await server.sendWithinLimits(request, changes: .tokens)
         let isTaken = ServerProblem(response).code == ProblemCode.preconditionFailed.rawValue
         let advice = server.command(
             "token show", shellQuoted(name), because: "then token update or token rotate")

@@ -72,7 +72,8 @@ struct ClusterLock: Sendable {
         while true {
             do throws(CommandFailure) {
                 let answer = try await transaction(
-                    isOwn, operation("delete"), at: server, within: term.attemptLimit)
+                    isOwn, operation("delete"), at: server, within: term.attemptLimit,
+                    patience: .seconds(seconds))
                 // An earlier attempt may have deleted the key.
                 return answer.flag("succeeded") == true || failover.failures > 0
             } catch {
@@ -167,14 +168,17 @@ struct ClusterLock: Sendable {
             body: Bytes(body.text.utf8), timeout: server.timeout)
     }
 
+    /// - Parameter patience: how long it waits for the limits of the token.
     private func transaction(
         _ condition: JSONObject?, _ operation: JSONObject, at server: NodeClient,
-        within limit: Duration? = nil
+        within limit: Duration? = nil, patience: Duration = .zero
     ) async throws(CommandFailure) -> AnswerObject {
         var request = request(condition, operation, at: server)
         request.timeout = min(server.timeout, limit ?? server.timeout)
-        let response = try await server.send(
-            request, changes: condition == nil ? .nothing : .unnamed)
+        let response = try await server.admitted(within: patience) {
+            () async throws(CommandFailure) in
+            try await server.send(request, changes: condition == nil ? .nothing : .unnamed)
+        }
         return try AnswerObject(
             try server.success(response, changes: .nothing).body, of: server.origin)
     }
