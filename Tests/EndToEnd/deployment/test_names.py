@@ -87,3 +87,14 @@ def test_s3(start, programs, request):
         options += ["--s3-credentials-file", write_credentials(programs.folder)]
         writer = programs.start("martlet", "archive", "run", "s3://backups/shop", *options)
         writer.await_that(lambda: s3.objects, "object in the bucket")
+
+
+def test_a_command_names_the_store_that_it_cannot_reach(new_cluster, programs):
+    cluster = new_cluster(3)
+    programs.url = cluster[0].url
+    cluster[2].kill()
+    port = cluster[2].url.rpartition(":")[2]
+    chain = f"chain in {{ type filter hook input priority 0; tcp dport {port} drop; }}"
+    programs.run("nft", f"table ip elsewhere {{ {chain}; }}")
+    refused = programs.run("martlet", "drain", cluster[2].id, status=69)
+    assert f"a --url that leads to store {cluster[2].id}" in refused.messages
