@@ -149,6 +149,7 @@ def test_a_follower_that_stops_and_catches_up(start_limited):
     crowd = Crowd(first, second)
     with third.frozen():
         write_beside_scans_and_watches(crowd, 8)
-    until(lambda: not any(s.get("regions_behind") for s in first.get("/v1/stores")["stores"]))
-    third.require_running()
+    for path, expected in crowd.acknowledged.items():
+        own_copy = f"{path}?consistency=eventual"
+        until(lambda p=own_copy, e=expected: third.send("GET", p).body == e(), "the follower")
     print(f"peak {[node.peak_mebibytes for node in (first, second, third)]} MiB")
