@@ -84,7 +84,7 @@ deb-postgres: ## make a Debian package of the extension
 	@make/packages dpkg-dev
 	rm -rf $(EXTENSION_ROOT)
 	umask 022 && $(MAKE) install-postgres DESTDIR=$(EXTENSION_ROOT) PREFIX=/usr && \
-	    make/deb-postgres $(VERSION) $(POSTGRES_VERSION) $(EXTENSION_ROOT) $(EXTENSION_DEB)
+	    make/deb-postgres $(VERSION) $(PG_CONFIG) $(EXTENSION_ROOT) $(EXTENSION_DEB)
 
 POSTGRES_CONTEXT := $(IMAGE_CONTEXT)-postgres
 # The folders are those of the image's PostgreSQL 15, which this machine need not have.

@@ -63,7 +63,10 @@ def debian():
 
 
 def postgres():
-    """Debian's PostgreSQL 15 without its JIT compiler and Perl, in the official image's layout."""
+    """Debian's PostgreSQL 15 without its JIT compiler and Perl, in the official image's layout.
+
+    It has no security updates, so it is often older than the headers of the extension's build.
+    """
     entry_point = Path(__file__).with_name("docker_postgres.sh")
     script = f"""
         # {digest(entry_point)}

@@ -23,7 +23,11 @@ def up(engine):
 def sql(engine, port, statement):
     """Runs a statement through a published port, as soon as that server accepts connections."""
     psql = f"PGPASSWORD={PASSWORD} {PSQL} -h 127.0.0.1 -p {port} -U postgres -At"
-    engine.until(f"{psql} --command SELECT")
+    try:
+        engine.until(f"{psql} --command SELECT")
+    except AssertionError as failure:
+        failure.add_note(engine.run(f"{COMPOSE} logs --tail 20"))
+        raise
     return engine.run(f"{psql} --command {quote(statement)}").split()
 
 

@@ -20,7 +20,10 @@ def test_package(sql, schema, tmp_path):
     package, root = tmp_path / "martlet.deb", private_folder()
     output("make", "deb-postgres", f"EXTENSION_ROOT={tmp_path}/tree", f"EXTENSION_DEB={package}")
     assert output("dpkg-deb", "--field", package, "Package") == f"postgresql-{VERSION}-martlet\n"
-    assert "libssl3" in output("dpkg-deb", "--field", package, "Depends")
+    depends = output("dpkg-deb", "--field", package, "Depends")
+    release = sql.value("SHOW server_version").split()[0]
+    assert depends.startswith(f"postgresql-{VERSION} (>= {release}~), ")
+    assert "libssl3" in depends
     output("dpkg-deb", "--extract", package, root)
     libraries = f"{root}{output('pg_config', '--pkglibdir').strip()}"
     assert "swift" not in output("ldd", f"{libraries}/martlet.so")

@@ -68,13 +68,16 @@ static void list_table(ListedIndex table, const char *description) {
 static void list_row(HeapTuple tuple, TupleDesc columns) {
     Form_pg_foreign_table row = (Form_pg_foreign_table)GETSTRUCT(tuple);
     ForeignServer *server = GetForeignServerExtended(row->ftserver, FSV_MISSING_OK);
-    bool is_null;
-    Datum options = heap_getattr(tuple, Anum_pg_foreign_table_ftoptions, columns, &is_null);
-    if (is_null || !server || !is_martlet_server(server->servername)) return;
+    // The inline heap_getattr of 15.20 calls a function that 15.18 lacks, which fails the load.
+    Datum values[Natts_pg_foreign_table];
+    bool is_null[Natts_pg_foreign_table];
+    heap_deform_tuple(tuple, columns, values, is_null);
+    const int options = Anum_pg_foreign_table_ftoptions - 1;
+    if (is_null[options] || !server || !is_martlet_server(server->servername)) return;
     ListedIndex table = {.schema = get_namespace_oid(server->servername, true),
                          .relation = row->ftrelid};
     ListCell *cell;
-    foreach (cell, untransformRelOptions(options))
+    foreach (cell, untransformRelOptions(values[options]))
         if (strcmp(lfirst_node(DefElem, cell)->defname, "description") == 0)
             list_table(table, defGetString(lfirst(cell)));
 }
