@@ -50,6 +50,8 @@ package struct TokenTerms: Hashable, Sendable {
     package var requestsPerSecond: UInt64?
     package var bytesPerSecond: UInt64?
     package var workPerSecond: UInt64?
+    /// The allowance: the bytes that one subject may store in a day through one node.
+    package var writeBytesPerDay: UInt64?
     /// Open watches and streamed reads on one node.
     package var streams: UInt64?
     /// Whether each request gets a line in the audit log.
