@@ -2,6 +2,7 @@
 // rows that it can use. A use may be in another query than the catalog, such as outside a WITH.
 #include "plans.h"
 
+#include "catalog/pg_collation.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "optimizer/optimizer.h"
@@ -17,6 +18,8 @@ typedef struct {
     // `expand` puts this text, if any, in the place of the columns, and notes that it has met one.
     const char *value;
     bool is_found;
+    // The constants and parameters that `expand` has met.
+    List *inputs;
     // The arguments and results of the walkers below.
     bool has_exact_name;
     List *conditions;
@@ -65,6 +68,10 @@ static Node *expand_column(const Var *column, Trace *trace) {
     case RTE_GROUP:
         return expand_in(queries, list_nth(entry->groupexprs, column->varattno - 1), trace);
 #endif
+    case RTE_VALUES:
+        foreach (cell, entry->values_lists)
+            expand_in(queries, list_nth(lfirst(cell), column->varattno - 1), trace);
+        return NULL;
     case RTE_FUNCTION: expand_in(queries, entry->functions, trace); return NULL;
     case RTE_CTE:
         queries = entry->self_reference ? NIL : list_copy_tail(queries, entry->ctelevelsup);
@@ -85,6 +92,8 @@ static Node *expand(Node *node, Trace *trace) {
         expand_output((Query *)node, 1, trace->queries, trace);
         return node;
     }
+    if (IsA(node, Const) || (IsA(node, Param) && ((Param *)node)->paramkind == PARAM_EXTERN))
+        trace->inputs = lappend(trace->inputs, node);
     if (!IsA(node, Var)) return expression_tree_mutator(node, expand, trace);
     Node *definition = expand_column((Var *)node, trace);
     return definition ? definition : node;
@@ -188,7 +197,7 @@ static bool needs_its_place(Node *node, void *context) {
 }
 
 static Node *with_type(Node *comparison, const char *type, Trace *trace) {
-    trace->value = type;
+    trace->value = type, trace->inputs = NIL;
     return expand(comparison, trace);
 }
 
@@ -197,13 +206,36 @@ static Expr *differs(Node *one, Node *other) {
                                 InvalidOid, COERCE_EXPLICIT_CALL);
 }
 
+// Whether the text of an input has the word, also as an element of an array. It is never NULL.
+static Expr *mentions(List *inputs, const char *word) {
+    Const *pattern = makeConst(TEXTOID, -1, C_COLLATION_OID, -1,
+                               CStringGetTextDatum(psprintf("%%%s%%", word)), false, false);
+    List *tests = list_make1(makeBoolConst(false, false));
+    ListCell *cell;
+    foreach (cell, inputs) {
+        if (get_typbyval(exprType(lfirst(cell)))) continue;
+        CoerceViaIO *text = makeNode(CoerceViaIO);
+        text->arg = copyObject(lfirst(cell)), text->location = -1;
+        text->resulttype = TEXTOID, text->resultcollid = C_COLLATION_OID;
+        tests = lappend(tests, makeFuncExpr(F_TEXTLIKE, BOOLOID, list_make2(text, pattern),
+                                            InvalidOid, C_COLLATION_OID, COERCE_EXPLICIT_CALL));
+    }
+    BooleanTest *test = makeNode(BooleanTest);
+    test->arg = make_orclause(tests), test->booltesttype = IS_TRUE, test->location = -1;
+    return (Expr *)test;
+}
+
 // A comparison asks for FOREIGN if it treats that type unlike BASE TABLE and unlike an unknown one.
+// One with the rows of a join cannot be tried in advance, so the inputs of those rows decide.
 static void add_condition(Node *comparison, Trace *trace) {
     Node *foreign = with_type(comparison, "FOREIGN", trace);
     if (needs_its_place(foreign, NULL) || contain_volatile_functions(foreign) ||
         expression_returns_set(foreign)) {
         if (has_constant(linitial(trace->queries), "FOREIGN"))
             trace->conditions = lappend(trace->conditions, makeBoolConst(true, false));
+        List *only = list_make2(mentions(trace->inputs, "FOREIGN"),
+                                make_notclause(mentions(trace->inputs, "BASE TABLE")));
+        trace->conditions = lappend(trace->conditions, make_andclause(only));
         return;
     }
     List *both = list_make2(differs(foreign, with_type(comparison, "BASE TABLE", trace)),
@@ -216,9 +248,11 @@ static bool find_comparisons(Node *node, Trace *trace) {
     if (IsA(node, Query)) return walk_query((Query *)node, find_comparisons, trace);
     bool is_call = IsA(node, OpExpr) || IsA(node, ScalarArrayOpExpr) || IsA(node, DistinctExpr) ||
                    IsA(node, FuncExpr);
-    if (IsA(node, CaseExpr) ? uses_catalog(((CaseExpr *)node)->arg, trace)
-                            : is_call && exprType(node) == BOOLOID && uses_catalog(node, trace))
-        add_condition(node, trace);
+    Node *compared = IsA(node, CaseExpr)                    ? (Node *)((CaseExpr *)node)->arg
+                     : IsA(node, SubLink)                   ? ((SubLink *)node)->testexpr
+                     : is_call && exprType(node) == BOOLOID ? node
+                                                            : NULL;
+    if (uses_catalog(compared, trace)) add_condition(node, trace);
     return expression_tree_walker(node, find_comparisons, trace);
 }
 

@@ -159,6 +159,36 @@ def test_each_spelling_of_a_table_type(sql, plan):
                 assert sql.run(f"EXECUTE listed({value})") == rows, (query, value)
 
 
+@pytest.mark.usefixtures("tables")
+@pytest.mark.parametrize("plan", ["force_generic_plan", "force_custom_plan"])
+def test_a_join_asks_for_a_table_type(sql, plan):
+    sql.run(f"SET plan_cache_mode = {plan}")
+    for source in [
+        "(VALUES ($1), ($2))",
+        "(SELECT $1 UNION SELECT $2)",
+        "unnest(ARRAY[$1, $2])",
+        "string_to_table($1 || ',' || coalesce($2, ''), ',')",
+    ]:
+        for use in [
+            f"JOIN {source} w (kind) ON kind = table_type",
+            f"JOIN {source} w (table_type) USING (table_type)",
+            f"WHERE table_type IN (SELECT kind FROM {source} w (kind))",
+            f"WHERE EXISTS (SELECT FROM {source} w (kind) WHERE kind = table_type)",
+        ]:
+            query = f"SELECT t.table_type FROM ({TABLES}) t {use}"
+            sql.run(f"DEALLOCATE ALL; PREPARE listed (text, text) AS {query}")
+            for values, rows in {
+                "'FOREIGN', NULL": [("FOREIGN",)],
+                "'VIEW', 'FOREIGN'": [("FOREIGN",)],
+                "'FOREIGN', 'BASE TABLE'": [("BASE TABLE",)],
+                "'BASE TABLE', 'VIEW'": [("BASE TABLE",)],
+                "'VIEW', NULL": [],
+            }.items():
+                assert sql.run(f"EXECUTE listed({values})") == rows, (query, values)
+            spelled = query.replace("$1", "'FOREIGN'::text").replace("$2", "'VIEW'")
+            assert sql.run(spelled) == [("FOREIGN",)], spelled
+
+
 @pytest.mark.parametrize("version", ["1.4", "1.5"])
 @pytest.mark.parametrize(
     "right", ["SELECT ON ALL TABLES IN", "EXECUTE ON ALL FUNCTIONS IN", "USAGE ON"]
