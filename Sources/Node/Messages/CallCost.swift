@@ -1,7 +1,7 @@
 /// The time and the work that a region reports with each reply, and the token that pays for them.
 ///
 /// These values travel with every call, so they contain only integers. Times are microseconds.
-internal import Base
+package import Base
 package import TokenRules
 
 /// What a request waits for. `docs/operations/diagnosis.md` describes each phase.
@@ -129,4 +129,8 @@ package struct Payer: Hashable, Sendable {
     /// The same token, marked as having a limit of work. No id reaches the highest bit.
     @inlinable package var limited: Payer { Payer(number: number | 1 << 63) }
     @inlinable package var isLimited: Bool { self == limited }
+
+    package var caller: Headroom.Caller {
+        isToken ? Headroom.Caller(owner: isSubject ? limited.number : number & ~(1 << 63)) : .nobody
+    }
 }

@@ -10,6 +10,9 @@ package protocol BodyScreen: AnyObject {
         on method: Method, _ target: Bytes, from sender: Sender, jwt: Bytes?,
         requestID: () -> Bytes
     ) -> BodyVerdict
+
+    /// False if the sender may use as much of the node as it likes.
+    func hasLimits(_ credential: Credential) -> Bool
 }
 
 package enum BodyVerdict {

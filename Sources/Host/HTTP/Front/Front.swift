@@ -284,6 +284,7 @@ package final class Front {
         backlog.hasDelayedOutput = false
         refuseOverdueReads()
         endTurnOfIdleUpload()
+        if !paused.entries.isEmpty { refuseGreedyUploads(among: slots.compactMap(\.connection)) }
         resumePaused()
         flush()
         if state.counters.connectionsOpen == 0 { isTicking = false } else { scheduleTick() }

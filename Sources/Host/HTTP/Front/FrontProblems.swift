@@ -72,6 +72,13 @@ enum FrontProblems {
             "The request bodies in memory have reached their limit. Repeat the request later.")
     }
 
+    static func tooManyUploads() -> Problem {
+        Problem(
+            .overloaded,
+            "Other requests wait for the memory that the uploads of this caller hold. Nothing was "
+                + "done. Repeat the request after Retry-After, and send fewer bodies at a time.")
+    }
+
     static func unverifiedBody() -> Problem {
         Problem(
             .overloaded,

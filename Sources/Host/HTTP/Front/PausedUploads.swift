@@ -3,7 +3,12 @@
 /// History if all only wait: (1) many uploads each get a part of their body into memory, (2) these
 /// parts fill it, (3) no request is complete, so none ever frees any. While such parts take most of
 /// the memory, one connection at a time is therefore *let through* until it completes a request.
+///
+/// Callers with limits may keep only a part of that memory meanwhile. History otherwise: (1) one
+/// user fills it with bodies that advance slowly, (2) the uploads of all others wait for hours.
+internal import Base
 internal import DequeModule
+internal import TokenRules
 
 struct PausedUploads {
     /// The one that has waited longest comes first.
@@ -16,7 +21,7 @@ struct PausedUploads {
 
 extension Front {
     func pause(_ connection: Connection) {
-        let byteCount = connection.incompleteBytes
+        let byteCount = connection.uploads.reduce(0) { $0 + $1.byteCount }
         paused.entries.append((connection, byteCount))
         paused.byteCount += byteCount
         state.pausedAt = state.tick
@@ -41,6 +46,30 @@ extension Front {
         paused.heldAtTick = state.counters.requestBytesHeld
     }
 
+    /// Called once per tick while connections wait. It refuses the incomplete bodies of callers
+    /// with limits down to a quarter of the memory, and begins with the caller that has the most.
+    func refuseGreedyUploads(among connections: [Connection]) {
+        guard let screen = state.bodyScreen else { return }
+        let limited = Dictionary(grouping: connections.flatMap(\.uploads), by: \.credential)
+            .filter { screen.hasLimits($0.key) }
+        // Each upload is ranked by what its caller holds up to it, so callers keep equal amounts.
+        var ranked: [(rank: Int, upload: IncompleteBody)] = []
+        var excess = -max(state.counters.requestBytesHeld / 4, Limits.bodyBytes)
+        for uploads in limited.values {
+            var sum = 0
+            for upload in uploads.sorted(by: { $0.byteCount < $1.byteCount }) {
+                sum += upload.byteCount
+                ranked.append((sum, upload))
+            }
+            excess += sum
+        }
+        ranked.sort { $0.rank < $1.rank }
+        while excess > 0, let upload = ranked.popLast()?.upload {
+            excess -= upload.byteCount
+            upload.connection.refuse(upload)
+        }
+    }
+
     private func letOneThrough() {
         while state.letThrough == nil, 2 * paused.byteCount > state.counters.requestBytesHeld,
             let (next, byteCount) = paused.entries.popFirst()
@@ -53,15 +82,40 @@ extension Front {
     }
 }
 
+private struct IncompleteBody {
+    let connection: Connection
+    /// Its place in the slab of HTTP/2.
+    var index = 0
+    let credential: Credential
+    let byteCount: Int
+}
+
 extension Connection {
-    fileprivate var incompleteBytes: Int {
+    fileprivate var uploads: [IncompleteBody] {
         switch mode {
-        case .http1(let session): session.body?.count ?? 0
+        case .http1(let session):
+            guard let count = session.body?.count, count > 0 else { return [] }
+            return [
+                IncompleteBody(
+                    connection: self, credential: session.sender.credential, byteCount: count)
+            ]
         case .http2(let session):
-            session.slab.indices.reduce(0) {
-                $0 + (session.slab[$1].phase == .receiving ? session.slab[$1].held : 0)
+            let slab = session.slab
+            return slab.indices.filter { slab[$0].phase == .receiving && slab[$0].held > 0 }.map {
+                IncompleteBody(
+                    connection: self, index: $0, credential: slab[$0].credential,
+                    byteCount: slab[$0].held)
             }
-        case .sniffing, .ending: 0
+        case .sniffing, .ending: return []
         }
+    }
+
+    fileprivate func refuse(_ upload: IncompleteBody) {
+        switch mode {
+        case .http1(let session): session.refuse(FrontProblems.tooManyUploads())
+        case .http2(let session): session.refuse(upload.index, FrontProblems.tooManyUploads())
+        case .sniffing, .ending: return
+        }
+        markDirty()
     }
 }

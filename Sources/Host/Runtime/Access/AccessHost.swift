@@ -89,6 +89,13 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
         return verdict
     }
 
+    func hasLimits(_ credential: Credential) -> Bool {
+        guard let copy, copy.table.head.isEnforced else { return false }
+        // Only subjects and strangers have no stored token.
+        guard let token = copy.token(of: credential, at: Clocks.now().wall) else { return true }
+        return token.terms.bytesPerSecond != nil
+    }
+
     // MARK: The audit log
 
     // Hot path: every effect of the gateway.

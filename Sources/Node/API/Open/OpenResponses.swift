@@ -186,7 +186,7 @@ extension Problem {
             .overloaded,
             "The open transactions of this node, or of this token, have used up their memory. This "
                 + "request had no effect. Repeat it when others have ended, or roll back."
-                + (id.isOfSubject ? share : ""))
+                + (id.caller.isSubject ? share : ""))
     }
 
     package static func tooManyOpen(_ limit: Int) -> Problem {
@@ -196,11 +196,6 @@ extension Problem {
                 + "begun. Repeat the request when another has ended. An admin can allow more by "
                 + "setting streams in the token to a higher number.", limit: limit)
     }
-}
-
-extension OpenID {
-    /// See `Token.ownerNumber`.
-    fileprivate var isOfSubject: Bool { owner >> 63 == 1 }
 }
 
 extension JSONWriter {

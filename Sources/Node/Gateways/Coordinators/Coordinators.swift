@@ -26,6 +26,7 @@ package struct Coordinators<Work: Coordinator>: Sendable {
         /// The request that gets the answer; nil for a resolver.
         let exchange: CommandExchange.Handle?
         let clientDeadline: Instant
+        fileprivate var caller = Headroom.Caller.nobody
         /// The number of steps that were sent, and neither answered nor withdrawn.
         var stepCount = 0
 
@@ -42,6 +43,7 @@ package struct Coordinators<Work: Coordinator>: Sendable {
     }
 
     private var hosted = Slab<Hosted>()
+    private var holdings = Holdings(beyond: Limits.coordinatorsPerCore)
     private var resolvers: [Handle: DeletionIntent] = [:]
     /// Those that run one at a time, oldest first.
     private var queue: [Handle] = []
@@ -60,10 +62,12 @@ package struct Coordinators<Work: Coordinator>: Sendable {
     /// - Returns: nil if there are too many. A later `conclude` returns one that `mustWait`.
     package mutating func admit(
         _ work: Work, of exchange: CommandExchange.Handle, until deadline: Instant,
-        isQueued: Bool = false
+        for caller: Headroom.Caller = .nobody, isQueued: Bool = false
     ) -> (handle: Handle, mustWait: Bool)? {
-        guard hosted.count - resolvers.count < Limits.coordinatorsPerCore else { return nil }
-        let handle = hosted.insert(Hosted(work: work, exchange: exchange, clientDeadline: deadline))
+        let fits = hosted.count - resolvers.count < Limits.coordinatorsPerCore
+        guard holdings.take(1, for: caller, fits: fits) else { return nil }
+        let handle = hosted.insert(
+            Hosted(work: work, exchange: exchange, clientDeadline: deadline, caller: caller))
         if isQueued { queue.append(handle) }
         return (handle, isQueued && queue.count > 1)
     }
@@ -92,7 +96,11 @@ package struct Coordinators<Work: Coordinator>: Sendable {
         else {
             return nil
         }
-        if ended.exchange == nil { resolvers[handle] = nil }
+        if ended.exchange == nil {
+            resolvers[handle] = nil
+        } else {
+            holdings.release(1, of: ended.caller)
+        }
         guard let place = queue.firstIndex(of: handle) else { return (ended.work, nil) }
         queue.remove(at: place)
         return (ended.work, place == 0 ? queue.first : nil)

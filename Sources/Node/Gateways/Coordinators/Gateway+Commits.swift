@@ -26,7 +26,8 @@ extension Gateway {
             joinsName: alwaysJoinsNames || routing.joinsName(of: plan))
         guard
             let (handle, mustWait) = commits.admit(
-                work, of: exchange, until: deadline, isQueued: isLarge)
+                work, of: exchange, until: deadline,
+                for: requests[exchange]?.context.holder ?? .nobody, isQueued: isLarge)
         else {
             counters.commits.overloads += 1
             let refusal = Refusal.overloaded(resource: .commits)

@@ -13,7 +13,10 @@ extension Gateway {
         guard let deadline = requests[exchange]?.deadline else { return }
         if throttles(coordinated: exchange, nil, at: now.instant) { return }
         let deletion = CrossRegionDeletion(range)
-        guard let (handle, _) = deletions.admit(deletion, of: exchange, until: deadline) else {
+        let holder = requests[exchange]?.context.holder ?? .nobody
+        guard
+            let (handle, _) = deletions.admit(deletion, of: exchange, until: deadline, for: holder)
+        else {
             counters.commits.overloads += 1
             let refusal = Refusal.overloaded(resource: .rangeDeletes)
             throttle.endCoordinated(exchange, at: now.instant)

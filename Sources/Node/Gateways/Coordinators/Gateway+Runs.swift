@@ -17,6 +17,7 @@ extension Gateway {
         into effects: inout Effects
     ) {
         requests[handle]?.run = run
+        let holder = requests[handle]?.context.holder ?? .nobody
         if run.count == 1, case .raw(.deleteRange(let range, dryRun: false)) = run[0] {
             beginDeletion(of: range, for: handle, at: now, into: &effects)
         } else if let plan = commitLimits.plan(of: run, in: routing.regions) {
@@ -26,7 +27,7 @@ extension Gateway {
             let isCutAgain = part.cutAtRevision != routing.regions.revision
             part.batch.abandon(isCutAgain ? .staleRoute([]) : .noLeader)
             finishPart(part, isReturned: isCutAgain, at: now, into: &effects)
-        } else if !runs.hasRoom(for: run) {
+        } else if !runs.hasRoom(for: run, of: holder) {
             let refusal = Outcome.refused(.overloaded(resource: .largeAnswers))
             proceed(handle, with: [refusal], at: now, into: &effects)
         } else {
@@ -39,7 +40,7 @@ extension Gateway {
                 run[0].confineOrigin(to: caller)
             }
             let hosted = runs.begin(
-                run, of: handle, rule: requests[handle]?.reads.rule, options: options)
+                run, of: handle, for: holder, rule: requests[handle]?.reads.rule, options: options)
             requests[handle]?.worker = .run(hosted)
             continueRun(hosted, at: now, into: &effects)
         }
@@ -97,7 +98,7 @@ extension Gateway {
         }
         proceed(
             run.exchange, with: run.outcomes, endsRequest: run.endsRequest, at: now, into: &effects)
-        if let next = runs.admitNext() { continueRun(next, at: now, into: &effects) }
+        if run.hadPlace, let next = runs.admitNext() { continueRun(next, at: now, into: &effects) }
     }
 }
 

@@ -21,6 +21,7 @@ package struct HostedRun: Sendable {
     fileprivate var coordinator: CrossRegionRun
     fileprivate let exchange: CommandExchange.Handle
     fileprivate let hasGroups: Bool
+    fileprivate let caller: Headroom.Caller
     /// The size of a query that waits for a place, and sends no part until then.
     fileprivate var waitingBytes: Int?
     fileprivate var parts: [(exchange: CommandExchange.Handle, part: CrossRegionRun.Part)] = []
@@ -44,32 +45,41 @@ package struct HostedRuns: Sendable {
         package let endsRequest: Bool
         /// The parts in flight, whose outcomes are not needed.
         let unneeded: [CommandExchange.Handle]
+        /// Whether it has freed a place for `admitNext`.
+        let hadPlace: Bool
     }
 
     private var hosted = Slab<HostedRun>()
     private var groupingCount = 0
     private let groupingMax: Int
+    private var holdings: Holdings
     /// The queries beyond that number, the oldest first.
     private var waiting: [HostedRun.Handle] = []
     private var waitingBytes = 0
 
-    package init(memory: MemoryScale = .full) { groupingMax = memory.groupingQueriesPerCore }
+    package init(memory: MemoryScale = .full) {
+        groupingMax = memory.groupingQueriesPerCore
+        holdings = Holdings(beyond: groupingMax)
+    }
 
     /// Whether the run may begin or wait. Only the groups of queries need a limit of their own.
-    package func hasRoom(for run: [Command]) -> Bool {
+    package func hasRoom(for run: [Command], of caller: Headroom.Caller = .nobody) -> Bool {
         waitingBytes < Limits.waitingQueryBytesPerCore || !run[0].hasGroups
+            || holdings.admits(1, to: caller)
     }
 
     package mutating func begin(
-        _ run: [Command], of exchange: CommandExchange.Handle, rule: ReadRule? = nil,
+        _ run: [Command], of exchange: CommandExchange.Handle,
+        for caller: Headroom.Caller = .nobody, rule: ReadRule? = nil,
         options: CrossRegionRun.ReadOptions = .init()
     ) -> HostedRun.Handle {
         let hasGroups = run[0].hasGroups
         let coordinator = CrossRegionRun(run, rule: rule, options: options)
         let handle = hosted.insert(
-            HostedRun(coordinator: coordinator, exchange: exchange, hasGroups: hasGroups))
+            HostedRun(
+                coordinator: coordinator, exchange: exchange, hasGroups: hasGroups, caller: caller))
         guard hasGroups else { return handle }
-        if groupingCount < groupingMax, waiting.isEmpty {
+        if holdings.take(1, for: caller, fits: groupingCount < groupingMax && waiting.isEmpty) {
             groupingCount += 1
         } else {
             let byteCount = run[0].queryStep?.byteCount ?? 0
@@ -80,10 +90,18 @@ package struct HostedRuns: Sendable {
         return handle
     }
 
-    /// Gives a free place to the query that has waited longest. The caller sends its parts.
+    /// Gives a free place to the oldest query of the client that has the fewest. The caller sends
+    /// its parts.
     package mutating func admitNext() -> HostedRun.Handle? {
-        guard !waiting.isEmpty, groupingCount < groupingMax else { return nil }
-        let handle = waiting.removeFirst()
+        var next: (place: Int, caller: Headroom.Caller, held: Int)?
+        for (place, handle) in waiting.enumerated() {
+            guard let caller = hosted[handle]?.caller, caller != next?.caller else { continue }
+            if holdings[caller] < next?.held ?? .max { next = (place, caller, holdings[caller]) }
+            if next?.held == 0 { break }
+        }
+        guard let next, holdings.take(1, for: next.caller, fits: groupingCount < groupingMax)
+        else { return nil }
+        let handle = waiting.remove(at: next.place)
         waitingBytes -= hosted[handle]?.waitingBytes.take() ?? 0
         groupingCount += 1
         return handle
@@ -142,10 +160,11 @@ package struct HostedRuns: Sendable {
             waiting.removeAll { $0 == handle }
         } else if run.hasGroups {
             groupingCount -= 1
+            holdings.release(1, of: run.caller)
         }
         return Conclusion(
             exchange: run.exchange, outcomes: outcomes, endsRequest: run.endsRequest,
-            unneeded: run.parts.map(\.exchange))
+            unneeded: run.parts.map(\.exchange), hadPlace: run.hasGroups && run.waitingBytes == nil)
     }
 }
 

@@ -23,12 +23,13 @@ extension Gateway {
             outcomes.map { $0.heldKey == nil ? $0 : .refused(refusal) }
         }
         let (context, client) = (exchange.context, exchange.context.exchange)
-        guard !exchange.isExpired, lockWaits.admit(.client(client), byteCount: context.bodyBytes)
+        let fresh = newOpenID(at: work.anchor, context, at: now)
+        guard !exchange.isExpired,
+            lockWaits.admit(.client(client), of: fresh.caller, byteCount: context.bodyBytes)
         else {
             let refusal = exchange.isExpired ? .deadlineExceeded : LockWaits.noRoom
             return proceed(handle, with: refusing(refusal), at: now, into: &effects)
         }
-        let fresh = newOpenID(at: work.anchor, context, at: now)
         let ticket = lockWaits[ticketOf: client] ?? fresh
         lockWaits[ticketOf: client] = ticket
         if outcomes.count > 1 {

@@ -22,9 +22,35 @@ struct LockWaits: Sendable {
 
     private struct Entry: Sendable {
         var byteCount = 0
+        var caller = Headroom.Caller.nobody
         var ticket: OpenID?
         /// Whether its wait was shortened for lack of room.
         var isHurried = false
+    }
+
+    /// The memory for small or for large requests.
+    private struct Room: Sendable {
+        private var share: CoreShare
+        private var holdings: Holdings
+
+        init(_ share: CoreShare) {
+            (self.share, holdings) = (share, Holdings(beyond: share.minimum))
+        }
+
+        /// One request always finds room.
+        mutating func take(_ entry: Entry) -> Bool {
+            let fits = share.used == 0 || share.hasRoom(for: entry.byteCount)
+            guard holdings.take(entry.byteCount, for: entry.caller, fits: fits) else {
+                return false
+            }
+            share.used += entry.byteCount
+            return true
+        }
+
+        mutating func release(_ entry: Entry) {
+            share.used -= entry.byteCount
+            holdings.release(entry.byteCount, of: entry.caller)
+        }
     }
 
     /// Bytes up to which a request is small. Large ones leave room for small ones.
@@ -35,39 +61,36 @@ struct LockWaits: Sendable {
     static let noRoom = Refusal.overloaded(resource: .lockWaits)
 
     private var entries: [Waiter: Entry] = [:]
-    private var small: CoreShare
-    private var large: CoreShare
+    private var small: Room
+    private var large: Room
     /// When all waits end, because the node stops.
     var deadline = Instant.distantFuture
     private(set) var isClosed = false
 
     init(_ budgets: NodeBudgets, bytesMax: Int) {
-        small = budgets.share(of: .smallLockWaitBytes, total: bytesMax / 4)
-        large = budgets.share(of: .largeLockWaitBytes, total: bytesMax / 4 * 3)
+        small = Room(budgets.share(of: .smallLockWaitBytes, total: bytesMax / 4))
+        large = Room(budgets.share(of: .largeLockWaitBytes, total: bytesMax / 4 * 3))
     }
 
     // Hot path: every response.
     var isIdle: Bool { entries.isEmpty && !isClosed }
 
-    /// Returns false if the request may not wait. One large request always may.
-    mutating func admit(_ waiter: Waiter, byteCount: Int) -> Bool {
+    /// Returns false if the request may not wait.
+    mutating func admit(_ waiter: Waiter, of caller: Headroom.Caller, byteCount: Int) -> Bool {
         guard !isClosed else { return false }
         guard entries[waiter] == nil else { return true }
-        if byteCount <= Self.smallBytes {
-            guard small.hasRoom(for: byteCount) else { return false }
-            small.used += byteCount
-        } else {
-            guard large.used == 0 || large.hasRoom(for: byteCount) else { return false }
-            large.used += byteCount
+        let entry = Entry(byteCount: byteCount, caller: caller)
+        guard byteCount <= Self.smallBytes ? small.take(entry) : large.take(entry) else {
+            return false
         }
-        entries[waiter] = Entry(byteCount: byteCount)
+        entries[waiter] = entry
         return true
     }
 
     /// Shortens the wait of a call for which there is no room.
     mutating func limit(_ call: inout OpenCall, of waiter: Waiter, byteCount: Int) {
         guard call.wait > Self.briefWait, byteCount > Self.smallBytes || isClosed,
-            !admit(waiter, byteCount: byteCount)
+            !admit(waiter, of: call.id.caller, byteCount: byteCount)
         else { return }
         (call.wait, entries[waiter]) = (Self.briefWait, Entry(isHurried: true))
     }
@@ -80,11 +103,7 @@ struct LockWaits: Sendable {
     /// Removes a request, and returns the outcome that its sender gets.
     mutating func leave(_ waiter: Waiter, with outcome: Outcome) -> Outcome {
         guard let entry = entries.removeValue(forKey: waiter) else { return outcome }
-        if entry.byteCount <= Self.smallBytes {
-            small.used -= entry.byteCount
-        } else {
-            large.used -= entry.byteCount
-        }
+        if entry.byteCount <= Self.smallBytes { small.release(entry) } else { large.release(entry) }
         return entry.isHurried && outcome.report?.status == .lockTimeout
             ? .open(OpenReport(Self.noRoom)) : outcome
     }

@@ -4,6 +4,7 @@ package import Base
 internal import Commands
 internal import Coordination
 package import Failpoints
+internal import Messages
 internal import Replication
 package import Telemetry
 package import TokenRules
@@ -34,6 +35,9 @@ package struct ExchangeContext: Sendable {
 }
 
 extension ExchangeContext {
+    /// Who holds what the request takes of a shared limit.
+    var holder: Headroom.Caller { bill.payer.caller }
+
     /// For work that the gateway does by itself, and that sends no response.
     init(withoutClientAt start: Instant, on bill: Bill? = nil) {
         self.init(

@@ -21,9 +21,9 @@ extension Gateway {
         into effects: inout Effects
     ) -> Problem? {
         guard !health.isStopping else { return .streamOfStoppingNode }
+        let held = scans.keys.count { streams[$0]?.context.holder == context.holder }
         if let caller = context.caller, caller.signIn != nil, caller.stored.terms.streams == nil,
-            scans.keys.count(where: { streams[$0]?.context.caller?.id == caller.id })
-                >= Self.scansPerSubject
+            held >= Self.scansPerSubject
         {
             let limit = UInt64(Self.scansPerSubject)
             return .rateLimited(caller, "streamed reads of a subject on a core", limit, wait: .zero)
@@ -33,7 +33,12 @@ extension Gateway {
         {
             cancel(idle, at: now, into: &effects)
         }
-        guard scans.count < Limits.scanStreamsPerCore else { return .tooManyScanStreams }
+        let excess = scans.count - Limits.scanStreamsPerCore
+        guard
+            excess < 0
+                || Headroom(beyond: Limits.scanStreamsPerCore)
+                    .admits(1, to: context.holder, holding: held, excess: excess)
+        else { return .tooManyScanStreams }
         scans[context.exchange] = scan
         streams.open(context)
         return nil

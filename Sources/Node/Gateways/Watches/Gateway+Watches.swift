@@ -14,7 +14,7 @@ extension Gateway {
         into effects: inout Effects
     ) {
         var problem = health.isStopping ? .watchOfStoppingNode : health.problemOfOutsider
-        if problem == nil, watches.isFull {
+        if problem == nil, !watches.hasRoom(for: request, of: context.holder) {
             problem = .tooManyWatches(limit: watches.limits.watches)
         }
         if let problem {

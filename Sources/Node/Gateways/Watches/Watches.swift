@@ -82,6 +82,7 @@ package struct Watches: Sendable {
     private var watches: [ExchangeID: Watch] = [:]
     private var openedCount = 0
     private var ranges: CoreShare
+    private var holdings: Holdings
     /// The bytes that wait for all clients. A large part that several share counts once.
     private var held = HeldResponses(limit: 0) { didSet { memory.used = held.bytes } }
     private var memory: CoreShare
@@ -102,6 +103,7 @@ package struct Watches: Sendable {
         self.limits = limits
         let even = (limits.watches + budgets.cores - 1) / budgets.cores
         ranges = budgets.share(of: .watches, total: limits.watches, least: even)
+        holdings = Holdings(beyond: even)
         let least = min(limits.heldBytes, Limits.heldBytesPerCoreMin / 2)
         memory = budgets.share(of: .watchBytes, total: limits.heldBytes, least: least)
     }
@@ -109,6 +111,10 @@ package struct Watches: Sendable {
     package var count: Int { watches.count }
     package var isEmpty: Bool { watches.isEmpty }
     package var isFull: Bool { !ranges.hasRoom(for: 1) }
+
+    func hasRoom(for request: WatchRequest, of caller: Headroom.Caller) -> Bool {
+        !isFull || holdings.admits(request.ranges.count, to: caller)
+    }
 
     /// The open watches, oldest first.
     package var exchanges: [ExchangeID] {
@@ -122,6 +128,7 @@ package struct Watches: Sendable {
 
     package mutating func open(_ watch: Watch) {
         openedCount += 1
+        holdings.add(watch.request.ranges.count, of: watch.context.holder, fits: !isFull)
         ranges.used += watch.request.ranges.count
         watches[watch.context.exchange] = watch
         watches[watch.context.exchange]?.number = openedCount
@@ -137,6 +144,7 @@ package struct Watches: Sendable {
     package mutating func remove(_ exchange: ExchangeID) -> Watch? {
         guard let watch = watches.removeValue(forKey: exchange) else { return nil }
         ranges.used -= watch.request.ranges.count
+        holdings.release(watch.request.ranges.count, of: watch.context.holder)
         for part in watch.parts + [watch.sent, watch.response] { held.release(part) }
         if watch.stage == .starved { starved.removeFirst(of: exchange) }
         if watch.stage == .readingPage { pagesInFlight -= 1 }

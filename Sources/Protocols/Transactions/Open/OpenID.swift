@@ -42,6 +42,7 @@ package struct OpenID: Hashable, Comparable, Sendable {
     package var cluster: UInt32 { UInt32(truncatingIfNeeded: word(2)) }
     /// Stands for the token that has begun it; 0 without one.
     package var owner: UInt64 { word(3) }
+    package var caller: Headroom.Caller { Headroom.Caller(owner: owner) }
 
     package static func < (a: OpenID, b: OpenID) -> Bool { Key(a.name) < Key(b.name) }
 

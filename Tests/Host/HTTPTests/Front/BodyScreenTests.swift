@@ -11,6 +11,8 @@ import TokenRules
             on method: Method, _ target: Bytes, from sender: Sender, jwt: Bytes?,
             requestID: () -> Bytes
         ) -> BodyVerdict { .undecided }
+
+        func hasLimits(_ credential: Credential) -> Bool { false }
     }
 
     @Test func aCoreReadsOneUndecidedBodyAtATime() throws {

@@ -129,7 +129,10 @@ package struct Admission: Sendable {
         _ write: WriteTask.Handle, _ transaction: Transaction, at now: Instant,
         on work: inout CoreWork
     ) -> Turn {
-        guard let ticket = work.writes[write]?.pass.ticket ?? ticket(for: transaction, write) else {
+        guard
+            let ticket = work.writes[write]?.pass.ticket
+                ?? ticket(for: transaction, write, on: work)
+        else {
             return .refused(.overloaded(resource: .largeTransactions))
         }
         work.writes[write]?.pass.ticket = ticket
@@ -146,7 +149,7 @@ package struct Admission: Sendable {
 
     /// Returns nil if too many wide transactions wait.
     private mutating func ticket(
-        for transaction: Transaction, _ write: WriteTask.Handle
+        for transaction: Transaction, _ write: WriteTask.Handle, on work: borrowing CoreWork
     ) -> TransactionGate.Ticket? {
         var (footprint, names) = (transaction.footprint, transaction.names)
         rules.injectBug(in: &footprint, of: transaction)
@@ -158,7 +161,7 @@ package struct Admission: Sendable {
         let isWide =
             !keys.all.ranges.isEmpty
             || keys.all.count > Limits.keysDecidedInline && !transaction.isBlind
-        guard !isWide || !gate.isFullOfWide else { return nil }
+        if isWide, !gate.hasRoom(forWide: write, among: work.writes) { return nil }
         return gate.enter(write, keys, names: names, as: isWide ? .wide : .narrow)
     }
 
@@ -203,8 +206,10 @@ package struct Admission: Sendable {
             if splitBorder.map(claim.spans(border:)) == true {
                 return .answered(.refused(.rangeChanging))
             }
-            guard !locks.isFull else { return .refused(.overloaded(resource: .commitLocks)) }
-            locks.claim(claim, of: prewrite, for: write)
+            let payer = work.writes[write]?.payer ?? .cluster
+            guard locks.claim(claim, of: prewrite, for: write, by: payer.caller) else {
+                return .refused(.overloaded(resource: .commitLocks))
+            }
             work.admitAgain(gate.claim(ticket))
         }
         if let running = gate.blocker(of: ticket, among: nil) {

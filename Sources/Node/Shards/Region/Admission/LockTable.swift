@@ -32,6 +32,7 @@ package struct LockTable: Sendable {
         var isEnding = false
         /// nil for a large or a revised part, and for one that an earlier leader has locked.
         var intents: KeptIntents?
+        fileprivate var caller = Headroom.Caller.nobody
 
         /// - Parameter work: nil for the lock of an earlier leader.
         fileprivate init(_ lock: PartLock, of work: Transaction?) {
@@ -78,7 +79,6 @@ package struct LockTable: Sendable {
     var isEmpty: Bool { entries.isEmpty }
     var count: Int { entries.count }
     var all: [PartLock] { entries.handles.compactMap { entries[$0]?.lock } }
-    var isFull: Bool { byKey.count + byName.count + rangeCount >= Limits.lockedKeys }
     /// The space that the commits of all locks will need.
     var reservedBytes: Int {
         entries.handles.reduce(0) { $0 + (entries[$1]?.lock.commitBytes ?? 0) }
@@ -206,10 +206,27 @@ package struct LockTable: Sendable {
 
     // MARK: The life of a lock
 
-    mutating func claim(_ lock: PartLock, of prewrite: Prewrite, for write: WriteTask.Handle) {
+    /// Returns false if the region has too many locked keys.
+    mutating func claim(
+        _ lock: PartLock, of prewrite: Prewrite, for write: WriteTask.Handle,
+        by caller: Headroom.Caller
+    ) -> Bool {
         var entry = Entry(lock, of: prewrite.work)
-        (entry.claimant, entry.isAsync) = (write, prewrite.isAsync)
+        let excess = byKey.count + byName.count + rangeCount - Limits.lockedKeys
+        guard
+            excess < 0
+                || Headroom(beyond: Limits.lockedKeys).admits(
+                    entry.keys.count, to: caller, holding: keyCount(of: caller), excess: excess)
+        else { return false }
+        (entry.claimant, entry.isAsync, entry.caller) = (write, prewrite.isAsync, caller)
         add(entry)
+        return true
+    }
+
+    private func keyCount(of caller: Headroom.Caller) -> Int {
+        entries.handles.reduce(0) {
+            $0 + (entries[$1]?.caller == caller ? entries[$1]?.keys.count ?? 0 : 0)
+        }
     }
 
     private mutating func add(_ entry: Entry) {

@@ -26,10 +26,10 @@ extension Region {
                 complete(place, outcome, on: &shard)
                 continue
             }
-            let write = shard.work.writes.insert(
-                WriteTask(command, at: place, in: slot, until: request.deadline))
+            var task = WriteTask(command, at: place, in: slot, until: request.deadline)
+            (task.payer, task.waitsWithoutTicket) = (request.payer, request.lacksTickets)
+            let write = shard.work.writes.insert(consume task)
             shard.requests[handle]?.commands[index] = .writing(write)
-            if request.lacksTickets { shard.work.writes[write]?.waitsWithoutTicket = true }
             if letsWait(write, command, at: now, on: &shard) { continue }
             admit(write, command, at: now, on: &shard)
         }

@@ -94,7 +94,15 @@ struct TransactionGate: Sendable {
     init(rules: RegionRules) { self.rules = rules }
 
     var isEmpty: Bool { entries.isEmpty }
-    var isFullOfWide: Bool { wide.count >= Limits.wideTransactions }
+
+    func hasRoom(forWide write: WriteTask.Handle, among writes: Slab<WriteTask>) -> Bool {
+        let excess = wide.count - Limits.wideTransactions
+        guard excess >= 0, let payer = writes[write]?.payer else { return true }
+        return Headroom(beyond: Limits.wideTransactions).admits(
+            1, to: payer.caller,
+            holding: wide.count { entries[$0].flatMap { writes[$0.write]?.payer } == payer },
+            excess: excess)
+    }
 
     /// The records of the outcome are latched too, so that a duplicate request waits for the first.
     func latches(of ticket: Ticket, isBlind: Bool, among latches: borrowing Latches) -> LatchHold {

@@ -32,10 +32,6 @@ package struct KeyLocks: Sendable {
         var result: Turn?
     }
 
-    /// Bytes of the locks of one region: 30 transactions with the most locks and short keys.
-    private static let bytesMax = 64 << 20
-    /// Waiting writes of one region. Other stores need room for their renewals beside them.
-    private static let waitsMax = Limits.requestsFromPeers / 4
     /// The least time between two searches for overdue waits, each of which visits all waits.
     private static let searchPause = Duration.milliseconds(10)
 
@@ -89,7 +85,7 @@ package struct KeyLocks: Sendable {
             if let number = vacantPlace(of: id, where: { $0 == key }) {
                 attach(place, to: number)
             } else if !isStopped, lines.all[key]?.hasCalledWrite(against: lock.mode) != true {
-                guard lines.byteCount < Self.bytesMax else { return .noRoomToLock }
+                guard lines.hasRoom(toLock: key, for: id) else { return .noRoomToLock }
                 grant(key, to: id, as: lock.mode, on: &work)
                 continue
             } else if claim == .attempt, isStopped {
@@ -141,7 +137,7 @@ package struct KeyLocks: Sendable {
     }
 
     private mutating func enqueue(_ place: LockLines.Place) -> Bool {
-        guard lines.places.count < Self.waitsMax else { return false }
+        guard lines.hasRoom(for: place) else { return false }
         lines.append(place)
         beginWait(at: place)
         return true

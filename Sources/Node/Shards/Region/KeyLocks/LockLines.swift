@@ -34,11 +34,17 @@ struct LockLines: Sendable {
         var end: Instant
 
         var isTaker: Bool { claim != .passage }
+        fileprivate var caller: Headroom.Caller { id?.caller ?? .nobody }
 
         fileprivate func waiter(_ number: Number) -> LockLine.Waiter {
             .init(number: number, mode: mode, overtakes: claim == .upgrade || claim == .attempt)
         }
     }
+
+    /// Bytes of the locks of one region: 30 transactions with the most locks and short keys.
+    private static let bytesMax = 64 << 20
+    /// Waiting writes of one region. Other stores need room for their renewals beside them.
+    private static let placesMax = Limits.requestsFromPeers / 4
 
     private(set) var all: [Key: LockLine] = [:]
     private(set) var places: [Number: Place] = [:]
@@ -47,7 +53,17 @@ struct LockLines: Sendable {
     private var placesByWrite: [WriteTask.Handle: Number] = [:]
     private var lastNumber: Number = 0
     /// The memory of the held keys.
-    private(set) var byteCount = 0
+    private var byteCount = 0
+    private var heldBytes = Holdings(beyond: LockLines.bytesMax)
+    private var heldPlaces = Holdings(beyond: LockLines.placesMax)
+
+    func hasRoom(toLock key: Key, for id: OpenID) -> Bool {
+        byteCount < Self.bytesMax || heldBytes.admits(key.lockBytes, to: id.caller)
+    }
+
+    func hasRoom(for place: Place) -> Bool {
+        places.count < Self.placesMax || heldPlaces.admits(1, to: place.caller)
+    }
 
     func place(of write: WriteTask.Handle) -> Number? { placesByWrite[write] }
     func places(of id: OpenID) -> [Number] { placesByID[id] ?? [] }
@@ -65,7 +81,8 @@ struct LockLines: Sendable {
     mutating func add(_ grant: LockHandover.Grant, at key: Key) {
         all[key, default: LockLine()].grants.append(grant)
         guard heldKeys[grant.id, default: []].insert(key).inserted else { return }
-        byteCount += key.bytes.count + Limits.bytesPerOpenKey
+        heldBytes.add(key.lockBytes, of: grant.id.caller, fits: byteCount < Self.bytesMax)
+        byteCount += key.lockBytes
     }
 
     mutating func confirm(_ key: Key, of id: OpenID, at version: Timestamp) {
@@ -81,9 +98,11 @@ struct LockLines: Sendable {
         guard var held = heldKeys.removeValue(forKey: id) else { return [] }
         let freed = keys?.filter { held.remove($0) != nil } ?? exchange(&held, with: [])
         if !held.isEmpty { heldKeys[id] = held }
+        let freedBytes = freed.reduce(0) { $0 + $1.lockBytes }
+        byteCount -= freedBytes
+        heldBytes.release(freedBytes, of: id.caller)
         var awaited: [Key] = []
         for key in freed {
-            byteCount -= key.bytes.count + Limits.bytesPerOpenKey
             guard var line = all.removeValue(forKey: key) else { continue }
             line.grants.removeAll { $0.id == id }
             if line.hasWaiters { awaited.append(key) }
@@ -96,6 +115,7 @@ struct LockLines: Sendable {
     // MARK: Places
 
     mutating func append(_ place: Place) {
+        heldPlaces.add(1, of: place.caller, fits: places.count < Self.placesMax)
         lastNumber += 1
         places[lastNumber] = place
         all[place.key, default: LockLine()].queue.append(place.waiter(lastNumber))
@@ -132,6 +152,7 @@ struct LockLines: Sendable {
     @discardableResult
     mutating func remove(_ number: Number) -> Place? {
         guard let place = places.removeValue(forKey: number) else { return nil }
+        heldPlaces.release(1, of: place.caller)
         if all[place.key]?.called.removeValue(forKey: number) == nil {
             dequeue(number, at: place.key)
         }
@@ -176,10 +197,7 @@ extension LockLines {
             placesByID.values.joined().count == places.values.count(where: { $0.id != nil }),
             placesByID.allSatisfy({ id, own in own.allSatisfy { places[$0]?.id == id } })
         else { return "the places of waiters differ from their indexes" }
-        let bytes = heldKeys.values.joined().reduce(0) {
-            $0 + $1.bytes.count + Limits.bytesPerOpenKey
-        }
-        guard bytes == byteCount,
+        guard heldKeys.values.joined().reduce(0, { $0 + $1.lockBytes }) == byteCount,
             heldKeys.allSatisfy({ id, keys in keys.allSatisfy { all[$0]?.mode(of: id) != nil } })
         else { return "the held keys differ from their index" }
         return nil
@@ -201,6 +219,10 @@ extension LockLines {
             && line.called.keys.allSatisfy { places[$0]?.key == key }
         return hasPlaces ? nil : "a waiter for \(key) has no place"
     }
+}
+
+extension Key {
+    fileprivate var lockBytes: Int { bytes.count + Limits.bytesPerOpenKey }
 }
 
 extension KeyLocks {

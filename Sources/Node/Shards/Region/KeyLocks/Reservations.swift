@@ -48,9 +48,18 @@ struct Reservations: Sendable {
             let admitted = hasMoved ? youngestWaiter() : old.effective.cutoff
             entry.effective.cutoff = max(new.cutoff, admitted ?? new.cutoff)
         }
+        let hasPlace = entries.contains(where: isReplaced) || hasRoom(for: new.owner.caller)
         entries.removeAll(where: isReplaced)
-        if entries.count < Limits.reservedRangesPerRegion { entries.append(entry) }
+        if hasPlace { entries.append(entry) }
         return !isKnown
+    }
+
+    private func hasRoom(for caller: Headroom.Caller) -> Bool {
+        let excess = entries.count - Limits.reservedRangesPerRegion
+        return excess < 0
+            || Headroom(beyond: Limits.reservedRangesPerRegion).admits(
+                1, to: caller, holding: entries.count { $0.content.owner.caller == caller },
+                excess: excess)
     }
 
     mutating func remove(of id: OpenID, in range: KeyRange) {

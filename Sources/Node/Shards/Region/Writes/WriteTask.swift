@@ -22,6 +22,7 @@ package struct WriteTask: Sendable {
     let command: Command
     /// The deadline of its request.
     let deadline: Instant
+    var payer = Payer.cluster
     var state = State.waiting
     /// See `RegionRequest.lacksTickets`.
     var waitsWithoutTicket = false
