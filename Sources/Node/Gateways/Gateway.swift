@@ -264,6 +264,7 @@ package struct Gateway {
             refuse(context, problem, at: now, into: &effects)
             return nil
         }
+        if context.bill.hasRates { boundWork(of: request, context) }
         if let call = request.commands[0].call,
             let problem = prepare(call, in: &request, context, at: now)
         {

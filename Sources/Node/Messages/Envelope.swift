@@ -96,6 +96,8 @@ package struct RegionRequest: Sendable {
     /// Set for several versioned writes from an earlier program. It cannot continue a run of which
     /// locks have stopped a part, so these writes wait at the leader without a ticket.
     package var lacksTickets = false
+    /// The work after which the region refuses what is not decided yet; 0 for no bound.
+    package var workMax: UInt32 = 0
     package var payer = Payer.cluster
 
     package init(

@@ -87,7 +87,7 @@ extension EngineRead {
         case .scan(let scan): scan.range
         case .count(let range): range
         case .countForDelete, .marks, .newest, .atVersion, .decide, .commitStep, .garbage,
-            .expiries, .locks, .section, .changes, .compare, .onReplica:
+            .expiries, .locks, .section, .changes, .compare, .onReplica, .bounded:
             nil
         }
     }

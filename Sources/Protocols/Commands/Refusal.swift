@@ -86,6 +86,10 @@ package enum Refusal: Error, Hashable, Sendable {
     case rangeClosed
     /// A restore has closed keys of the command. For a block: a later attempt has them.
     case restoring
+    /// Earlier writes of the request have used up its `workMax`. Its gateway sends this one later.
+    case limitsUsedUp
+    /// A transaction needs more than its `workMax`.
+    case tooMuchWork
 
     /// Whether no region has taken the command, so that it may be sent again: to another leader, or
     /// by a newer map of the regions.
@@ -95,7 +99,8 @@ package enum Refusal: Error, Hashable, Sendable {
         case .diskFull, .quotaExceeded, .overloaded, .replicaTooStale, .notFollower,
             .versionUnknown,
             .versionExpired, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown,
-            .storageFailed, .notUnderstood, .rangeClosed, .locked, .keyLocked, .restoring:
+            .storageFailed, .notUnderstood, .rangeClosed, .locked, .keyLocked, .restoring,
+            .limitsUsedUp, .tooMuchWork:
             false
         }
     }
@@ -109,6 +114,7 @@ package enum Refusal: Error, Hashable, Sendable {
             .release1
         case .notUnderstood, .versionExpired, .staleRoute, .rangeClosed: .release2
         case .restoring: .release3
+        case .limitsUsedUp, .tooMuchWork: .release8
         }
     }
 }

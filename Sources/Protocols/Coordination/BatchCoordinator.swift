@@ -111,7 +111,7 @@ package struct BatchCoordinator: Sendable {
                 let key = command.writtenKey ?? (command.rawRange ?? command.versionedExtent)?.start
             else { return nil }
             switch outcome {
-            case .refused(let refusal) where refusal.letsSendAgain:
+            case _ where outcome.isPostponed:
                 refused.insert(key)
                 rest.append(command)
             case .refused(.outcomeUnknown): return nil
@@ -125,7 +125,7 @@ package struct BatchCoordinator: Sendable {
             }
         }
         guard !rest.isEmpty else { return nil }
-        settled = merged.map { $0.letsSendAgain ? nil : $0 }
+        settled = merged.map { $0.isPostponed ? nil : $0 }
         return rest
     }
 
@@ -225,6 +225,9 @@ extension BatchCoordinator {
 }
 
 extension Outcome {
+    /// Whether a write of a run has had no effect, and belongs to its rest.
+    package var isPostponed: Bool { letsSendAgain || refusal == .limitsUsedUp }
+
     fileprivate var isKeyTaken: Bool {
         if case .transaction(let outcome) = self { outcome.failure == .keyTaken } else { false }
     }

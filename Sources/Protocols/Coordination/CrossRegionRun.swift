@@ -123,12 +123,12 @@ package struct CrossRegionRun: Sendable {
     /// Sends no further part. The run ends when the parts in flight have ended.
     package mutating func abandon() { isAbandoned = true }
 
-    /// No write may overtake one that can still be applied. Without a leader or room, each of the
+    /// No write may overtake one that can still be applied. Without a leader or means, each of the
     /// others would only wait for the same refusal.
     private mutating func endBlocked(_ index: Int, with outcome: Outcome) {
         blocked.end(index)
         switch outcome.refusal {
-        case .outcomeUnknown?, .noLeader?, .overloaded?:
+        case .outcomeUnknown?, .noLeader?, .overloaded?, .limitsUsedUp?:
             let refusal = outcome.definiteRefusal ?? .noLeader
             for other in blocked.takeWaiting() { known[other] = .refused(refusal) }
         default: break

@@ -27,6 +27,14 @@ extension Limits {
     /// the cleanup need less.
     package static let looksOfShortRead = 4_096
 
+    /// Work after which a batch pauses while its caller is in debt: 64 MiB of writes, as in the
+    /// largest transaction. No batch reaches it with the values of its body alone.
+    package static let workOfBatchSlice = (64 << 20) / writtenBytesPerWork
+    /// How many seconds of `work_per_second` one transaction may use, and the least that it may:
+    /// about a second of a reader thread.
+    package static let overdraftSeconds: UInt64 = 10
+    package static let overdraftWorkMin: UInt64 = 250_000
+
     /// Size from which on a log entry takes no further write. Copying it takes a millisecond.
     package static let entryBytes = 4 << 20
     /// Maximum number of versioned writes of a batch that a leader decides in one step, which takes

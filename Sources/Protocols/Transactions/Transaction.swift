@@ -197,6 +197,11 @@ package struct Transaction: Hashable, Sendable {
             && (hold == nil || hold?.purpose == .wait)
     }
 
+    package var hasSeveralSteps: Bool { comparisons.count + max(then.count, otherwise.count) > 1 }
+
+    /// Whether it may read the same records again and again. The check of a read set does not.
+    package var mayRepeatReads: Bool { hasSeveralSteps && (has(.read) || !comparisons.isEmpty) }
+
     /// Whether the leader sent it to itself, so that it does not count as a client's.
     package var isExpiry: Bool { if has(.lone), case .expire? = then.first { true } else { false } }
 

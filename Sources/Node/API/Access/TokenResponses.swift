@@ -4,6 +4,7 @@ package import Base
 internal import JSONBytes
 package import Replication
 package import TokenRules
+internal import Transactions
 
 extension Response {
     /// - Parameter next: the last name of the page, if more tokens follow.
@@ -166,6 +167,17 @@ extension Problem {
         problem.waitSeconds = Int(clamping: wait.wholeNanoseconds / 1_000_000_000 + 1)
         return problem
     }
+
+    static let limitsUsedUp = Problem(
+        .rateLimited,
+        "The earlier operations of this batch have used up the bytes_per_second or work_per_second "
+            + "of its token. This one was not carried out. Send it again later.")
+
+    static let tooMuchWork = Problem(
+        .requestTooLarge,
+        "This transaction needs more work than the work_per_second of its token allow in "
+            + "\(Limits.overdraftSeconds) seconds. Nothing was done. Read less in it, or read the "
+            + "ranges in an open transaction (POST /v1/txns).")
 
     /// - Parameter age: nil if region 1 has not answered since the node started.
     package static func tokensOutdated(age: Duration?) -> Problem {

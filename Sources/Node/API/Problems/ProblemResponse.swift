@@ -66,6 +66,8 @@ extension Problem {
         case .locked(let lock): self = .timeout(at: lock)
         case .keyLocked(let key): self = .timeout(atKey: key)
         case .restoring: self = .restoring
+        case .limitsUsedUp: self = .limitsUsedUp
+        case .tooMuchWork: self = .tooMuchWork
         case .rangeTooLarge: self = .rangeTooLarge
         case .answerTooLarge:
             self.init(

@@ -62,8 +62,19 @@ package struct TokenMeter: Sendable {
 
     /// Until when the token's bucket of work is empty; nil if it is not.
     package func endOfDebt(of token: Token, at now: Instant) -> Instant? {
-        guard let rate = token.terms.workPerSecond,
-            let fullAt = paidUntil[Bucket(token: token.id, rate: rate, unit: .work)],
+        endOfDebt(of: token, token.terms.workPerSecond, .work, at: now)
+    }
+
+    /// The same for its work and its bytes.
+    func endOfDebts(of token: Token, at now: Instant) -> Instant? {
+        let bytes = endOfDebt(of: token, token.terms.bytesPerSecond, .bytes, at: now)
+        return [bytes, endOfDebt(of: token, at: now)].compactMap { $0 }.max()
+    }
+
+    private func endOfDebt(of token: Token, _ rate: UInt64?, _ unit: TokenUse.Unit, at now: Instant)
+        -> Instant?
+    {
+        guard let rate, let fullAt = paidUntil[Bucket(token: token.id, rate: rate, unit: unit)],
             fullAt.nanoseconds > now.nanoseconds + Self.second
         else { return nil }
         return Instant(nanoseconds: fullAt.nanoseconds - Self.second)

@@ -86,7 +86,9 @@ extension Gateway {
             else { return invariant(false, "an exchange outlives its run") }
             let added = requests.add(part: exchange)
             runs.sent(part, of: handle, as: added)
-            if part.needsLocks {
+            if part.needsLocks, endOfPause(of: added, at: now.instant) != nil {
+                return endOverdrawn(added, at: now, into: &effects)
+            } else if part.needsLocks {
                 repeatBlocked(added, at: now, into: &effects)
             } else {
                 send(exchange.run, of: added, at: now, into: &effects)

@@ -14,6 +14,8 @@ package struct TimedCall: Sendable {
     package var sentAt: Instant
     /// The phase of the time after that which no reply explains.
     package var rest: RequestPhase
+    /// The phase of the time before.
+    var delay = RequestPhase.retry
     package var region: GroupID
     package var store: StoreID?
 
@@ -70,7 +72,7 @@ package struct CostRecord: Sendable {
         // Everything that region 1 does for a timestamp counts as one phase.
         guard call.rest != .timestamp else { return spend(.timestamp, until: end) }
         let sentAt = min(call.sentAt.microseconds, end)
-        spend(.retry, until: sentAt)
+        spend(call.delay, until: sentAt)
         var explained: UInt64 = 0
         reported.forEachPhase { explained &+= UInt64($1) }
         // A reply may also report more than the round trip, because clocks differ in their rate.

@@ -21,6 +21,8 @@ struct Bill: Sendable {
     fileprivate(set) var hasClient = false
     /// Whether the token has a limit of work.
     var isLimited = false
+    /// Whether it has one of work or of bytes.
+    fileprivate(set) var hasRates = false
 }
 
 struct Ledger: Sendable {
@@ -28,7 +30,7 @@ struct Ledger: Sendable {
 
     struct Entry: Sendable {
         fileprivate let start: Instant
-        fileprivate var work: UInt64 = 0
+        fileprivate(set) var work: UInt64 = 0
         fileprivate let client: CallerTable.Place
         fileprivate let token: CallerTable.Place
         fileprivate(set) var hasNotes = false
@@ -37,6 +39,9 @@ struct Ledger: Sendable {
         /// Only for limited tokens: whether a call has been sent, and how many wait for the limit.
         var hasBegun = false
         var heldCount: Int32 = 0
+        /// The work at which a transaction is refused, and that at which a batch pauses; or 0.
+        var workMax: UInt32 = 0
+        var pausesAt: UInt32 = 0
     }
 
     struct Notes: Sendable {
@@ -81,6 +86,7 @@ struct Ledger: Sendable {
             bill.token = tokens.place(of: token.name, hint: token.signIn?.token.id ?? token.id)
             tokens.count(requests: 1, work: work, at: bill.token, now.instant)
             bill.isLimited = token.terms.workPerSecond != nil
+            bill.hasRates = bill.isLimited || token.terms.bytesPerSecond != nil
         }
         let entry = Entry(start: start, work: work, client: bill.client, token: bill.token)
         bill.entry = entries.insert(entry)
@@ -115,8 +121,9 @@ struct Ledger: Sendable {
     /// Opens the entry of a transaction that this request begins.
     mutating func open(transactionOf request: Bill) -> Bill {
         var bill = Bill(payer: request.payer, client: request.client, token: request.token)
-        bill.entry = entries.insert(
-            Entry(start: now.instant, client: bill.client, token: bill.token))
+        var entry = Entry(start: now.instant, client: bill.client, token: bill.token)
+        entry.workMax = entries[request.entry]?.workMax ?? 0
+        (bill.entry, bill.hasRates) = (entries.insert(entry), request.hasRates)
         if let client = notes(of: request)?.client { note(bill) { $0.client = client } }
         if let caller = subjects.caller(of: request.entry) { subjects.note(caller, of: bill.entry) }
         return bill

@@ -16,8 +16,9 @@ extension Parcel {
         // Within a node, an envelope waits for an event loop.
         var rest: RequestPhase = target?.store == nil ? .queue : .network
         if patience == .step, commands[0].asksForTimestamp { rest = .timestamp }
-        let call = TimedCall(
+        var call = TimedCall(
             since: since, sentAt: sentAt, rest: rest, region: route.region, store: store)
+        if notBefore > since { call.delay = .throttle }
         return (bill, call)
     }
 
@@ -28,7 +29,7 @@ extension Parcel {
             if commands[0].asksForTimestamp {
                 .timestamp
             } else if target == nil {
-                .retry
+                notBefore > unbilledSince ? .throttle : .retry
             } else {
                 purpose == .wait || purpose == .take ? .lock : .other
             }

@@ -117,7 +117,8 @@ package struct Deliveries: Sendable {
         _ parcel: Parcel, at now: Instant, into effects: inout Effects
     ) -> Parcel.Handle {
         let handle = parcels.insert(parcel)
-        pause(handle, for: Limits.leaderRetry, at: now, into: &effects)
+        let duration = parcel.notBefore > now ? parcel.notBefore.since(now) : Limits.leaderRetry
+        pause(handle, for: duration, at: now, into: &effects)
         return handle
     }
 
@@ -146,6 +147,10 @@ package struct Deliveries: Sendable {
         into effects: inout Effects
     ) -> Report? {
         guard let parcel = parcels[handle] else { return nil }
+        guard parcel.notBefore <= now else {
+            pause(handle, for: parcel.notBefore.since(now), at: now, into: &effects)
+            return nil
+        }
         tellToGiveUp(handle, into: &effects)
         if parcel.patience == .step, parcel.deadline <= now {
             return end(handle, with: [Self.unanswered])

@@ -25,8 +25,8 @@ extension Gateway {
             run = requests[handle]?.batch.refuse(refusal) { $0.level > level } ?? run
         }
         guard var parcel = requests[handle]?.pack(run, as: handle, at: now.instant) else { return }
-        if parcel.bill.isLimited, throttles(&parcel, of: handle, at: now.instant) { return }
         parcel.route = route
+        if parcel.bill.hasRates, holdsBack(&parcel, of: handle, at: now, into: &effects) { return }
         if let id = run[0].call?.id, let since = lostStores.loss(ofCoordinator: id) {
             parcel.beginWait(at: since)
         }
@@ -44,6 +44,9 @@ extension Gateway {
     ) {
         guard var parcel = requests[handle]?.pack(run, as: handle, at: now.instant) else { return }
         parcel.soughtKeys = keys
+        if parcel.bill.hasRates, !pace(&parcel, of: handle, at: now.instant) {
+            return endOverdrawn(handle, at: now, into: &effects)
+        }
         _ = parcel.waits(after: obstacle ?? .noLeader, by: routing, at: now.instant)
         let held = deliveries.hold(parcel, at: now.instant, into: &effects)
         requests[handle]?.worker = .parcel(held)
@@ -58,6 +61,10 @@ extension Gateway {
         var parcel = Parcel([step], of: owner, .step, until: deadline, at: .origin)
         parcel.route = routing.regions.route(of: step)
         (parcel.bill, parcel.unbilledSince) = (bill(of: owner, for: step), deliveries.now)
+        if parcel.bill.hasRates, case .commitStep(.prewrite(let part)) = step, part.revisedAt == nil
+        {
+            parcel.workMax = workLeft(on: parcel.bill)
+        }
         return deliveries.send(parcel, by: routing, into: &effects)
     }
 
@@ -205,12 +212,16 @@ extension Gateway {
             return
         }
         note(report, in: handle)
-        // A leader has taken some of the writes, and the others wait for the next one.
+        // A leader has taken some of the writes, and the others wait for the next one, or for
+        // the limits of their caller.
         if outcomes.count > 1,
-            (1..<outcomes.count).contains(outcomes.count(where: \.letsSendAgain)),
+            (1..<outcomes.count).contains(outcomes.count(where: \.isPostponed)),
             !report.parcel.isExpired, let rest = requests[handle]?.batch.rest(after: outcomes)
         {
-            return hold(withTicket(rest, of: handle), of: handle, at: now, into: &effects)
+            let rest = withTicket(rest, of: handle)
+            return outcomes.contains(where: \.letsSendAgain)
+                ? hold(rest, of: handle, at: now, into: &effects)
+                : send(rest, of: handle, at: now, into: &effects)
         }
         let isInDoubt = report.isInDoubt || run[0].kind == .open && outcomes[0].isUnknown
         // A write that may still be applied must not be overtaken by later commands of its request.

@@ -96,7 +96,10 @@ package struct Parcel: Sendable {
     var isExpired = false
     /// The places of its token that it has in the `Throttle`.
     var throttledReads: UInt16 = 0
+    var workMax: UInt32 = 0
     var bill = Bill()
+    /// It is paused until then, because its caller is in debt.
+    var notBefore = Instant.origin
     /// When it began or had its last reply, and when it was sent last.
     var unbilledSince: Instant
     var sentAt = Instant.origin
@@ -329,6 +332,7 @@ extension Parcel {
             number: Deliveries.number(handle, sendingCount), deadline: deadline, commands: commands,
             rule: rule, route: route)
         (request.payer, sentAt) = (bill.isLimited ? bill.payer.limited : bill.payer, now)
+        request.workMax = workMax
         return (request, receiver)
     }
 }

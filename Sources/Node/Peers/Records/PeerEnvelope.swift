@@ -122,6 +122,7 @@ package struct PeerEnvelope: Sendable {
                 } else {
                     bytes.appendField(15, bool: request.payer.isClient)
                 }
+                bytes.appendField(20, varint: UInt64(request.workMax))
                 bytes.appendField(62, bool: request.isRunOfVersionedWrites)
             }
         case .reply(let reply):
@@ -191,7 +192,7 @@ package struct PeerEnvelope: Sendable {
         var rule: ReadRule?
         var route = RegionRoute.first
         var givesTickets = false
-        var payer = Payer.cluster
+        var (payer, workMax) = (Payer.cluster, 0 as UInt32)
         while let field = try reader.next() {
             switch field.number {
             case 1: number = try reader.varint(field)
@@ -201,6 +202,7 @@ package struct PeerEnvelope: Sendable {
             case 5: route = try RegionRecord.read(reader.message(field)).route
             case 14: payer = Payer(number: try reader.fixed64(field))
             case 15: if try reader.bool(field) { payer = Payer(nil) }
+            case 20: workMax = UInt32(clamping: try reader.varint(field))
             case 62: givesTickets = try reader.bool(field)
             default: try reader.skip(field)
             }
@@ -217,7 +219,7 @@ package struct PeerEnvelope: Sendable {
             number: number, deadline: now + .nanoseconds(Int64(min(left, longest))),
             commands: commands, rule: rule, route: route)
         request.lacksTickets = !givesTickets && request.isRunOfVersionedWrites
-        request.payer = payer
+        (request.payer, request.workMax) = (payer, workMax)
         return request
     }
 

@@ -126,6 +126,8 @@ enum PeerOutcomeRecord {
             }
         case .rangeClosed: bytes.appendField(11, varint: 15)
         case .restoring: bytes.appendField(11, varint: 60)
+        case .limitsUsedUp: bytes.appendField(11, varint: 70)
+        case .tooMuchWork: bytes.appendField(11, varint: 71)
         case .noLeader, .rangeChanging, .timeUnknown: bytes.appendField(11, varint: 2)
         case .dismissed:
             bytes.appendField(11, varint: 2)
@@ -324,6 +326,8 @@ enum PeerOutcomeRecord {
         case 14: return .staleRoute(fields.regions)
         case 15: return .rangeClosed
         case 60: return .restoring
+        case 70: return .limitsUsedUp
+        case 71: return .tooMuchWork
         case 11, 12:
             let store = StoreID(UInt32(clamping: fields.elsewhere))
             return .notUnderstood(fields.refusal == 11 ? .outdated(store) : .unreachable(store))

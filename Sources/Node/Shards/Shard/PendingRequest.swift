@@ -14,6 +14,7 @@ package struct PendingRequest: Sendable {
     var number: RegionRequest.Number
     var deadline: Instant
     let payer: Payer
+    let workMax: UInt32
     var watch: Stopwatch
     var commands: [CommandState]
     var missing: Int
@@ -48,7 +49,7 @@ package struct PendingRequest: Sendable {
         commands = request.commands.map { _ in .begun }
         missing = request.commands.count
         let isRead = request.commands.first?.isWrite == false
-        payer = request.payer
+        (payer, workMax) = (request.payer, request.workMax)
         watch = Stopwatch(in: isRead ? .replicate : .queue, at: now)
         if isRead { reads = request }
     }
@@ -57,6 +58,10 @@ package struct PendingRequest: Sendable {
     mutating func hasUnrecordedExpiry() -> Bool {
         commands.contains { if case .done(.expiryUnrecorded) = $0 { true } else { false } }
     }
+
+    /// It is `mutating` for the same reason.
+    @inline(__always)
+    mutating func hasUsedUpWork() -> Bool { workMax > 0 && watch.cost.work >= workMax }
 
     mutating func count(_ outcome: inout Outcome) { outcome = outcome.counted(in: &answerBytes) }
 

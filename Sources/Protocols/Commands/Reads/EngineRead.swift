@@ -34,6 +34,20 @@ package enum EngineRead: Hashable, Sendable {
     indirect case changes(ChangeRead)
     /// The stored locks with anchors in this range.
     case locks(KeyRange)
+    /// Another read, which ends with `tooMuchWork` beyond this much.
+    indirect case bounded(EngineRead, looks: Int)
+
+    /// False for a single operation, which has to end however long it is, and for the commit of an
+    /// open transaction, whose reads are paid for.
+    package var canBeBounded: Bool {
+        switch self {
+        case .atVersion(let work, _), .decide(let work, _):
+            work.hasSeveralSteps && work.hold?.purpose != .commit
+        case .onReplica(let read): read.transaction.hasSeveralSteps
+        case .commitStep(.prewrite(let part), _): part.work.hold?.purpose != .commit
+        default: false
+        }
+    }
 
     /// Such a read needs a place of `LongReads` before it begins. The steps of a query are short,
     /// but there are so many that they would keep all threads busy.
@@ -79,6 +93,12 @@ package enum EngineRead: Hashable, Sendable {
                 on: engine, view, at: time, tier: tier, limits: limits, isWanted: isWanted)
         }
         switch self {
+        case .bounded(let read, var looks):
+            let outcome = try read.run(on: engine, view, at: time, tier: tier, limits: limits) {
+                looks -= 1
+                return isWanted() && looks >= 0
+            }
+            return looks < 0 ? .refused(.tooMuchWork) : outcome
         case .marks:
             let record = try DeletionRecord(of: time.group, in: view ?? engine.latest, tier: tier)
             return record.map { .rangeDeletion(.marks($0.marks)) }
@@ -161,8 +181,7 @@ package enum EngineRead: Hashable, Sendable {
         case .countForDelete(let range):
             return try EngineRead.countForDelete(range, of: view, by: expiry, tier: tier, isWanted)
         case .marks, .newest, .atVersion, .decide, .commitStep, .garbage, .expiries, .locks,
-            .section,
-            .changes, .compare, .onReplica:
+            .section, .bounded, .changes, .compare, .onReplica:
             invariant(false, "reads of versions have no use for a rule of the raw space")
             return nil
         }

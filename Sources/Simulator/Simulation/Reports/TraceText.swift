@@ -217,6 +217,7 @@ extension EngineRead {
         case .section(let section): "work on the index \(section.definition.name)"
         case .expiries(_, let end, _): "look for values that expire until \(end.milliseconds)"
         case .locks: "load the locks"
+        case .bounded(let read, let looks): "\(read.shown) within \(looks) units of work"
         case .changes: "read changes"
         }
     }

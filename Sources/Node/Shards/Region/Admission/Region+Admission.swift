@@ -121,6 +121,9 @@ extension Region {
         case .refused(let refusal): abandon(write, refusal, at: now, on: &shard)
         case .answered(let outcome): answer(write, outcome, at: now, on: &shard)
         case .begins:
+            if let place = shard.work.writes[write]?.place, shard.isBeyondWork(place) {
+                return abandon(write, .limitsUsedUp, at: now, on: &shard)
+            }
             switch command {
             case .raw(let raw): decideRaw(write, raw, at: now, on: &shard)
             case .transaction, .commitStep, .feed, .open:

@@ -110,7 +110,7 @@ extension Region {
     ) throws(StorageError) -> Bool {
         guard case .transaction(let transaction) = task.command else { return false }
         if let refusal = admission.hasSeenAllLocks(task.pass)
-            ? refusalAfterWait(of: task, goesOnAlone: false, shard) : .noLeader
+            ? refusalAfterWait(of: task, goesOnAlone: false, &shard) : .noLeader
         {
             abandon(write, refusal, at: now, on: &shard)
             return true

@@ -270,6 +270,7 @@ extension Region {
             shard.work.writes[write]?.read = handle
             shard.work.writes[write]?.term = term
         }
+        let read = shard.bounded(read, for: pending)
         shard.effects.append(.read(handle.number, read, view, rules.timeOfDiskRead(time), payer))
     }
 

@@ -256,7 +256,7 @@ extension Region {
         guard let task = shard.work.writes[write],
             case .restore(.load(let keys, _, let dryRun)) = task.command
         else { return }
-        if let refusal = refusalAfterWait(of: task, goesOnAlone: false, shard) {
+        if let refusal = refusalAfterWait(of: task, goesOnAlone: false, &shard) {
             return abandon(write, refusal, at: now, on: &shard)
         }
         // Another leader may have stored an intent while the block waited for older writes.

@@ -148,7 +148,7 @@ extension Region {
     ) {
         guard let task = shard.work.writes[write] else { return }
         let goesOnAlone = task.isEndingLock && rules.completesBegunSteps
-        if let refusal = refusalAfterWait(of: task, goesOnAlone: goesOnAlone, shard) {
+        if let refusal = refusalAfterWait(of: task, goesOnAlone: goesOnAlone, &shard) {
             return abandon(write, refusal, at: now, on: &shard)
         }
         if let key = task.heldKey, case .decided = ruling {

@@ -68,7 +68,8 @@ extension Region {
         guard case .raw(let command) = task.command else {
             return invariant(false, "the read of a versioned write ends with a ruling or a refusal")
         }
-        if let refusal = refusalAfterWait(of: task, goesOnAlone: !rules.dropsExpiredWrites, shard) {
+        if let refusal = refusalAfterWait(of: task, goesOnAlone: !rules.dropsExpiredWrites, &shard)
+        {
             return abandon(write, refusal, at: now, on: &shard)
         }
         if shard.overtakes(command, at: task.place) {

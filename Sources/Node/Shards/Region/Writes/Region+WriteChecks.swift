@@ -33,12 +33,13 @@ extension Region {
     /// Checks what may have changed while the write waited for a read or a timestamp.
     /// - Parameter goesOnAlone: whether it continues after its requester has given up.
     mutating func refusalAfterWait(
-        of task: WriteTask, goesOnAlone: Bool, _ shard: borrowing ShardState
+        of task: WriteTask, goesOnAlone: Bool, _ shard: inout ShardState
     ) -> Refusal? {
         guard goesOnAlone || shard.requests.contains(task.place.request) else {
             return .deadlineExceeded
         }
         guard isOfThisTerm(task) else { return .noLeader }
+        if shard.isBeyondWork(task.place) { return .limitsUsedUp }
         if let refusal = range.refusal(ofWrite: task.command) { return refusal }
         return refusalOfRestore(ofWrite: task.command)
     }

@@ -105,7 +105,22 @@ extension ShardState {
         traffic.add(work: Int(cost.work), in: group, slot: currentRegion, at: now)
     }
 
+    /// Whether the earlier writes of a batch have left no work for this one. The first always goes
+    /// on. Work only grows, so no later write of the same key overtakes one that is refused.
+    @inline(__always)
+    mutating func isBeyondWork(_ place: CommandPlace) -> Bool {
+        place.index > 0 && requests[place.request]?.hasUsedUpWork() == true
+    }
+
     // MARK: Reader threads
+
+    /// Limits the read of a transaction to the work that its request may cause.
+    func bounded(_ read: EngineRead, for pending: PendingRead) -> EngineRead {
+        guard let looks = request(of: pending).flatMap({ requests[$0]?.workMax }), looks > 0,
+            read.canBeBounded
+        else { return read }
+        return .bounded(read, looks: Int(looks))
+    }
 
     private func request(of read: PendingRead) -> PendingRequest.Handle? {
         switch read {
