@@ -48,7 +48,9 @@ def floating_point(file: File) -> list[int]:
 
 def unstable_hash(file: File) -> list[int]:
     """This hash differs from run to run. Use a Fingerprint."""
-    return lines_with(r"\.hashValue\b|\bHasher\(\)", file.code) if is_pure(file) else []
+    # That file only feeds another Hasher.
+    decides = is_pure(file) and file.path != "Sources/Common/Base/LongHash.swift"
+    return lines_with(r"\.hashValue\b|\bHasher\(\)", file.code) if decides else []
 
 
 def unfinished_work(file: File) -> list[int]:

@@ -23,7 +23,9 @@ package struct Key: Hashable, Sendable, Comparable {
     }
 
     package func hash(into hasher: inout Hasher) {
-        bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
+        bytes.withUnsafeBytes {
+            $0.count < Hasher.longBytes ? hasher.combine(bytes: $0) : hasher.combine(long: $0)
+        }
     }
 
     /// The smallest key that is greater than this one.

@@ -22,6 +22,19 @@ import Testing
         }
     }
 
+    @Test(arguments: [127, 128, 1_024, 1_039, 4_096])
+    func everyByteOfALongKeyCountsForItsHash(count: Int) {
+        let zeros = Bytes(repeating: 0, count: count)
+        var hashes: Set = [Key(zeros).hashValue, Key(zeros + [0]).hashValue]
+        for place in zeros.indices {
+            var bytes = zeros
+            bytes[place] = 0x80
+            hashes.insert(Key(bytes).hashValue)
+        }
+        #expect(hashes.count == count + 2)
+        #expect(hashes.contains(Key(Bytes(repeating: 0, count: count)).hashValue))
+    }
+
     @Test func prefixRangeHoldsExactlyTheKeysWithThePrefix() {
         for prefix in Self.small {
             let range = KeyRange(prefix: prefix)

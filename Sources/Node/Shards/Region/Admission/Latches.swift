@@ -55,6 +55,9 @@ struct Latches: Sendable {
     /// one in five meets another. A power of two, so that a mask picks the slot.
     private static let slotCount = 4_096
 
+    /// Above this size, a hash of whole words is faster than one of single bytes.
+    private static let shortKeyBytes = 64
+
     init() { slots = Array(repeating: Slot(), count: Self.slotCount) }
 
     func isHeld(_ slot: Int) -> Bool { slots[slot].holderCount > 0 }
@@ -62,6 +65,9 @@ struct Latches: Sendable {
     func admitsReader(_ slot: Int) -> Bool { !isWritten(slot) && slots[slot].waiting.isEmpty }
 
     func slot(of key: Key) -> Int {
+        guard key.bytes.count <= Self.shortKeyBytes else {
+            return Int(truncatingIfNeeded: Fingerprint(of: key.bytes).low) & (slots.count - 1)
+        }
         // FNV-1a: a few nanoseconds for a short key, and an attacker who collides keys only makes
         // them wait.
         var hash: UInt64 = 0xCBF2_9CE4_8422_2325
