@@ -167,10 +167,7 @@ struct NodeParts {
                 cluster: identity.cluster, store: StoreID(UInt32(clamping: identity.store)),
                 incarnation: generator.next(), former: identity.former),
             created: identity.created, zone: settings.labels["zone"] ?? "",
-            levelMin: {
-                let features = directory.identity.features
-                if features.contains(.indexes) || features.contains(.jwt) { return .release7 }
-                if features.contains(.outcomes) { return .release6 }
+            levelOfRegions: {
                 if directory.allowsPlacement || cluster.state != nil { return .release3 }
                 return directory.allowsRegions ? .release2 : .release1
             },

@@ -33,9 +33,8 @@ package enum PlacementEvent: Sendable {
     indirect case sizesSurveyed(Survey)
     /// Ends a drain of this store's leaders.
     case undrained
-    /// A `raiseFormat` has ended.
-    case formatRaised(isDone: Bool)
-    case indexFormatRaised(isDone: Bool)
+    /// A `raise` has ended.
+    case raised(StoredFeature, isDone: Bool)
     /// A distance to another store has changed clearly.
     indirect case distances(StoreDistances)
 }
@@ -62,11 +61,8 @@ package enum PlacementEffect: Sendable {
     case surveySizes([KeyRange])
     /// These stored keys are above their quota now. Remove any garbage among them soon.
     case reclaim([KeyRange])
-    /// Give the directory the format for `asyncOutcomes`, refuse earlier programs from then on, and
-    /// report `formatRaised`.
-    case raiseFormat
-    /// The same for indexes, with `indexFormatRaised`.
-    case raiseIndexFormat
+    /// Give the directory the feature, refuse earlier programs from then on, and report `raised`.
+    case raise(StoredFeature)
     case answer(number: UInt64, AdminAnswer)
     /// A line for the operator's log.
     case note(PlacementNote)

@@ -29,10 +29,8 @@ package enum PeerFault: Error, Hashable, Sendable {
     case outdated(StoreID)
     /// The cluster places regions on some of its stores, which that program does not support.
     case lacksPlacement(StoreID)
-    /// The cluster uses `async_outcomes`, which that program does not support.
-    case lacksOutcomes(StoreID)
-    /// The cluster has had an index, which that program would not maintain, or accepts JWTs.
-    case lacksIndexes(StoreID)
+    /// This store has a feature that the program of the other store would misread.
+    case lacks(StoredFeature, StoreID)
     /// The clock rates differ by more than a leader's lease allows: the two durations passed at the
     /// same time.
     case clocks(own: Duration, theirs: Duration)
@@ -52,7 +50,7 @@ package enum PeerFault: Error, Hashable, Sendable {
         case .wrongStore: "wrong_store"
         case .itself: "itself"
         case .duplicate, .copied: "store_conflict"
-        case .version, .outdated, .lacksPlacement, .lacksOutcomes, .lacksIndexes: "peer_version"
+        case .version, .outdated, .lacksPlacement, .lacks: "peer_version"
         case .clocks: "clocks_differ"
         case .unauthenticated: "unauthenticated"
         case .malformed: "malformed"
@@ -66,7 +64,7 @@ package enum PeerFault: Error, Hashable, Sendable {
         case .leftBehind(let store, _, _), .removed(let store), .damaged(let store, _),
             .otherHistory(let store, _), .itself(let store), .duplicate(let store),
             .copied(let store), .outdated(let store), .lacksPlacement(let store),
-            .lacksOutcomes(let store), .lacksIndexes(let store):
+            .lacks(_, let store):
             store
         case .wrongCluster, .wrongStore, .version, .clocks, .unauthenticated, .malformed, .silent:
             nil
@@ -121,13 +119,10 @@ package enum PeerFault: Error, Hashable, Sendable {
             "Store \(store) runs a version that keeps every region on every store, and this "
                 + "cluster spreads its regions. Restart that node with the version of the other "
                 + "nodes."
-        case .lacksOutcomes(let store):
-            "Store \(store) runs a version without async_outcomes, which this cluster uses. "
-                + "Restart that node with the version of the other nodes."
-        case .lacksIndexes(let store):
-            "Store \(store) runs a version without indexes and sign-in with JWTs, and this "
-                + "cluster has used one of them. Restart that node with the version of the other "
-                + "nodes."
+        case .lacks(let feature, let store):
+            "Store \(store) runs a version without \(feature.title), which this cluster "
+                + "\(feature.spread == .leader ? "has used" : "uses"). Restart that node with the "
+                + "version of the other nodes."
         case .clocks(let own, let theirs):
             "The clock rates differ too much: \(own) passed here while \(theirs) passed there."
         case .unauthenticated(let reason): "This peer is not trusted: \(reason)."

@@ -42,8 +42,8 @@ package struct PeerHello: Hashable, Sendable {
     package var isOnProbation = false
     /// The stores for which the probation waits.
     package var awaited: [StoreID] = []
-    /// Whether the sender has the data format for indexes, which the receiver then needs too.
-    package var hasIndexes = false
+    /// The features of the sender's directory that the receiver needs too, before it answers.
+    package var features: Set<StoredFeature> = []
 
     package init(
         cluster: String, store: StoreID, addressee: StoreID, incarnation: UInt64,
@@ -74,7 +74,10 @@ package struct PeerHello: Hashable, Sendable {
         lineage.append(11, to: &bytes)
         bytes.appendField(12, bool: isOnProbation)
         for store in awaited { bytes.appendField(13, varint: UInt64(store.number)) }
-        bytes.appendField(14, bool: hasIndexes)
+        bytes.appendField(14, bool: features.contains(.indexes))
+        for feature in features.sorted() where feature != .indexes {
+            bytes.appendField(15, bytes: Bytes(feature.rawValue.utf8))
+        }
         bytes.appendField(50, bytes: Bytes(secret.utf8))
         return bytes
     }
@@ -108,7 +111,9 @@ package struct PeerHello: Hashable, Sendable {
             case 11: try lineage.read(start: reader.message(field))
             case 12: isOnProbation = try reader.bool(field)
             case 13: awaited.append(try reader.store(field))
-            case 14: hasIndexes = try reader.bool(field)
+            case 14: if try reader.bool(field) { features.insert(.indexes) }
+            // A store with an unknown feature refuses this one, and sends it no envelopes.
+            case 15: if let known = try StoredFeature(&reader, field) { features.insert(known) }
             case 50: secret = try reader.text(field)
             default: try reader.skip(field)
             }

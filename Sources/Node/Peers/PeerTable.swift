@@ -31,8 +31,10 @@ package struct PeerTable: Sendable {
     package let own: PeerIdentity
     /// If set, all other stores are refused with this fault.
     package var fault: PeerFault?
-    /// Stores of a lower level are refused.
-    package var levelMin = ProgramLevel.release1
+    /// The level that the regions of the directory need.
+    package var levelOfRegions = ProgramLevel.release1
+    /// The features of the directory.
+    package var features: Set<StoredFeature> = []
     private var streams: [StreamID: Stream] = [:]
     /// The streams of each store that has any, oldest first: at most one for each lane.
     private var streamsByStore: [StoreID: [StreamID]] = [:]
@@ -95,10 +97,14 @@ package struct PeerTable: Sendable {
         return .welcome(ending: ending)
     }
 
+    private var latestFeature: StoredFeature? { features.filter { $0.spread != .local }.max() }
+
+    /// Stores of a lower level are refused.
+    package var levelMin: ProgramLevel { max(levelOfRegions, latestFeature?.level ?? .release1) }
+
     package func faultOfLevel(in hello: PeerHello) -> PeerFault? {
         guard hello.level < levelMin else { return nil }
-        if levelMin >= .release7 { return .lacksIndexes(hello.store) }
-        if levelMin >= .release6 { return .lacksOutcomes(hello.store) }
+        if let latestFeature { return .lacks(latestFeature, hello.store) }
         return levelMin >= .release3 ? .lacksPlacement(hello.store) : .outdated(hello.store)
     }
 
@@ -108,9 +114,8 @@ package struct PeerTable: Sendable {
         switch fault {
         case .clocks, .otherHistory: heldBack[store] = (fault, now + Limits.peerDifferenceHold)
         case .wrongCluster, .leftBehind, .removed, .damaged, .wrongStore, .itself, .duplicate,
-            .copied, .version, .outdated, .lacksPlacement, .lacksOutcomes, .lacksIndexes,
-            .unauthenticated,
-            .malformed, .silent:
+            .copied, .version, .outdated, .lacksPlacement, .lacks, .unauthenticated, .malformed,
+            .silent:
             break
         }
     }

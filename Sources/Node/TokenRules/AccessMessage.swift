@@ -22,20 +22,19 @@ package enum AccessMessage: Hashable, Sendable {
     /// Asks the next leader to answer when the stores have confirmed that revision.
     case confirm(number: UInt64, revision: UInt64)
 
-    /// An earlier program would skip the fields of sign-in, and so misread the message.
-    package var level: ProgramLevel { concernsSignIn ? .release7 : .release3 }
-
-    private var concernsSignIn: Bool {
+    /// An earlier program would skip some fields, and so misread the message.
+    package var level: ProgramLevel {
         switch self {
-        case .report, .nudge, .confirm: false
-        case .reply(_, _, let changes): changes.contains(where: \.hasJWTs)
-        case .offer(let whole): whole.hasJWTs
-        case .ask(_, let request): request.change.needsSignIn || request.signedInAs != nil
+        case .report, .nudge, .confirm: .release3
+        case .reply(_, _, let changes): changes.map(\.level).max() ?? .release3
+        case .offer(let whole): whole.level
+        case .ask(_, let request):
+            max(request.change.level, request.signedInAs == nil ? .release3 : .release7)
         case .answer(_, let answer), .unconfirmed(_, _, let answer):
             switch answer {
-            case .done(let token, _, _): token?.terms.jwt != nil
-            case .refused(let refusal, _): refusal == .otherKind || refusal == .signInNeedsStore
-            case .fetchFailed: true
+            case .done(let token, _, _): token?.terms.level ?? .release3
+            case .refused(.otherKind, _), .refused(.featureNeedsStore, _), .fetchFailed: .release7
+            case .refused: .release3
             }
         }
     }
@@ -43,6 +42,8 @@ package enum AccessMessage: Hashable, Sendable {
 
 extension TokenTable.Changes {
     package var hasJWTs: Bool { tokens.contains { $0.terms.jwt != nil } }
+
+    fileprivate var level: ProgramLevel { tokens.map(\.terms.level).max() ?? .release3 }
 }
 
 /// One fetch of an issuer's keys. By its time, a keeper recognises those of an earlier term.
@@ -100,8 +101,8 @@ package enum TokenAnswer: Hashable, Sendable {
         case storeAbsent, storeOutdated
         /// A token with a secret cannot become one with `jwt`, or the reverse.
         case otherKind
-        /// The first token with `jwt` needs every store, connected and with a program that has it.
-        case signInNeedsStore
+        /// The first token with a feature needs every store, connected and at the feature's level.
+        case featureNeedsStore
     }
 
     package func lacking(_ pending: [StoreID]) -> TokenAnswer {

@@ -62,6 +62,16 @@ package struct TokenTerms: Hashable, Sendable {
     package init(role: TokenRole? = nil, rights: [KeyRight] = []) {
         (self.role, self.rights) = (role, rights)
     }
+
+    /// What an earlier program would drop. Each is named after its field in the API.
+    package var features: Set<StoredFeature> {
+        var features: Set<StoredFeature> = []
+        if jwt != nil { features.insert(.jwt) }
+        return features
+    }
+
+    /// The level that a store needs to read them.
+    var level: ProgramLevel { features.max()?.level ?? .release3 }
 }
 
 package final class Token: Hashable, Sendable {

@@ -1,4 +1,6 @@
 /// A change of one token, on its way from a gateway to region 1.
+package import Base
+package import Replication
 
 package struct TokenChange: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
@@ -27,16 +29,22 @@ package struct TokenChange: Hashable, Sendable {
         (self.digest, self.replacesSecret) = (digest, replacesSecret)
     }
 
-    /// The member `jwt` that it puts.
-    package var rule: JWTRule? {
-        if case .put(let terms, _, _) = action { terms.jwt } else { nil }
+    private var terms: TokenTerms? {
+        if case .put(let terms, _, _) = action { terms } else { nil }
     }
 
-    /// Whether it needs `ProgramLevel.release7`, because an earlier program would drop `jwt`.
+    /// The member `jwt` that it puts.
+    package var rule: JWTRule? { terms?.jwt }
+
     package var needsSignIn: Bool { rule != nil || action == .refreshKeys }
 
-    /// Whether it needs `ProgramLevel.release6`, because an earlier program would drop the limit.
-    package var limitsWork: Bool {
-        if case .put(let terms, _, _) = action { terms.workPerSecond != nil } else { false }
+    package var features: Set<StoredFeature> { terms?.features ?? [] }
+
+    /// The level that the leader of region 1 needs to read it.
+    package var level: ProgramLevel {
+        terms?.level ?? (action == .refreshKeys ? .release7 : .release3)
     }
+
+    /// Whether it needs `ProgramLevel.release6`, because an earlier program would drop the limit.
+    package var limitsWork: Bool { terms?.workPerSecond != nil }
 }

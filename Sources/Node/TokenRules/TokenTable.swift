@@ -3,6 +3,7 @@
 /// Region 1 has the original, and each store a copy. A table exists from the first step towards the
 /// first token on, and is never removed.
 internal import Base
+package import Replication
 
 /// The secret with which stores without TLS prove that they belong to the cluster.
 package struct PeerSecret: Hashable, Sendable, CustomStringConvertible {
@@ -49,6 +50,7 @@ package struct TokenTable: Sendable {
     package private(set) var anonymous: Token?
     package private(set) var byteCount = 0
     package private(set) var lastingAdmins = 0
+    private var tokensByFeature: [StoredFeature: Int] = [:]
 
     package init(_ head: Head) { self.head = head }
 
@@ -60,6 +62,9 @@ package struct TokenTable: Sendable {
     package var revision: UInt64 { head.revision }
 
     package var count: Int { byName.count }
+
+    /// The features that at least one token uses.
+    package var features: Set<StoredFeature> { Set(tokensByFeature.filter { $1 > 0 }.keys) }
 
     /// In no particular order.
     package var tokens: some Collection<Token> { byName.values }
@@ -83,6 +88,7 @@ package struct TokenTable: Sendable {
                 byIssuer.remove(old)
                 byteCount -= old.byteCount
                 lastingAdmins -= old.isLastingAdmin ? 1 : 0
+                for feature in old.terms.features { tokensByFeature[feature, default: 0] -= 1 }
             }
             byName[name] = newValue
             if name == Token.anonymousName { anonymous = newValue }
@@ -91,6 +97,7 @@ package struct TokenTable: Sendable {
             byIssuer.insert(new)
             byteCount += new.byteCount
             lastingAdmins += new.isLastingAdmin ? 1 : 0
+            for feature in new.terms.features { tokensByFeature[feature, default: 0] += 1 }
         }
     }
 

@@ -3,7 +3,6 @@ import Base
 import Commands
 import Node
 import Peers
-import Placement
 import QueryEngine
 import Replication
 import Testing
@@ -48,18 +47,5 @@ import Transactions
         let read = try PeerEnvelope.read(PeerEnvelope(core: 0, body: .reply(reply)).encoded())
         let again: [Outcome] = if case .reply(let again) = read.body { again.outcomes } else { [] }
         #expect(again == reply.outcomes)
-    }
-
-    @Test func theFormatTravelsInGreetingsAndMessages() throws {
-        var hello = Samples.hello
-        hello.hasIndexes = true
-        #expect(try PeerHello(decoding: hello.encoded) == hello)
-        for message in [PlacementMessage.raiseIndexFormat, .indexFormatRaised] {
-            let read = try PeerEnvelope.read(
-                PeerEnvelope(core: 0, body: .placement(message)).encoded())
-            let again: PlacementMessage? =
-                if case .placement(let again) = read.body { again } else { nil }
-            #expect(again == message && read.level == .release7)
-        }
     }
 }

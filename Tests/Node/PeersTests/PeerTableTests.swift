@@ -22,7 +22,7 @@ import Testing
 
     @Test func anEarlierProgramIsRefusedOncePlacementBegins() throws {
         var table = PeerTable(own: Self.own)
-        table.levelMin = .release3
+        table.levelOfRegions = .release3
         let earlier = Self.hello { $0.level = .release2 }
         let verdict = table.open(Self.name(1), on: 1, earlier, at: .origin)
         #expect(verdict == .refused(.lacksPlacement(earlier.store)))
@@ -41,13 +41,22 @@ import Testing
         #expect(verdicts == [[], [], [Self.name(1)]].map { .welcome(ending: $0) })
     }
 
-    @Test func thePreviousReleaseIsRefusedWithAsyncOutcomes() {
+    @Test(arguments: StoredFeature.allCases)
+    func aSharedFeatureShutsOutThePrograms(before feature: StoredFeature) {
         var table = PeerTable(own: Self.own)
-        table.levelMin = .release6
-        let earlier = Self.hello { $0.level = .release4 }
-        #expect(
-            table.open(Self.name(1), on: 1, earlier, at: .origin)
-                == .refused(.lacksOutcomes(earlier.store)))
+        table.features = [feature, .tokens, .encrypted]
+        let earlier = Self.hello { $0.level = ProgramLevel(feature.level.number - 1) }
+        let verdict = table.open(Self.name(1), on: 1, earlier, at: .origin)
+        let refusal = PeerTable.Decision.refused(.lacks(feature, earlier.store))
+        #expect(verdict == (feature.spread == .local ? .welcome(ending: []) : refusal))
+        #expect(table.faultOfLevel(in: Self.hello { $0.level = feature.level }) == nil)
+    }
+
+    @Test func aRefusalNamesAFeatureThatTheProgramLacks() {
+        var table = PeerTable(own: Self.own)
+        table.features = [.outcomes, .jwt]
+        let earlier = Self.hello { $0.level = .release6 }
+        #expect(table.faultOfLevel(in: earlier) == .lacks(.jwt, earlier.store))
     }
 
     @Test func strangersAreRefused() {
@@ -70,7 +79,7 @@ import Testing
 
     @Test func aSplitClusterRefusesProgramsWithoutRegions() {
         var table = PeerTable(own: Self.own)
-        table.levelMin = .release2
+        table.levelOfRegions = .release2
         let (old, new) = (Self.hello { $0.level = .release1 }, Self.hello { $0.level = .release2 })
         #expect(table.open(Self.name(1), on: 1, old, at: .origin) == .refused(.outdated(old.store)))
         #expect(table.open(Self.name(2), on: 2, new, at: .origin) == .welcome(ending: []))

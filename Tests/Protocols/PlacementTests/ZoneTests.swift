@@ -17,7 +17,7 @@ import Testing
     }
 
     private func confirm(_ stores: UInt32...) {
-        for store in stores { cluster.step(.received(.formatRaised, from: StoreID(store))) }
+        for store in stores { cluster.step(.received(.raised(.outcomes), from: StoreID(store))) }
     }
 
     @Test func aZoneNeedsAStoreAndBothSettingsNeedThisRelease() {
@@ -76,7 +76,7 @@ import Testing
         var state = ClusterState()
         (state.settings.leaderZone, state.settings.asyncOutcomes) = ("a", true)
         state.outcomeFormat = .raising
-        for message in [PlacementMessage.state(state), .formatRaised] {
+        for message in [PlacementMessage.state(state), .raised(.outcomes)] {
             let read = try Schema.placement.rewritten("placement.PlacementMessage") {
                 message.append(1, to: &$0)
             }

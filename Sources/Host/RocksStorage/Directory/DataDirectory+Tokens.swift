@@ -4,6 +4,7 @@
 /// reads. A store that joins gets it before its identity, so it never starts without knowing that
 /// its cluster has tokens.
 package import Base
+package import Replication
 package import Sealing
 package import Storage
 
@@ -27,18 +28,23 @@ extension DataDirectory {
     }
 
     /// Raises the format first, and lowers it last. Blocks.
+    /// - Parameter features: those that the tokens of the table use.
     package func writeTokens(
-        _ table: Bytes, peerSecret: String, hasJWTs: Bool
+        _ table: Bytes, peerSecret: String, features: Set<StoredFeature>
     ) throws(StorageError) {
         try allowServices()
-        if hasJWTs { try allow(.jwt) }
+        for feature in features { try allow(feature) }
         let hasSecret = try readPeerSecret() == peerSecret
         try naming { () throws(SystemFailure) in
             if !hasSecret { try Self.write(peerSecret: peerSecret, in: path, keys: keys?.ring) }
             try SystemFiles.replace(
                 Self.tokensName, in: path, with: table + Self.checksum(of: table), keys: keys?.ring)
         }
-        if !hasJWTs { try drop(.jwt) }
+        for feature in featuresOfTokens.subtracting(features) { try drop(feature) }
+    }
+
+    package var featuresOfTokens: Set<StoredFeature> {
+        identity.features.filter { $0.spread == .tokens }
     }
 
     /// Returns nil if the cluster has no tokens, as far as the store knows.

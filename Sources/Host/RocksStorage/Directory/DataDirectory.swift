@@ -22,6 +22,7 @@ package import Base
 internal import Failpoints
 private import Glibc
 package import Injection
+package import Replication
 package import Sealing
 package import Storage
 private import Synchronization
@@ -269,7 +270,7 @@ package final class DataDirectory: Sendable {
     package func allowServices() throws(StorageError) { try allow(.tokens) }
 
     /// Raises the format, unless it has the feature. Blocks; can be called from any thread.
-    package func allow(_ feature: StoreIdentity.Feature) throws(StorageError) {
+    package func allow(_ feature: StoredFeature) throws(StorageError) {
         try formatChange.withLock { _ throws(StorageError) in
             var raised = identity
             guard raised.features.insert(feature).inserted else { return }
@@ -278,7 +279,7 @@ package final class DataDirectory: Sendable {
     }
 
     /// Lowers the format after the last content with the feature is gone. Blocks.
-    func drop(_ feature: StoreIdentity.Feature) throws(StorageError) {
+    func drop(_ feature: StoredFeature) throws(StorageError) {
         try formatChange.withLock { _ throws(StorageError) in
             var lowered = identity
             guard lowered.features.remove(feature) != nil else { return }

@@ -6,6 +6,7 @@
 /// first line, `format:` as the second, and `checksum:` as the last, over everything before it. Any
 /// release can therefore distinguish a newer format from a damaged file.
 package import Base
+package import Replication
 
 package struct StoreIdentity: Hashable, Sendable {
     /// The format of a directory with one region, which the first release can read.
@@ -24,31 +25,9 @@ package struct StoreIdentity: Hashable, Sendable {
     /// further features need no further format.
     package static let extensibleFormat: UInt64 = 7
 
-    /// Contents that earlier programs would misread. The raw values are stored, and frozen.
-    package enum Feature: String, Hashable, Sendable {
-        case tokens
-        /// The locks of async commits that record their outcome.
-        case outcomes
-        case encrypted
-        /// A conversion has begun, so only some files are encrypted.
-        case encrypting, decrypting
-        case indexes
-        /// Tokens that accept JWTs. It is removed with the last of them.
-        case jwt
-
-        /// The earliest format that can state it. A new feature has `extensibleFormat`.
-        var format: UInt64 {
-            switch self {
-            case .tokens: servicesFormat
-            case .outcomes, .encrypted, .encrypting, .decrypting: featuresFormat
-            case .indexes, .jwt: extensibleFormat
-            }
-        }
-    }
-
     /// The format of the regions in the directory.
     package var format = firstFormat
-    package var features: Set<Feature> = []
+    package var features: Set<StoredFeature> = []
     /// Whether the directory may have tokens.
     package var hasServices: Bool {
         get { features.contains(.tokens) }
@@ -158,7 +137,7 @@ package struct StoreIdentity: Hashable, Sendable {
         if stated == Self.servicesFormat { features = [.tokens] }
         if stated >= Self.featuresFormat {
             for name in try fields.text("features").split(separator: " ") {
-                guard let feature = Feature(rawValue: String(name)) else {
+                guard let feature = StoredFeature(rawValue: String(name)) else {
                     if stated == Self.extensibleFormat { throw .newerFeature(String(name)) }
                     throw .corrupt("\"\(name)\" is not a feature of its format")
                 }

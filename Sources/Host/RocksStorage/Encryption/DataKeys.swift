@@ -4,6 +4,7 @@
 /// file. A lost data key is a lost store, so the file is written only under the lock of its
 /// directory, is synced before a key is used, and is never created again for an existing store.
 internal import Base
+internal import Replication
 internal import Sealing
 
 /// Why the given master keys do not open a directory.
@@ -81,10 +82,12 @@ struct DataKeys: Sendable {
 }
 
 extension StoreIdentity {
-    private static let encryptionStates: Set<Feature> = [.encrypted, .encrypting, .decrypting]
+    private static let encryptionStates: Set<StoredFeature> = [
+        .encrypted, .encrypting, .decrypting,
+    ]
 
     /// The one feature that describes the encryption; nil for a plain store.
-    var encryption: Feature? {
+    var encryption: StoredFeature? {
         get { features.first(where: Self.encryptionStates.contains) }
         set {
             features.subtract(Self.encryptionStates)

@@ -7,6 +7,7 @@
 ///
 /// Plain files are not touched. In particular, a copy of LINEAGE would make the store look moved.
 package import Base
+internal import Replication
 package import Sealing
 internal import Storage
 
@@ -113,7 +114,7 @@ package struct StoreConversion {
         }
     }
 
-    private func mark(_ state: StoreIdentity.Feature?) throws(DataDirectoryError) {
+    private func mark(_ state: StoredFeature?) throws(DataDirectoryError) {
         var marked = identity
         marked.encryption = state
         try DataDirectory.write(marked, path)

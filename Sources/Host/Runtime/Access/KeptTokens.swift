@@ -5,6 +5,7 @@ internal import Base
 internal import Dispatch
 internal import HTTP
 internal import Logging
+internal import Replication
 internal import RocksStorage
 internal import Storage
 internal import Synchronization
@@ -23,7 +24,7 @@ final class KeptTokens: Sendable {
         self.logger = logger
         // A crash may have separated the change of the format from that of the file.
         guard let table, table.revision > 0 else { return }
-        if table.hasJWTs != directory.identity.features.contains(.jwt) { save(table) { _ in } }
+        if table.features != directory.featuresOfTokens { save(table) { _ in } }
     }
 
     /// Does not block.
@@ -33,7 +34,7 @@ final class KeptTokens: Sendable {
             do throws(StorageError) {
                 try directory.writeTokens(
                     table.whole.encoded, peerSecret: table.head.peerSecret.text,
-                    hasJWTs: table.hasJWTs)
+                    features: table.features)
                 isFailing.store(false, ordering: .relaxed)
                 done(table.revision)
             } catch {

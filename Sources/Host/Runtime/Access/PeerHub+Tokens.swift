@@ -34,11 +34,6 @@ extension PeerHub {
         }
     }
 
-    /// The first token for JWTs shuts earlier programs out, until the last one is revoked.
-    func tokensWereSaved() {
-        if max(table.levelMin, settings.levelMin()) >= .release7 { refuseEarlierPrograms() }
-    }
-
     /// Shows the secret on a connection whose greetings may have lacked it.
     func prove(on client: PeerClient) {
         if let secret = peerSecret { client.send(.proof(secret)) }

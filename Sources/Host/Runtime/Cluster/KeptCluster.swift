@@ -6,6 +6,7 @@ internal import Base
 internal import Dispatch
 internal import Logging
 internal import Placement
+internal import Replication
 internal import RocksStorage
 internal import Storage
 internal import Synchronization
@@ -29,7 +30,7 @@ final class KeptCluster: Sendable {
     /// nil until the store knows that its cluster is active.
     var state: ClusterState? { newest.withLock { $0 } }
 
-    var hasIndexFormat: Bool { directory.identity.features.contains(.indexes) }
+    var features: Set<StoredFeature> { directory.identity.features }
 
     /// Does not block.
     func keep(_ state: ClusterState) {
@@ -49,10 +50,8 @@ final class KeptCluster: Sendable {
     }
 
     /// Gives the directory the format for a feature. Does not block.
-    func raiseFormat(
-        for feature: StoreIdentity.Feature,
-        then report: @escaping @Sendable (_ isDone: Bool) -> Void
-    ) {
+    func raise(_ feature: StoredFeature, then report: @escaping @Sendable (_ isDone: Bool) -> Void)
+    {
         writer.async { [self] in
             do throws(StorageError) {
                 try directory.allow(feature)

@@ -89,11 +89,7 @@ extension Core.Services {
             let before = peers.addresses.cluster.state
             peers.addresses.cluster.keep(state)
             peers.later { $0.follow(state, after: before) }
-        case .raiseFormat:
-            peers.addresses.cluster.raiseFormat(for: .outcomes) { [peers] isDone in
-                peers.later { $0.formatWasRaised(isDone) }
-            }
-        case .raiseIndexFormat: peers.later { $0.raiseIndexFormat() }
+        case .raise(let feature): peers.later { $0.raise(feature) }
         case .suspendExpiry: clock.suspend()
         case .surveySizes(let ranges): stores.quotas.survey(ranges)
         case .reclaim(let ranges): stores.quotas.reclaim(ranges)

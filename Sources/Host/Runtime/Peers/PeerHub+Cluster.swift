@@ -57,16 +57,13 @@ extension PeerHub {
         }
     }
 
-    func formatWasRaised(_ isDone: Bool) {
-        refuseEarlierPrograms()
-        switchboard.post(0, [.shard(.placement(.formatRaised(isDone: isDone)))])
-    }
-
-    func raiseIndexFormat(then finish: (@Sendable (PeerHub, _ isDone: Bool) -> Void)? = nil) {
-        addresses.cluster.raiseFormat(for: .indexes) { [self] isDone in
+    func raise(
+        _ feature: StoredFeature, then finish: (@Sendable (PeerHub, _ isDone: Bool) -> Void)? = nil
+    ) {
+        addresses.cluster.raise(feature) { [self] isDone in
             later { hub in
                 hub.refuseEarlierPrograms()
-                hub.switchboard.post(0, [.shard(.placement(.indexFormatRaised(isDone: isDone)))])
+                hub.switchboard.post(0, [.shard(.placement(.raised(feature, isDone: isDone)))])
                 finish?(hub, isDone)
             }
         }
@@ -77,10 +74,10 @@ extension PeerHub {
         _ welcome: PeerWelcome, after hello: PeerHello, on name: PeerTable.StreamID,
         at place: StreamPlace
     ) {
-        guard hello.hasIndexes, !addresses.cluster.hasIndexFormat else {
+        guard let feature = hello.features.subtracting(addresses.cluster.features).min() else {
             return with(place) { $0.port.welcome(place.exchange, hello, with: welcome) }
         }
-        raiseIndexFormat { hub, isDone in
+        raise(feature) { hub, isDone in
             guard hub.inbound[name] != nil else { return }
             guard !isDone else { return hub.send(welcome, after: hello, on: name, at: place) }
             let problem = Problem(.notReady, "It cannot raise its data format. See its log.")
@@ -89,9 +86,15 @@ extension PeerHub {
         }
     }
 
-    func refuseEarlierPrograms() {
-        table.levelMin = settings.levelMin()
+    /// Lets the directory decide which programs may connect, and get envelopes.
+    func followFormat() {
+        table.levelOfRegions = settings.levelOfRegions()
+        table.features = addresses.cluster.features
         publishLevelMin()
+    }
+
+    func refuseEarlierPrograms() {
+        followFormat()
         for (name, stream) in inbound {
             guard let hello = stream.hello, let fault = table.faultOfLevel(in: hello) else {
                 continue

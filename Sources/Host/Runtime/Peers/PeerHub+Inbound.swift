@@ -135,8 +135,7 @@ extension PeerHub {
         let isRemoved = hasRemoved(hello.store)
         if isRemoved { forget(hello.store) }
         let now = Clocks.monotonic()
-        table.levelMin = settings.levelMin()
-        publishLevelMin()
+        followFormat()
         var judged = hello
         judged.isOnProbation = hello.isOnProbation || isOnProbation
         switch table.open(name, on: stream.connection, judged, isRemoved: isRemoved, at: now) {

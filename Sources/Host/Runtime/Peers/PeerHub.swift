@@ -35,7 +35,7 @@ final class PeerHub: @unchecked Sendable {
         var zone: String
         /// Stores with an earlier program are refused. It rises with the first split, and again
         /// when placement begins.
-        var levelMin: @Sendable () -> ProgramLevel
+        var levelOfRegions: @Sendable () -> ProgramLevel
         var trust: PeerTrust
         /// The TLS context for outgoing connections with the current certificate; nil without TLS.
         var makeContext: @Sendable () -> TLSContext?
@@ -350,7 +350,7 @@ final class PeerHub: @unchecked Sendable {
         hello.secret = peerSecret ?? ""
         (hello.lineage, hello.isOnProbation) = (table.lineages.own, isOnProbation)
         hello.awaited = probation?.awaited ?? []
-        hello.hasIndexes = addresses.cluster.hasIndexFormat
+        hello.features = addresses.cluster.features.filter { $0.spread == .leader }
         if lane == .snapshot { hello.snapshotBytes = senders[store]?.byteCount ?? 0 }
         return hello
     }

@@ -39,7 +39,7 @@ extension PeerFault {
         case .wrongStore, .itself: .wrongStore
         case .duplicate: .storeConflict
         case .copied: .storeCopied
-        case .version, .outdated, .lacksPlacement, .lacksOutcomes, .lacksIndexes: .peerVersion
+        case .version, .outdated, .lacksPlacement, .lacks: .peerVersion
         case .clocks: .clocksDiffer
         case .unauthenticated: .peerUnauthenticated
         case .malformed: .malformedRequest

@@ -29,10 +29,10 @@ extension Gateway {
             }
             // The leader of region 1 checks all stores, unless it is outdated itself.
             if change.limitsWork, let store = routing.levels.store(below: .release6) {
-                let problem = TokenAnswer.Refusal.storeOutdated.problem(of: change.name, store)
+                let problem = TokenAnswer.Refusal.storeOutdated.problem(of: change, store)
                 return refuse(context, problem, at: now, into: &effects)
             }
-            if let problem = obstacleToSignIn(change) {
+            if let problem = obstacle(to: change) {
                 return refuse(context, problem, at: now, into: &effects)
             }
             let question = TokenQuestion(change: change, pretty: pretty)
@@ -61,12 +61,12 @@ extension Gateway {
         answer(context, response, at: now, into: &effects)
     }
 
-    /// An earlier program that leads region 1 would skip `jwt`.
-    func obstacleToSignIn(_ change: TokenChange) -> Problem? {
-        guard change.needsSignIn, let store = routing.levels.store(below: .release7) else {
+    /// An earlier program that leads region 1 would skip the features of the token.
+    func obstacle(to change: TokenChange) -> Problem? {
+        guard change.level > .release3, let store = routing.levels.store(below: change.level) else {
             return nil
         }
-        return TokenAnswer.Refusal.signInNeedsStore.problem(of: change.name, store)
+        return TokenAnswer.Refusal.featureNeedsStore.problem(of: change, store)
     }
 
     mutating func continueChange(
@@ -99,7 +99,7 @@ extension Gateway {
         let (change, requestID) = (question.change, exchange.context.requestID)
         guard exchange.context.route != .restore else {
             let client = exchange.context.exchange
-            return finishAddition(of: change.name, by: client, result, at: now, into: &effects)
+            return finishAddition(of: change, by: client, result, at: now, into: &effects)
         }
         let response: Response =
             switch result {
@@ -113,7 +113,7 @@ extension Gateway {
                     change.name, pending: pending, pretty: question.pretty, requestID: requestID
                 )
             case .refused(let refusal, let store):
-                Response(refusal.problem(of: change.name, store), requestID: requestID)
+                Response(refusal.problem(of: change, store), requestID: requestID)
             case .fetchFailed(let reason): Response(.fetchFailed(reason), requestID: requestID)
             }
         answer(exchange.context, response, at: now, into: &effects)
@@ -137,6 +137,15 @@ extension TokenTable {
 }
 
 extension Problem {
+    fileprivate static func needsStore(_ store: String, for change: TokenChange) -> Problem {
+        let fields = change.features.sorted().map(\.rawValue).joined(separator: " and ")
+        return Problem(
+            .membershipConflict,
+            "A token with \(fields.isEmpty ? "jwt" : fields) needs every store, and store \(store) "
+                + "is down or runs an earlier version of Martlet. Nothing was done. Start, upgrade "
+                + "or remove it first.")
+    }
+
     static func fetchFailed(_ reason: String) -> Problem {
         Problem(
             .invalidArgument,
@@ -146,8 +155,8 @@ extension Problem {
 }
 
 extension TokenAnswer.Refusal {
-    func problem(of name: String, _ store: StoreID? = nil) -> Problem {
-        let store = store.map { "\($0)" } ?? "?"
+    func problem(of change: TokenChange, _ store: StoreID? = nil) -> Problem {
+        let (name, store) = (change.name, store.map { "\($0)" } ?? "?")
         switch self {
         case .notLeader:
             return Problem(
@@ -196,11 +205,7 @@ extension TokenAnswer.Refusal {
                 "The token \(name) cannot change between a secret and jwt. Nothing was done. A "
                     + "token with jwt has no secret to rotate, and each update must repeat its jwt "
                     + "(commands: --issuer and its options). To change the kind, revoke it first.")
-        case .signInNeedsStore:
-            return Problem(
-                .membershipConflict,
-                "A token with jwt needs every store, and store \(store) is down or runs an earlier "
-                    + "version of Martlet. Nothing was done. Start, upgrade or remove it first.")
+        case .featureNeedsStore: return .needsStore(store, for: change)
         case .storeAbsent:
             return Problem(
                 .membershipConflict,

@@ -133,7 +133,7 @@ extension Gateway {
                     backups.note(isTokenAdded: false, by: client)
                     continue
                 }
-                if let problem = obstacleToSignIn(change) {
+                if let problem = obstacle(to: change) {
                     return failJob(
                         client, problem.stopping(at: change.name), at: now, into: &effects)
                 }
@@ -161,7 +161,7 @@ extension Gateway {
 
     /// Takes the answer to a token that a restore has added.
     mutating func finishAddition(
-        of name: String, by client: ExchangeID, _ result: TokenAnswer, at now: Now,
+        of change: TokenChange, by client: ExchangeID, _ result: TokenAnswer, at now: Now,
         into effects: inout Effects
     ) {
         switch result {
@@ -169,10 +169,10 @@ extension Gateway {
         case .refused(.exists, _), .refused(.secretInUse, _):
             backups.note(isTokenAdded: false, by: client)
         case .refused(let refusal, let store):
-            let problem = refusal.problem(of: name, store).stopping(at: name)
+            let problem = refusal.problem(of: change, store).stopping(at: change.name)
             return failJob(client, problem, at: now, into: &effects)
         case .fetchFailed(let reason):
-            let problem = Problem.fetchFailed(reason).stopping(at: name)
+            let problem = Problem.fetchFailed(reason).stopping(at: change.name)
             return failJob(client, problem, at: now, into: &effects)
         }
         continueJob(client, at: now, into: &effects)

@@ -179,7 +179,7 @@ package struct ScrapeExchange: Sendable {
         /// The problem to report when the deadline passes.
         var expired: Problem {
             if case .token(let question) = self {
-                return TokenAnswer.Refusal.unknown.problem(of: question.change.name)
+                return TokenAnswer.Refusal.unknown.problem(of: question.change)
             }
             if case .signIn = self { return .jwtUnverified }
             guard case .stores(_, changes: true) = self else {

@@ -65,9 +65,8 @@ package struct PeerEnvelope: Sendable {
             request.rule != nil && request.commands.first?.kind == .transaction
                 ? .release3 : request.commands.reduce(request.route.level) { max($0, $1.level) }
         case .raft(let message): message.level
-        case .placement(.exceeded), .placement(.formatRaised), .placement(.ask(_, .quotas)):
-            .release6
-        case .placement(.raiseIndexFormat), .placement(.indexFormatRaised): .release7
+        case .placement(.exceeded), .placement(.ask(_, .quotas)): .release6
+        case .placement(.raise(let feature)), .placement(.raised(let feature)): feature.level
         case .mark: .release4
         case .placement, .proof: .release3
         case .access(let message): message.level

@@ -2,7 +2,6 @@
 /// refresh for an unknown key. The keeper asks at each of its decisions until it has an answer,
 /// so a slow issuer delays no other change.
 internal import Base
-internal import Replication
 internal import TokenRules
 
 struct KeyWait: Sendable {
@@ -33,7 +32,7 @@ struct KeyWait: Sendable {
     /// The change is tried before the fetch, so that only an admin can make the cluster call an
     /// address, and again after it.
     mutating func put(
-        _ request: TokenRequest, on draft: inout TokenDraft, among members: TokenKeeper.Members,
+        _ request: TokenRequest, on draft: inout TokenDraft,
         _ results: [KeySource: FetchedKeys], _ schedule: inout KeySchedule, at now: Instant
     ) -> TokenAnswer? {
         var keys: [JWTKey]?
@@ -47,11 +46,6 @@ struct KeyWait: Sendable {
         var trial = draft
         let answer = trial.answer(request, fetchedKeys: keys)
         guard case .done(let token?, _, _) = answer else { return answer }
-        // An absent store may return with a program that cannot read the token.
-        let unfit = members.filter { $0.value ?? .release1 < .release7 }
-        if !draft.table.hasJWTs, let store = unfit.keys.min() {
-            return .refused(.signInNeedsStore, store)
-        }
         if let source = token.terms.jwt?.source, keys == nil, !request.change.isRestored,
             source != draft.table[token.name]?.terms.jwt?.source
         {

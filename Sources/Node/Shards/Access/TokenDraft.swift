@@ -1,5 +1,6 @@
 /// Decides changes of tokens on a table, and collects those that one log entry will contain.
 package import Base
+internal import Replication
 package import TokenRules
 
 package struct TokenDraft: Sendable {
@@ -59,6 +60,17 @@ package struct TokenDraft: Sendable {
             if kept != token.fetchedKeys { set(token.name, to: token.with(fetchedKeys: kept)) }
         }
         return hasRoom
+    }
+
+    /// Refuses a valid change that would be the first to use a feature, unless all stores are
+    /// connected and have it. An absent store may return with a program that cannot read the token.
+    func obstacle(to request: TokenRequest, among members: TokenKeeper.Members) -> TokenAnswer? {
+        guard let feature = request.change.features.subtracting(table.features).max(),
+            let store = members.filter({ $0.value ?? .release1 < feature.level }).keys.min()
+        else { return nil }
+        var trial = self
+        guard case .done = trial.answer(request) else { return nil }
+        return .refused(.featureNeedsStore, store)
     }
 
     /// Carries the change out, unless the answer is a refusal.

@@ -168,11 +168,12 @@ package struct TokenKeeper: Sendable {
                 let outdated = members.filter({ $0.value ?? .release6 < .release6 }).keys.min()
             {
                 answer = .refused(.storeOutdated, outdated)
+            } else if let obstacle = draft.obstacle(to: request, among: members) {
+                answer = obstacle
             } else if call.isRefresh {
                 answer = call.keys.refresh(draft.table[name], fetched, &schedule, at: now.instant)
             } else if request.change.needsSignIn {
-                answer = call.keys.put(
-                    request, on: &draft, among: members, fetched, &schedule, at: now.instant)
+                answer = call.keys.put(request, on: &draft, fetched, &schedule, at: now.instant)
             } else if !isEarly || !Self.enforces(request, on: draft) {
                 answer = draft.answer(request)
             } else if let absent, call.until <= now.instant {
@@ -206,7 +207,7 @@ package struct TokenKeeper: Sendable {
                 revision: TokenDraft.revision(after: 0, at: now.wall),
                 peerSecret: request.peerSecret, isEnforced: false)
             var trial = TokenDraft(TokenTable(head), at: now.wall)
-            var answer = trial.answer(request)
+            var answer = trial.obstacle(to: request, among: members) ?? trial.answer(request)
             if case .done = answer {
                 guard let obstacle = rules.obstacleToFirstStep(Self.obstacle(among: members)) else {
                     return write(TokenTable.Changes(base: 0, head: head), for: [], into: &effects)
@@ -264,12 +265,12 @@ package struct TokenKeeper: Sendable {
         if changes.base == 0 {
             (table, recent) = (TokenTable(whole: changes), [])
         } else {
-            let hadJWTs = table?.hasJWTs == true
+            let features = table?.features ?? []
             table?.apply(changes)
             recent.append(changes)
             if recent.count > Self.recentMax { recent.removeFirst() }
-            // Earlier programs may return after the last token with `jwt`, and cannot read it.
-            if hadJWTs, table?.hasJWTs == false { recent = [] }
+            // Earlier programs may return after the last token with a feature, and cannot read it.
+            if table?.features.isSuperset(of: features) == false { recent = [] }
             // New keys may rewrite most of the table.
             let byteCount = changes.tokens.reduce(0) { $0 + $1.byteCount }
             if changes.hasJWTs, byteCount > Self.smallTableBytes { recent = [changes] }

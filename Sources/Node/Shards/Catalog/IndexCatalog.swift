@@ -9,16 +9,8 @@ internal import Telemetry
 internal import Transactions
 
 struct IndexCatalog: Sendable {
-    fileprivate enum Format {
-        case unknown, raising, raised
-    }
-
     /// The applied table while this store leads region 1, and otherwise an empty one.
     fileprivate(set) var table = IndexTable()
-    /// The other stores that have confirmed the data format.
-    var prepared: Set<StoreID> = []
-    /// That of this store's directory.
-    fileprivate var format = Format.unknown
 
     func measure(into scrape: inout Scrape) {
         for index in table.indexes {
@@ -29,8 +21,6 @@ struct IndexCatalog: Sendable {
 }
 
 extension ShardState {
-    // MARK: The table
-
     /// Called when the leadership of region 1 begins, and after each change.
     mutating func loadIndexes() {
         do throws(StorageError) {
@@ -51,28 +41,6 @@ extension ShardState {
         guard table != catalog.table else { return }
         catalog.table = table
         tellOwnGateway(.indexes(table))
-    }
-
-    // MARK: The data format
-
-    mutating func askForIndexFormat(_ stores: [StoreID]) {
-        for store in stores {
-            send(
-                .placement(.raiseIndexFormat), to: UnitAddress(core: 0, unit: .shard, store: store))
-        }
-    }
-
-    /// - Returns: whether the directory has it already.
-    mutating func raiseIndexFormat() -> Bool {
-        guard catalog.format == .unknown else { return catalog.format == .raised }
-        catalog.format = .raising
-        tellHost(.raiseIndexFormat)
-        return false
-    }
-
-    mutating func noteIndexFormat(isRaised: Bool) {
-        catalog.format = isRaised ? .raised : .unknown
-        if isRaised { tellGateways(.indexFormat) }
     }
 }
 

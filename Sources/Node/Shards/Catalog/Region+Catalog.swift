@@ -29,8 +29,10 @@ extension Region {
             }
             let record = table.encoded
             var refusal = takeSpace(for: command, record.count, on: &shard)
+            // History otherwise: (1) a store returns to an earlier program, (2) it leads a region,
+            // and stores rows without entries, (3) queries miss these rows for good.
             if refusal == nil, shard.catalog.table.revision == .zero {
-                refusal = try prepareStoresForIndexes(on: &shard)
+                refusal = try prepareStores(for: .indexes, on: &shard)
             }
             if let refusal { return abandon(write, refusal, at: now, on: &shard) }
             proposals.put(IndexTable.key, record)
@@ -39,29 +41,5 @@ extension Region {
         } catch {
             abandon(write, Refusal(error), at: now, on: &shard)
         }
-    }
-
-    /// Refuses the first index until every store has the data format. The gateway repeats it
-    /// meanwhile. History otherwise: (1) a store returns to an earlier program, (2) it leads a
-    /// region, and stores rows without entries, (3) queries miss these rows for good.
-    ///
-    /// A store that joins later takes the format from the first greeting (`PeerHello.hasIndexes`).
-    private mutating func prepareStoresForIndexes(
-        on shard: inout ShardState
-    ) throws(StorageError) -> Refusal? {
-        guard let raft = replica?.raft else { return .noLeader }
-        var stores = raft.membership.everyone.map(\.store)
-        if let cluster = try ClusterState.stored(in: shard.engine.latest), cluster.isActive {
-            stores = cluster.stores.filter { !$1.isLost }.keys.sorted()
-        }
-        let others = stores.filter { $0 != raft.id.store && !shard.catalog.prepared.contains($0) }
-        for store in others {
-            guard let level = shard.levels[store] else {
-                return .notUnderstood(.unreachable(store))
-            }
-            guard level >= .release7 else { return .notUnderstood(.outdated(store)) }
-        }
-        shard.askForIndexFormat(others)
-        return shard.raiseIndexFormat() && others.isEmpty ? nil : .noLeader
     }
 }

@@ -48,6 +48,7 @@ struct ShardState {
     var disk: DiskGuard?
     var exceeded: ExceededQuotas?
     var catalog = IndexCatalog()
+    var features = StoreFeatures()
     /// How long the syncs of the store's log take.
     var syncPace = SyncPace()
     var finishPace = FinishPace()

@@ -13,16 +13,16 @@ package enum PlacementMessage: Hashable, Sendable {
     case ask(number: UInt64, AdminRequest)
     /// Requests the id for a split. The grant returns in a `PeerMessage`.
     case allocate(RegionAllocation)
-    /// Confirms `OutcomeFormat.raising`. It needs `ProgramLevel.release6`.
-    case formatRaised
-    /// Precedes the first index, and is repeated until the store confirms it. Both need
-    /// `ProgramLevel.release7`.
-    case raiseIndexFormat, indexFormatRaised
+    /// Confirms a `raise`, or `OutcomeFormat.raising`. It needs the level of the feature.
+    case raised(StoredFeature)
 
     // From the leader of region 1.
     case reply(ReportReply)
     case answer(number: UInt64, AdminAnswer)
     case order(MoveOrder)
+    /// Precedes the first use of the feature, whose level it needs. It is repeated until the store
+    /// confirms it.
+    case raise(StoredFeature)
     /// Committed memberships that lack a replica of the receiver.
     case removed([GroupID: Membership])
     /// It needs `ProgramLevel.release6`. Core 0 passes it on to the other cores.

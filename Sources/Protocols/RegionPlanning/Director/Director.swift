@@ -117,7 +117,7 @@ package struct Director: Sendable {
             if request.onlyReads || !ledger.hold(due) {
                 effects.append(.send(.answer(number: number, answer), to: store))
             }
-        case .received(.formatRaised, let store): raisedStores.insert(store)
+        case .received(.raised(.outcomes), let store): raisedStores.insert(store)
         case .received: break
         case .surveyed(let copies): cluster?.follow(copies)
         case .written(let isApplied):

@@ -70,12 +70,14 @@ extension World {
         }
     }
 
-    func raiseFormat(of node: SimNode) {
-        // An earlier program knows no such step, and so never confirms it.
-        guard node.level >= .release6 else { return }
-        if !node.hasOutcomeFormat { tally.countChange("raised the format") }
-        node.hasOutcomeFormat = true
-        arrives(node.place(0), .shard(.placement(.formatRaised(isDone: true))))
+    func raise(_ feature: StoredFeature, on node: SimNode) {
+        if feature == .outcomes {
+            // An earlier program knows no such step, and so never confirms it.
+            guard node.level >= feature.level else { return }
+            if !node.hasOutcomeFormat { tally.countChange("raised the format") }
+            node.hasOutcomeFormat = true
+        }
+        arrives(node.place(0), .shard(.placement(.raised(feature, isDone: true))))
     }
 
     /// Returns false for any other command.

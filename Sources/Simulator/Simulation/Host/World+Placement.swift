@@ -22,7 +22,7 @@ enum HostTask: Sendable {
     /// The watch of a subject may have outlived its JWT.
     case checkWatch(ExchangeID)
     case measure
-    case raiseFormat, raiseIndexFormat
+    case raise(StoredFeature)
     case readPart(RegionDescriptor)
 }
 
@@ -54,8 +54,7 @@ extension World {
                 report(members.noteRemoved(store))
             }
             schedule(.keep(state), on: node, after: drawHostDelay())
-        case .raiseFormat: schedule(.raiseFormat, on: node, after: drawHostDelay())
-        case .raiseIndexFormat: schedule(.raiseIndexFormat, on: node, after: drawHostDelay())
+        case .raise(let feature): schedule(.raise(feature), on: node, after: drawHostDelay())
         case .suspendExpiry: if rules.suspendsExpiry { node.timeOfExpiry = nil }
         case .surveySizes(let ranges): surveySizes(ranges, from: node)
         // The engine in memory keeps no garbage.
@@ -82,9 +81,7 @@ extension World {
             if state.revision >= node.disk.cluster?.revision ?? 0 { node.disk.cluster = state }
         case .saveTokens(let table): save(table, on: node)
         case .checkWatch(let exchange): checkWatch(exchange)
-        case .raiseFormat: raiseFormat(of: node)
-        case .raiseIndexFormat:
-            arrives(node.place(0), .shard(.placement(.indexFormatRaised(isDone: true))))
+        case .raise(let feature): raise(feature, on: node)
         case .measure: measure(node)
         case .readPart(let region): readPart(of: region, on: node)
         }

@@ -1,6 +1,7 @@
 // The data directory: its lock, its identity, and each way in which it refuses.
 import Base
 import Foundation
+import Replication
 import RocksStorage
 import Storage
 import Testing
@@ -35,7 +36,7 @@ import Testing
     }
 
     @Test func tokensRaiseTheFormatAndKeepThatOfTheRegions() throws {
-        try take().writeTokens([1, 2], peerSecret: "mlp_a", hasJWTs: false)
+        try take().writeTokens([1, 2], peerSecret: "mlp_a", features: [])
         let directory = try take()
         #expect(directory.identity.hasServices && !directory.allowsRegions)
         try directory.allowRegions()
@@ -49,7 +50,7 @@ import Testing
 
     @Test func theFormatOfJWTsEndsWithTheirLastToken() throws {
         for (hasJWTs, lines) in [(true, "7\nregions: 2\nfeatures: jwt tokens"), (false, "5")] {
-            try take().writeTokens([1], peerSecret: "mlp_a", hasJWTs: hasJWTs)
+            try take().writeTokens([1], peerSecret: "mlp_a", features: hasJWTs ? [.jwt] : [])
             let identity = try String(contentsOfFile: path + "/IDENTITY", encoding: .utf8)
             #expect(identity.contains("\nformat: \(lines)\n"))
         }

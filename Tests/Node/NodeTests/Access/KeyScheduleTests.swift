@@ -74,7 +74,7 @@ import TokenRules
         host.members[StoreID(2)] = .some(level)
         host.ask(2, .put("b", terms(url: "b")))
         host.finishFetch(.keys(keys(1)))
-        let refusal = TokenAnswer.refused(.signInNeedsStore, StoreID(2))
+        let refusal = TokenAnswer.refused(.featureNeedsStore, StoreID(2))
         #expect(host.answers == [1: refusal, 2: refusal] && host.fetches.isEmpty)
     }
 

@@ -157,7 +157,7 @@ struct FirstRegionCallsTests {
     @Test func anEarlierLeaderIsNotAskedAboutSignIn() {
         host.keeper = (StoreID(2), .release6)
         #expect(host.calls.begin(.refresh("a"), core: 1, ticket: 3, at: host.now) == nil)
-        let refusal = TokenAnswer.refused(.signInNeedsStore, StoreID(2))
+        let refusal = TokenAnswer.refused(.featureNeedsStore, StoreID(2))
         #expect(host.next() == [.answerGateway(core: 1, 3, refusal)])
     }
 

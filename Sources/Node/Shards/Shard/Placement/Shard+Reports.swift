@@ -48,8 +48,7 @@ extension Shard {
         case .surveyed(let copies):
             placement.seat?.copies = copies
             if isPlaced { stepDirector(.surveyed(copies), at: now) }
-        case .formatRaised(let isDone): placement.followed.ofStore = isDone ? .raised : .absent
-        case .indexFormatRaised(let isDone): state.noteIndexFormat(isRaised: isDone)
+        case .raised(let feature, let isDone): state.note(feature, isRaised: isDone)
         case .distances(let distances):
             if distances.zones != state.store.demands.distances.zones {
                 placement.seat?.conditions = nil
@@ -64,7 +63,7 @@ extension Shard {
 
     mutating func receive(_ message: PlacementMessage, from sender: StoreID, at now: Now) {
         switch message {
-        case .report, .ask, .formatRaised: direct(message, from: sender, at: now)
+        case .report, .ask, .raised(.outcomes): direct(message, from: sender, at: now)
         case .allocate(let request):
             guard request.granted == nil else { break }
             handle(request, from: ReplicaID(on: sender), at: now)
@@ -80,8 +79,8 @@ extension Shard {
             for (group, membership) in memberships.sorted(by: { $0.key < $1.key }) {
                 removeReplica(of: group, ifProvenBy: membership, at: now)
             }
-        case .raiseIndexFormat: if state.raiseIndexFormat() { send(.indexFormatRaised, to: sender) }
-        case .indexFormatRaised: state.catalog.prepared.insert(sender)
+        case .raise(let feature): if state.raise(feature) { send(.raised(feature), to: sender) }
+        case .raised(let feature): state.features.confirmed[feature, default: []].insert(sender)
         case .exceeded(let notice): adopt(notice)
         case .state(let new): if placement.contact.adopt(new) { keep(new, at: now) }
         case .notLeader(let leader):

@@ -15,8 +15,6 @@ struct FollowedSettings: Sendable {
     /// The entry of region 1 after which the state was last read.
     var readAt: LogIndex = 0
     var ofCluster = OutcomeFormat.absent
-    /// That of this store's directory. Each start asks the host again.
-    var ofStore = OutcomeFormat.absent
     /// What the log has said last.
     var hasSlowLinks = false
 }
@@ -62,17 +60,11 @@ extension Shard {
                 if cluster.outcomeFormat == .raised { state.tellGateways(.asyncOutcomes) }
             }
         }
-        switch (placement.followed.ofCluster, placement.followed.ofStore) {
-        case (.raising, .absent), (.raised, .absent):
-            placement.followed.ofStore = .raising
-            state.tellHost(.raiseFormat)
-        case (.raising, .raised):
-            guard let leader = leaderOfFirst, level(of: leader) ?? .release1 >= .release6 else {
-                break
-            }
-            send(.formatRaised, to: leader)
-        case (.absent, _), (_, .raising), (.raised, .raised): break
-        }
+        guard placement.followed.ofCluster != .absent, state.raise(.outcomes),
+            placement.followed.ofCluster == .raising, let leader = leaderOfFirst,
+            level(of: leader) ?? .release1 >= StoredFeature.outcomes.level
+        else { return }
+        send(.raised(.outcomes), to: leader)
     }
 
     private mutating func readClusterIfChanged() -> ClusterState? {

@@ -139,7 +139,7 @@ package struct FirstRegionCalls: Sendable {
             guard let (store, level) = keeper else { return nil }
             if level < .release3 { return end(place, with: .refused(.storeOutdated, store)) }
             let ask = AccessMessage.ask(number: number, request)
-            if level < ask.level { return end(place, with: .refused(.signInNeedsStore, store)) }
+            if level < ask.level { return end(place, with: .refused(.featureNeedsStore, store)) }
             calls[place].receiver = store
             guard let applied else { return .askKeeper(ask, on: store) }
             return .askKeeper(.confirm(number: number, revision: applied.revision), on: store)
