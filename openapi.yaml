@@ -5419,6 +5419,7 @@ components:
         columns: { type: array, items: { $ref: '#/components/schemas/DeclaredColumn' } }
         unique: { type: boolean }
         state: { type: string, description: '`building`, `ready`, `violated` or `removing`.' }
+        warning: { type: string, description: 'Present if the prefix seems to have a variable, such as `{sub}`, which is taken literally.' }
         built_ratio: { type: number, format: double, description: 'With `building`, an estimate from 0 to 1. A unique index is checked at 1.' }
         violations:
           type: array
@@ -5460,6 +5461,7 @@ components:
         used_bytes: { type: integer, format: int64, description: 'One copy, with old versions; 0 until it is measured.' }
         measured_at: { type: string, format: date-time, description: 'The last measurement of all regions; absent before the first.' }
         exceeded: { type: boolean }
+        warning: { type: string, description: 'Present if the prefix seems to have a variable, such as `{sub}`, which is taken literally.' }
       example: { name: shop, space: kv, prefix: shop/, bytes: 1073741824, used_bytes: 0, exceeded: false }
     QuotaList:
       type: object
@@ -5676,6 +5678,7 @@ components:
         jwt: { $ref: '#/components/schemas/JwtRule' }
         fetched_jwks: { type: object, additionalProperties: {}, description: The usable keys of the last fetch that succeeded. getOwnToken leaves them out. }
         subject: { type: string, description: 'Only from getOwnToken: the `sub` of the JWT.' }
+        warning: { type: string, description: 'Present if a token without `jwt` seems to have a variable, such as `{sub}`, which is taken literally.' }
       example:
         name: shop
         id: '1798276380000000'

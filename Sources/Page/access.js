@@ -12,7 +12,7 @@ import { openCreation } from "./token.js";
  * @typedef {{space: string, read?: boolean, write?: boolean}} Right
  * @typedef {{name: string, role?: string, rights: Right[], requests_per_second?: number,
  *   bytes_per_second?: number, work_per_second?: number, streams?: number, audit: boolean,
- *   expires_at?: string, jwt?: Rule}} Token
+ *   expires_at?: string, jwt?: Rule, warning?: string}} Token
  * @typedef {{issuer: string, audience: string, claims?: Record<string, string>}} Rule
  */
 
@@ -113,7 +113,8 @@ export class Access {
     const rows = (page?.tokens ?? []).map((token) => [
       [html("code", {}, token.name), token.jwt && ruleOf(token.jwt)],
       capitalised(token.role ?? "–"),
-      token.rights.length ? token.rights.map(rightOf) : token.role === "admin" ? "All keys" : "–",
+      token.rights.length ? [...token.rights.map(rightOf), token.warning && note(token.warning)]
+        : token.role === "admin" ? "All keys" : "–",
       limitsOf(token), expiryOf(token),
       button("Revoke", () => openRevocation(token.name),
         { class: "risky", "aria-label": `Revoke ${token.name}` }),

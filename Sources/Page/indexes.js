@@ -5,7 +5,7 @@ import { field, shown } from "./bytes.js";
 import { html } from "./dom.js";
 import { bar, card, empty, note, notice, state, table } from "./parts.js";
 
-/** @typedef {import("./martlet.js").Index} Index */
+/** @typedef {import("./martlet.js").Index & {warning?: string}} Index */
 
 /** @param {string} prefix */
 function link(prefix, key = "") {
@@ -25,7 +25,8 @@ function cellsOf(index) {
   const columns = index.columns.map(({ name, path = name, type, descending }) =>
     `${path}:${type}${descending ? " desc" : ""}`);
   return [
-    html("code", {}, index.name), link(field(index, "prefix")),
+    html("code", {}, index.name),
+    [link(field(index, "prefix")), index.warning && note(index.warning)],
     html("code", {}, columns.join(", ")), index.unique ? "yes" : "no", stateOf(index),
   ];
 }

@@ -119,3 +119,13 @@ def test_a_token_for_jwts_is_created_and_used(page, start, issuer):
     page.wait("main a[href*='key=']", "draft")
     page.wait("#account code", ["<b>"])
     assert user not in page.run("return location.href + document.documentElement.outerHTML")
+
+
+def test_a_literal_variable_is_pointed_out(page, start):
+    node, prefix = start(), "talk/{sub}/"
+    node.succeed("PUT", "/v1/quotas/each", {"space": "kv", "prefix": prefix, "bytes": 1000})
+    right = {"space": "kv", "prefix": prefix, "read": True}
+    node.succeed("PUT", "/v1/tokens/anonymous", {"rights": [right]})
+    page.open(f"{node.url}/ui/#/access")
+    for card in "#tokens", "#quotas":
+        page.wait(f"{card} tr", "{sub} matches only keys with these braces")

@@ -74,6 +74,7 @@ struct BackupCommand: AsyncParsableCommand {
             space.map { "space=\($0)" } ?? "", withTokens ? "with_tokens=true" : "",
             (base?.header.versionText ?? since).map { "since=\($0)" } ?? "",
         ]
+        if let prefix { warnOfVariable(in: [try form.bytes(prefix, "the prefix")]) }
         let output = try BackupOutput(file)
         defer { output.discard() }
         // The keys are worth saving even without the configuration.

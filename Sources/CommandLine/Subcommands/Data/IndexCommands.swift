@@ -68,11 +68,11 @@ struct CreateIndexCommand: AsyncParsableCommand {
 
     func run() async throws {
         let request = try IndexCall(name, connection)
-        let server = request.server
+        let (server, prefix) = (request.server, try form.bytes(prefix, "the prefix"))
         var response = try await server.call(
             "PUT", request.target, headers: [ClientHeader("content-type", "application/json")],
-            body: try definition(of: try form.bytes(prefix, "the prefix")), changes: .indexes,
-            json: json)
+            body: try definition(of: prefix), changes: .indexes, json: json)
+        warnOfVariable(in: [prefix])
         if !noWait { response = try await request.wait(while: "building") }
         let index = try AnswerObject(response.body, of: server.origin)
         if let failure = request.failure(of: index, form, next: "repeat the command") {

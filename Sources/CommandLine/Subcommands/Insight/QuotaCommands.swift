@@ -76,17 +76,19 @@ struct SetQuotaCommand: AsyncParsableCommand {
 
     func run() async throws {
         let space = keys.hasPrefix("kv") ? "kv" : "raw"
-        let prefix = String(decoding: keys.utf8.dropFirst(space.count + 1), as: UTF8.self)
+        let text = String(decoding: keys.utf8.dropFirst(space.count + 1), as: UTF8.self)
+        let prefix = try form.bytes(text, "the prefix")
         var json = JSONWriter()
         json.beginObject()
         json.member("space", space)
-        json.twin("prefix", "prefix_base64", try form.bytes(prefix, "the prefix"))
+        json.twin("prefix", "prefix_base64", prefix)
         json.member("bytes", ByteSize(size)?.bytes ?? 0)
         json.endObject()
         _ = try await connection.connect().call(
             "PUT", Bytes("/v1/quotas/\(percentEncoded(name))".utf8),
             headers: [ClientHeader("content-type", "application/json")], body: json.bytes,
             changes: .quotas)
+        warnOfVariable(in: [prefix])
     }
 }
 

@@ -67,9 +67,8 @@ struct CreateTokenCommand: AsyncParsableCommand {
         var change = TokenSubmission(name, body, at: server)
         change.isCreation = true
         let hasSecret = name != TokenSubmission.anonymous && terms.jwt.issuer == nil
-        if hasSecret { return try await change.send(with: secret) }
-        try await change.send()
-        if terms.jwt.issuer != nil { await server.warnOfSharedSubjects(with: name) }
+        if hasSecret { try await change.send(with: secret) } else { try await change.send() }
+        await terms.warnOfMistakes(in: name, at: server)
     }
 }
 
@@ -94,7 +93,7 @@ struct UpdateTokenCommand: AsyncParsableCommand {
         // The request would create a token that does not exist.
         _ = try await server.call("GET", TokenSubmission.target(name))
         try await TokenSubmission(name, body, at: server).send()
-        if terms.jwt.issuer != nil { await server.warnOfSharedSubjects(with: name) }
+        await terms.warnOfMistakes(in: name, at: server)
     }
 }
 

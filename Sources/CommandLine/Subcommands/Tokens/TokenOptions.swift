@@ -82,6 +82,14 @@ struct TokenOptions: ParsableArguments {
         return body
     }
 
+    /// Follows a change that has succeeded.
+    func warnOfMistakes(in name: String, at server: NodeClient) async {
+        if jwt.issuer != nil { return await server.warnOfSharedSubjects(with: name) }
+        warnOfVariable(
+            in: (read + write).map { Bytes($0.utf8) },
+            advice: "revoke the token, and create it with --issuer and --audience")
+    }
+
     /// One right for each prefix. They are compared as bytes, because different keys can be equal
     /// as Unicode text.
     private var rights: [JSONObject] {

@@ -73,6 +73,7 @@ extension Token {
         json.member("id", String(stored.id))
         if let signIn { json.member("subject", signIn.jwt.claims.subject) }
         terms.writeMembers(to: &json, showsRule: signIn == nil)
+        if terms.jwt == nil { json.warnOfVariable(in: terms.rights.map(\.prefix)) }
         if !fetchedKeys.isEmpty {
             json.name("fetched_jwks")
             JWTKey.write(fetchedKeys, to: &json)

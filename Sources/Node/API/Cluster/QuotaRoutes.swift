@@ -45,6 +45,7 @@ extension JSONWriter {
             member("used_bytes", quota.usedBytes)
             if let time = quota.measuredAt { member("measured_at", time.rfc3339) }
             member("exceeded", quota.isExceeded)
+            warnOfVariable(in: [quota.prefix])
             endObject()
         }
         endArray()

@@ -34,6 +34,7 @@ extension JSONWriter {
     fileprivate mutating func write(_ index: DeclaredIndex) {
         beginObject()
         writeMembers(of: index.definition)
+        warnOfVariable(in: [index.definition.prefix])
         member("state", index.stage.state)
         switch index.stage {
         case .building, .enforcing, .checking:
