@@ -142,7 +142,10 @@ export function openCreation(isEnforced) {
         labelled("Work per second and node", work)),
     ],
     submit: async () => {
-      if (!role.value && !rights.values.length) throw new Error("Choose a role, or add a right.");
+      // A token for JWTs that allows nothing is a ban.
+      if (!role.value && !rights.values.length && !proof.rule) {
+        throw new Error("Choose a role, or add a right.");
+      }
       const token = await create(name.value, {
         role: role.value || undefined, rights: rights.values, jwt: proof.rule,
         ttl_seconds: days.value ? Number(days.value) * SECONDS_PER_DAY : undefined,

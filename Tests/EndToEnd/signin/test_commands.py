@@ -73,6 +73,19 @@ def test_mistakes_create_nothing(admin, issuer, token, programs):
     assert len(admin.send("GET /v1/tokens").json()["tokens"]) == 1
 
 
+def test_a_token_needs_no_rights_but_loses_none_by_mistake(node, issuer, token):
+    token(f"create users {terms(issuer.url)}")
+    for verb in "create", "update":
+        ban = token(f"{verb} ban --issuer {issuer.url} --audience notes --claim sub=a")
+        assert ban.messages == ""
+    scans = [send(node, issuer.sign(sub), f"GET /v1/scan?prefix=users/{sub}/") for sub in "ab"]
+    assert [scan.status for scan in scans] == [403, 200]
+    created = token("create app")
+    assert "warning[no_rights]" in created.messages
+    assert send(node, created.text.strip(), "GET /v1/token").json()["rights"] == []
+    assert "--read" in token("update app --streams 1", status=64).messages
+
+
 def test_users_that_could_be_confused_cause_a_warning(issuer, token, programs):
     for alg in ("ES256", "EdDSA"):
         (programs.folder / alg).write_text(issuer.public_pem(alg))

@@ -87,6 +87,11 @@ struct UpdateTokenCommand: AsyncParsableCommand {
     @OptionGroup var terms: TokenOptions
     @OptionGroup var connection: ConnectionOptions
 
+    /// An update that only names a limit would take all rights from a running client.
+    func validate() throws {
+        if terms.lacksRights { throw ValidationError("Give \(TokenOptions.adviceOnRights).") }
+    }
+
     func run() async throws {
         let server = try connection.connect()
         let body = try terms.body()

@@ -47,10 +47,12 @@ struct TokenOptions: ParsableArguments {
     @Flag(help: "The prefixes are base64.") var base64 = false
     @OptionGroup var jwt: JWTOptions
 
+    static let adviceOnRights = "--read, --write or --role, as in --read kv:shop/"
+
+    /// A token for JWTs that allows nothing is a ban, and another one probably a mistake.
+    var lacksRights: Bool { role == nil && read.isEmpty && write.isEmpty && jwt.issuer == nil }
+
     func validate() throws {
-        if role == nil, read.isEmpty, write.isEmpty {
-            throw ValidationError("Give --read, --write or --role, as in --read kv:shop/.")
-        }
         if role != nil, jwt.anySubject {
             throw ValidationError("--role needs --claim in place of --any-subject.")
         }
@@ -85,6 +87,11 @@ struct TokenOptions: ParsableArguments {
     /// Follows a change that has succeeded.
     func warnOfMistakes(in name: String, at server: NodeClient) async {
         if jwt.issuer != nil { return await server.warnOfSharedSubjects(with: name) }
+        if lacksRights {
+            let advice = "martlet token update with \(Self.adviceOnRights)"
+            let fact = "the token has neither rights nor a role"
+            report(Diagnosis(.warning, "no_rights", fact, advice: advice), format: .text)
+        }
         warnOfVariable(
             in: (read + write).map { Bytes($0.utf8) },
             advice: "revoke the token, and create it with --issuer and --audience")
