@@ -65,6 +65,13 @@ def test_no_subject_reaches_the_keys_of_another(site):
     assert send(site.node, jwt, "GET /v1/scan?prefix=users/a").status == 403
 
 
+def test_a_refusal_shows_the_key_as_a_path(site):
+    site.create("users", "users/{sub}/")
+    for path in "users/u18/draft", "users/a%252Fb//%0A":
+        refusal = send(site.node, site.issuer.sign("u17"), f"GET /v1/kv/{path}")
+        assert f'for the key "{path}"' in refusal.json()["detail"]
+
+
 def test_braces_need_a_slash_with_jwt_and_are_literal_without(site):
     body = {"rights": [right("kv", "users/{sub}")], "jwt": site.issuer.rule()}
     refusal = send(site.node, site.admin.secret, "PUT /v1/tokens/users", body)

@@ -131,11 +131,7 @@ extension Problem {
     }
 
     package static func denied(_ demand: Demand, to token: Token) -> Problem {
-        func shown(_ key: Key) -> String {
-            let start = PercentCoding.encode(Bytes(key.bytes.prefix(deniedKeyBytes)))
-            let more = key.bytes.count > deniedKeyBytes ? "…" : ""
-            return "\"\(String(decoding: start, as: UTF8.self))\(more)\""
-        }
+        func shown(_ key: Key) -> String { "\"\(Self.shown(key, upTo: deniedKeyBytes))\"" }
         func right(_ actions: KeyActions, _ space: KeySpace) -> String {
             let names =
                 actions == .both ? "s read and write" : actions == .read ? " read" : " write"

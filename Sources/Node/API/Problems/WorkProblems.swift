@@ -4,7 +4,7 @@ internal import Transactions
 
 extension Problem {
     /// The first bytes of a key that a message shows.
-    private static let keyBytesShown = 200
+    static let keyBytesShown = 200
 
     static let rangeTooLarge = Problem(
         .requestTooLarge,
@@ -15,9 +15,12 @@ extension Problem {
             + "parts: a part can end at the last key of a scan with keys_only.",
         limit: Limits.keysPerRangeDelete)
 
-    private static func shown(_ key: Key) -> String {
-        String(
-            decoding: PercentCoding.encode(Bytes(key.bytes.prefix(keyBytesShown))), as: UTF8.self)
+    /// The start of a key as the path of a URL has it, so a slash stays a slash.
+    static func shown(_ key: Key, upTo byteCount: Int = keyBytesShown) -> String {
+        let pieces = key.bytes.prefix(byteCount)
+            .split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+            .map { String(decoding: PercentCoding.encode(Bytes($0)), as: UTF8.self) }
+        return pieces.joined(separator: "/") + (key.bytes.count > byteCount ? "…" : "")
     }
 
     static func timeout(atKey key: Key) -> Problem {
