@@ -5627,6 +5627,7 @@ components:
       properties:
         issuer: { type: string, description: '`iss` must equal it.' }
         audience: { type: string, description: '`aud` must equal or contain it.' }
+        audience_claim: { type: string, description: 'The claim that replaces `aud` in a JWT without an audience, such as `client_id`.' }
         claims:
           type: object
           additionalProperties: { type: string }
@@ -5645,6 +5646,7 @@ components:
       properties:
         issuer: { type: string }
         audience: { type: string }
+        audience_claim: { type: string }
         claims: { type: object, additionalProperties: { type: string } }
         any_subject: { type: boolean }
         jwks_url: { type: string }

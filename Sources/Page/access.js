@@ -13,7 +13,8 @@ import { openCreation } from "./token.js";
  * @typedef {{name: string, role?: string, rights: Right[], requests_per_second?: number,
  *   bytes_per_second?: number, work_per_second?: number, streams?: number, audit: boolean,
  *   expires_at?: string, jwt?: Rule, warning?: string}} Token
- * @typedef {{issuer: string, audience: string, claims?: Record<string, string>}} Rule
+ * @typedef {{issuer: string, audience: string, audience_claim?: string,
+ *   claims?: Record<string, string>}} Rule
  */
 
 const TOKENS_PER_PAGE = 100;
@@ -28,9 +29,10 @@ function rightOf(right) {
 }
 
 /** @param {Rule} rule */
-function ruleOf({ issuer, audience, claims = {} }) {
+function ruleOf({ issuer, audience, audience_claim: other, claims = {} }) {
   const demands = Object.entries(claims);
-  const lines = [["iss", issuer], ["aud", audience], ...demands].map(([name, text]) =>
+  const aud = other ? `aud or ${other}` : "aud";
+  const lines = [["iss", issuer], [aud, audience], ...demands].map(([name, text]) =>
     html("span", { class: "bound wide", title: `${name}=${text}` },
       html("span", { class: "tag" }, name), html("code", {}, text)));
   return html("div", {}, lines, !demands.length && note("JWTs of any subject"));

@@ -57,12 +57,14 @@ class Proof {
   #inputs = Object.entries(RULE_EXAMPLES).map(([name, placeholder]) =>
     html("input", { name, placeholder, required: true, spellcheck: "false" }));
   #labels = this.#inputs.map((input) => labelled(capitalised(input.name), input));
+  #other = html("input", { name: "audience_claim", placeholder: "none", spellcheck: "false" });
   #fields = html("div", { class: "pair" });
   choice = labelled("Callers send", this.#kind);
 
   constructor() {
     this.#kind.onchange = () => {
-      this.#fields.replaceChildren(...this.#labels.slice(0, this.#kind.value === "any" ? 2 : 4));
+      this.#fields.replaceChildren(...this.#labels.slice(0, this.#kind.value === "any" ? 2 : 4),
+        labelled("Claim that replaces a missing aud", this.#other));
       if (this.#kind.value) this.choice.after(this.#fields);
       else this.#fields.remove();
     };
@@ -72,8 +74,9 @@ class Proof {
   get rule() {
     if (!this.#kind.value) return undefined;
     const [issuer, audience, claim, value] = this.#inputs.map((input) => input.value.trim());
-    return this.#kind.value === "any" ? { issuer, audience, any_subject: true }
-      : { issuer, audience, claims: { [claim]: value } };
+    const names = { issuer, audience, audience_claim: this.#other.value.trim() || undefined };
+    return this.#kind.value === "any" ? { ...names, any_subject: true }
+      : { ...names, claims: { [claim]: value } };
   }
 }
 

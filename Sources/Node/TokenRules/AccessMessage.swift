@@ -43,7 +43,9 @@ package enum AccessMessage: Hashable, Sendable {
 extension TokenTable.Changes {
     package var hasJWTs: Bool { tokens.contains { $0.terms.jwt != nil } }
 
-    fileprivate var level: ProgramLevel { tokens.map(\.terms.level).max() ?? .release3 }
+    fileprivate var level: ProgramLevel {
+        (head.features.map(\.level) + tokens.map(\.terms.level)).max() ?? .release3
+    }
 }
 
 /// One fetch of an issuer's keys. By its time, a keeper recognises those of an earlier term.

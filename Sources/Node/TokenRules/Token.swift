@@ -67,6 +67,7 @@ package struct TokenTerms: Hashable, Sendable {
     package var features: Set<StoredFeature> {
         var features: Set<StoredFeature> = []
         if jwt != nil { features.insert(.jwt) }
+        if jwt?.audienceClaim != nil { features.insert(.audienceClaim) }
         return features
     }
 

@@ -26,6 +26,12 @@ package struct TokenTable: Sendable {
         package var isEnforced: Bool
         /// Whether stores have to prove themselves. It is set before `isEnforced`.
         package var guardsPeers: Bool
+        /// What the tokens use from level 12 on. It makes an earlier program refuse the record.
+        ///
+        /// History otherwise: (1) region 1 stores a token, (2) two of three stores return to an
+        /// earlier program before their directories have its feature, (3) they skip the field that
+        /// restricts it, (4) their copies lack that field even after the next upgrade.
+        package var features: Set<StoredFeature> = []
 
         package init(revision: UInt64, peerSecret: PeerSecret, isEnforced: Bool) {
             (self.revision, self.peerSecret) = (revision, peerSecret)

@@ -14,6 +14,7 @@ package enum StoredFeature: String, CaseIterable, Comparable, Hashable, Sendable
     case encrypting, decrypting
     case indexes
     case jwt
+    case audienceClaim = "audience_claim"
 
     /// How the feature reaches the directories of a cluster.
     package enum Spread: Sendable {
@@ -36,6 +37,7 @@ package enum StoredFeature: String, CaseIterable, Comparable, Hashable, Sendable
         case .encrypted, .encrypting, .decrypting: (6, .release6, .local, "encryption")
         case .indexes: (7, .release7, .leader, "indexes")
         case .jwt: (7, .release7, .tokens, "sign-in with JWTs")
+        case .audienceClaim: (7, .release8, .tokens, "audience_claim")
         }
     }
 

@@ -103,6 +103,13 @@ def test_a_token_for_jwts_is_created_and_used(page, start, issuer):
         page.click("dialog button", "Create")
         page.wait("#tokens td", f"{proof}iss{issuer.url}audnotes{shown}")
     page.wait("#toast", f"JWTs of {issuer.url}")
+    begin(page, "ban")
+    page.click("dialog [name=proof] [value=claim]")
+    ban = {"issuer": issuer.url, "audience": "notes", "audience_claim": "azp"}
+    for name, text in (ban | {"claim": "sub", "value": "x"}).items():
+        page.type(f"dialog [name={name}]", text)
+    page.click("dialog button", "Create")
+    page.wait("#tokens td", f"baniss{issuer.url}aud or azpnotessubx")
 
     user, busy = issuer.sign("<b>"), "/v1/kv/users/%3Cb%3E/busy"
     assert status_of_put(node, "users/%3Cb%3E/draft", user) == 200

@@ -12,7 +12,9 @@ READ = "GET /v1/kv/users/u/draft"
 @pytest.fixture
 def backup(node, admin, issuer):
     admin.create("users", HOME, jwt=issuer.rule())
-    given = issuer.rule(issuer="app", claims={'/a"': "\\"}, jwks=issuer.jwks())
+    given = issuer.rule(
+        issuer="app", claims={'/a"': "\\"}, jwks=issuer.jwks(), audience_claim="azp"
+    )
     admin.create("given", HOME, jwt=given, streams=3)
     assert send(node, issuer.sign("u"), "PUT /v1/kv/users/u/draft", b"one").status == 200
     return admin.send("GET /v1/backup?with_tokens=true").body

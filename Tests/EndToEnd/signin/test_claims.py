@@ -215,6 +215,32 @@ def test_hosted_issuers(site, iss, aud, sub):
     assert "audience" in site.refusal(**user | {"aud": None})
 
 
+@pytest.mark.parametrize(
+    ("claim", "own", "other"),
+    [("client_id", "client", "other"), ("azp", "https://shop.example", "https://other.example")],
+    ids=["cognito", "clerk"],
+)
+def test_a_claim_replaces_only_a_missing_audience(site, claim, own, other):
+    site.create("users", "users/{sub}/", audience=own, audience_claim=claim)
+    for claims in {"aud": None, claim: own}, {"aud": own}, {"aud": own, claim: other}:
+        assert site.prefixes(**claims) == ["users/u/"]
+    for claims in {"aud": None}, {"aud": None, claim: other}, {"aud": other, claim: own}:
+        assert "audience" in site.refusal(**claims)
+    # The node has accepted this JWT before, and must judge it again.
+    jwt = site.issuer.sign("u", **{"aud": None, claim: own})
+    assert send(site.node, jwt, "GET /v1/token").status == 200
+    rule = site.issuer.rule(audience=own, jwks=site.issuer.jwks())
+    assert site.admin.send("PUT /v1/tokens/users", {"rights": [], "jwt": rule}).status == 200
+    assert send(site.node, jwt, "GET /v1/token").status == 401
+
+
+@pytest.mark.parametrize("name", ["", "/a~", "a" * 5000, 1])
+def test_an_audience_claim_is_the_name_of_a_claim(site, name):
+    body = {"rights": [], "jwt": site.issuer.rule(audience_claim=name)}
+    refusal = send(site.node, site.admin.secret, "PUT /v1/tokens/users", body)
+    assert refusal.status == 400 and "/jwt/audience_claim" in refusal.text
+
+
 def test_entra_id(site):
     """See https://learn.microsoft.com/entra/identity-platform/access-token-claims-reference"""
     iss = f"https://entra.example/{guid(1)}/v2.0"

@@ -134,6 +134,15 @@ def test_check_explains_each_token_and_agrees_with_the_node(node, admin, issuer,
         assert reason in token("check jwt", status=1).messages
 
 
+def test_an_audience_claim_is_shown_and_checked(issuer, token, programs):
+    token("create users --read kv: --audience-claim azp", status=64)
+    token(f"create users {terms(issuer.url)} --audience-claim azp")
+    assert token("show users").text.endswith(" aud|azp=notes\n")
+    for azp, status, result in (("notes", 0, "applies"), ("b", 1, 'needs aud or azp "notes"')):
+        (programs.folder / "jwt").write_text(issuer.sign("u", aud=None, azp=azp))
+        assert token("check jwt", status=status).text.startswith(f"users\t{result}")
+
+
 def test_a_refused_jwt_gets_no_advice_for_secrets(admin, issuer, token, programs):
     (programs.folder / "jwt").write_text(issuer.sign("u", expires_in=-60))
     unknown = token("show --token-file jwt", status=77).messages

@@ -124,8 +124,11 @@ private struct JWTCheck {
             return "has no key that verifies the signature"
                 + (mayFetch ? "; a request with the JWT would fetch the keys again" : "")
         }
-        guard claims.audiences.contains(rule.audience) else {
-            return needs("aud", rule.audience, not: claims.audiences)
+        let audiences = rule.audiences(of: claims)
+        guard audiences.contains(rule.audience) else {
+            let other = claims.audiences.isEmpty ? rule.audienceClaim : nil
+            let name = other.map { "aud or \(String(decoding: $0, as: UTF8.self))" } ?? "aud"
+            return needs(name, rule.audience, not: audiences)
         }
         guard let unmet = rule.unmet(by: claims) else { return nil }
         if claims.isUnverifiedEmail(unmet.name) { return "needs email_verified to be true" }

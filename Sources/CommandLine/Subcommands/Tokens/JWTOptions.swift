@@ -17,6 +17,11 @@ struct JWTOptions: ParsableArguments {
     var audience: String?
 
     @Option(
+        help: ArgumentHelp(
+            "The claim that replaces a missing aud, as in client_id.", valueName: "name"))
+    var audienceClaim: String?
+
+    @Option(
         parsing: .singleValue,
         help: ArgumentHelp(
             "A claim that they must have, as in groups=oncall. Repeat it for several.",
@@ -48,9 +53,8 @@ struct JWTOptions: ParsableArguments {
 
     func validate() throws {
         let sources = [jwksUrl != nil || caPem != nil, jwks != nil, !publicKey.isEmpty].count { $0 }
-        guard issuer != nil || audience != nil || anySubject || !claim.isEmpty || sources > 0 else {
-            return
-        }
+        let hasName = issuer != nil || audience != nil || audienceClaim != nil
+        guard hasName || anySubject || !claim.isEmpty || sources > 0 else { return }
         guard issuer != nil, audience != nil else {
             throw ValidationError("A token for JWTs needs both --issuer and --audience.")
         }
@@ -80,6 +84,7 @@ struct JWTOptions: ParsableArguments {
         var (rule, claims) = (JSONObject(), JSONObject())
         rule.add("issuer", issuer)
         rule.add("audience", audience)
+        if let audienceClaim { rule.add("audience_claim", audienceClaim) }
         for (name, value) in conditions { claims.add(name, value) }
         if anySubject { rule.add("any_subject", true) } else { rule.addRaw("claims", claims.text) }
         if let jwksUrl { rule.add("jwks_url", jwksUrl) }

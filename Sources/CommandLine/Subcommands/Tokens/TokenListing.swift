@@ -78,7 +78,8 @@ extension NodeClient {
 private func claims(of token: AnswerObject) -> String {
     guard let rule = token.object("jwt") else { return "-" }
     var pairs = [
-        ("iss", rule.text("issuer")), ("aud", rule.text("audience")),
+        ("iss", rule.text("issuer")),
+        (rule.text("audience_claim").map { "aud|\($0)" } ?? "aud", rule.text("audience")),
         ("sub", token.text("subject")),
     ]
     if let claims = rule.object("claims") {

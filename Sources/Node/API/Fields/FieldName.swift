@@ -71,7 +71,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case transaction, lock, endsWithConnection, reserve, lockMode, keep, mustBeAbsent
     case store, token, event, watches, level, slow, seconds
     case index, paged, unique
-    case jwt, issuer, audience, claims, anySubject, keySetURL, keySet, authorities
+    case jwt, issuer, audience, audienceClaim, claims, anySubject, keySetURL, keySet, authorities
 
     package var text: String {
         switch self {
@@ -221,6 +221,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .jwt: "jwt"
         case .issuer: "issuer"
         case .audience: "audience"
+        case .audienceClaim: "audience_claim"
         case .claims: "claims"
         case .anySubject: "any_subject"
         case .keySetURL: "jwks_url"

@@ -5,7 +5,7 @@ internal import TokenRules
 
 extension JWTRule {
     private static let names = FieldNames(
-        .issuer, .audience, .claims, .anySubject, .keySetURL, .keySet, .authorities)
+        .issuer, .audience, .audienceClaim, .claims, .anySubject, .keySetURL, .keySet, .authorities)
 
     convenience init(_ object: JSONValue) throws(Problem) {
         var fields = Fields(.body)
@@ -22,17 +22,30 @@ extension JWTRule {
                     : "Give claims or any_subject, not both.")
         }
         let keys = try Self.keys(fields, issuer: issuer)
-        self.init(issuer: issuer, audience: audience, claims: claims, keys: keys)
+        self.init(
+            issuer: issuer, audience: audience, audienceClaim: try Self.audienceClaim(fields),
+            claims: claims, keys: keys)
     }
 
     private static let textSizes = 1...Limits.jwtRuleTextBytes
     private static let textDemand = "Must be a string of 1 to \(textSizes.upperBound) bytes."
+    private static let nameDemand =
+        "A name must have 1 to \(textSizes.upperBound) bytes. In one that begins with /, write ~ "
+        + "as ~0."
 
     private static func text(_ name: FieldName, _ fields: Fields) throws(Problem) -> Bytes {
         guard let text = try fields.bytes(name), textSizes.contains(text.count) else {
             throw fields.mistake(.invalidArgument, name, textDemand)
         }
         return text
+    }
+
+    private static func audienceClaim(_ fields: Fields) throws(Problem) -> Bytes? {
+        guard let name = try fields.bytes(.audienceClaim) else { return nil }
+        guard textSizes.contains(name.count), isClaimName(name) else {
+            throw fields.mistake(.invalidArgument, .audienceClaim, nameDemand)
+        }
+        return name
     }
 
     /// A null is refused and not omitted, because a lost value would admit more callers.
@@ -48,10 +61,7 @@ extension JWTRule {
         try object.forEachMember { (member, value) throws(Problem) in
             let name = Bytes(member)
             guard textSizes.contains(name.count), isClaimName(name) else {
-                throw fields.mistake(
-                    .invalidArgument, .claims,
-                    "A name must have 1 to \(textSizes.upperBound) bytes. In one that begins with "
-                        + "/, write ~ as ~0.")
+                throw fields.mistake(.invalidArgument, .claims, nameDemand)
             }
             let pointer =
                 fields.place.pointer(to: FieldName.claims.text)
@@ -132,6 +142,7 @@ extension JWTRule {
         json.member("issuer", issuer)
         guard isWhole else { return }
         json.member("audience", audience)
+        if let audienceClaim { json.member("audience_claim", audienceClaim) }
         if claims.isEmpty {
             json.member("any_subject", true)
         } else {

@@ -160,6 +160,7 @@ package struct TokenDraft: Sendable {
     private mutating func set(_ name: String, to token: Token?) {
         table.head.revision = Self.revision(after: table.revision, at: wall)
         table[name] = token
+        table.head.features = table.features.filter { $0.level >= .release8 }
         touched.insert(name)
     }
 }

@@ -19,11 +19,12 @@ extension JWTRule {
         case .given(let keys):
             for key in keys { bytes.appendMessage(6, key.appendFields) }
         }
+        bytes.appendField(7, bytes: audienceClaim ?? [])
     }
 
     static func read(_ reader: WireReader) throws(DecodeError) -> JWTRule {
         var reader = reader
-        var (issuer, audience) = (Bytes(), Bytes())
+        var (issuer, audience, audienceClaim) = (Bytes(), Bytes(), nil as Bytes?)
         var (url, authorities) = (nil as String?, nil as Bytes?)
         var (claims, given): ([Condition], [JWTKey]) = ([], [])
         while let field = try reader.next() {
@@ -34,6 +35,7 @@ extension JWTRule {
             case 4: url = try reader.text(field)
             case 5: authorities = try reader.copied(field)
             case 6: given.append(try JWTKey.read(reader.message(field)))
+            case 7: audienceClaim = try reader.copied(field)
             default: try reader.skip(field)
             }
         }
@@ -41,7 +43,7 @@ extension JWTRule {
             throw DecodeError(expected: "an issuer and an audience", offset: reader.end)
         }
         return JWTRule(
-            issuer: issuer, audience: audience, claims: claims,
+            issuer: issuer, audience: audience, audienceClaim: audienceClaim, claims: claims,
             keys: given.isEmpty ? .fetched(url: url, authorities: authorities) : .given(given))
     }
 

@@ -32,13 +32,18 @@ package final class JWTRule: Hashable, Sendable {
 
     package let issuer: Bytes
     package let audience: Bytes
+    /// The claim that replaces `aud` in a JWT without an audience.
+    package let audienceClaim: Bytes?
     /// Sorted by name. A rule without any has `any_subject`.
     package let claims: [Condition]
     package let keys: Keys
 
-    package init(issuer: Bytes, audience: Bytes, claims: [Condition], keys: Keys) {
+    package init(
+        issuer: Bytes, audience: Bytes, audienceClaim: Bytes? = nil, claims: [Condition], keys: Keys
+    ) {
         self.issuer = issuer
         self.audience = audience
+        self.audienceClaim = audienceClaim
         self.claims = claims.sorted { $0.name.lexicographicallyPrecedes($1.name) }
         self.keys = keys
     }
@@ -53,6 +58,13 @@ package final class JWTRule: Hashable, Sendable {
         !name.isEmpty && JWTClaims.path(of: name) != nil
     }
 
+    /// The texts of which one has to be `audience`. A JWT that names an audience is for no other
+    /// (RFC 7519 §4.1.3), whichever client has asked for it.
+    package func audiences(of jwt: JWTClaims) -> [Bytes] {
+        guard let audienceClaim, jwt.audiences.isEmpty else { return jwt.audiences }
+        return jwt.texts(of: audienceClaim)
+    }
+
     /// The first condition that a JWT does not meet.
     package func unmet(by jwt: JWTClaims) -> Condition? {
         claims.first { !jwt.texts(of: $0.name).contains($0.text) }
@@ -62,13 +74,13 @@ package final class JWTRule: Hashable, Sendable {
     var byteCount: Int {
         let fetch = (source?.url?.utf8.count ?? 0) + (source?.authorities?.count ?? 0)
         let conditions = claims.reduce(0) { $0 + 8 + $1.name.count + $1.text.count }
-        return 16 + issuer.count + audience.count + fetch + conditions
+        return 16 + issuer.count + audience.count + (audienceClaim?.count ?? 0) + fetch + conditions
     }
 
     package static func == (a: JWTRule, b: JWTRule) -> Bool {
         a === b
             || a.issuer == b.issuer && a.audience == b.audience && a.claims == b.claims
-                && a.keys == b.keys
+                && a.audienceClaim == b.audienceClaim && a.keys == b.keys
     }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(issuer) }

@@ -41,9 +41,8 @@ extension Token {
             return .unknownIssuer(jwt.claims.issuer)
         }
         guard keys.contains(where: jwt.key.hasSameSigner) else { return .withdrawnKey }
-        guard jwt.claims.audiences.contains(rule.audience) else {
-            return .audience(jwt.claims.audiences)
-        }
+        let audiences = rule.audiences(of: jwt.claims)
+        guard audiences.contains(rule.audience) else { return .audience(audiences) }
         return rule.unmet(by: jwt.claims) == nil ? nil : .claims
     }
 

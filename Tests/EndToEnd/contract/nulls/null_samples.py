@@ -104,7 +104,7 @@ TOKEN |= {f"{unit}_per_second": 100_000 for unit in ("requests", "bytes", "work"
 TOKEN |= {"rights": [{"space": "kv", "prefix": "b/", "read": True, "write": True}], "rotate": False}
 # A node may call an issuer, so this is its own address.
 ISSUER: Json = {"issuer": "$url", "audience": "notes"}
-GIVEN = ISSUER | {"claims": {"groups": "oncall"}, "any_subject": False}
+GIVEN = ISSUER | {"claims": {"groups": "oncall"}, "any_subject": False, "audience_claim": "azp"}
 GIVEN |= {"jwks": {"keys": [{"kty": "OKP", "crv": "Ed25519", "x": "E" * 43}]}}
 FETCHED = ISSUER | {"claims": {"groups": "oncall"}, "jwks_url": "$url/jwks"}
 FETCHED |= {"ca_pem": "-----BEGIN CERTIFICATE-----"}
