@@ -68,6 +68,7 @@ package struct TokenTerms: Hashable, Sendable {
         var features: Set<StoredFeature> = []
         if jwt != nil { features.insert(.jwt) }
         if jwt?.audienceClaim != nil { features.insert(.audienceClaim) }
+        if writeBytesPerDay != nil { features.insert(.allowance) }
         return features
     }
 

@@ -215,6 +215,7 @@ extension TokenTerms {
         bytes.appendField(6, bool: isAudited)
         bytes.appendField(7, varint: workPerSecond ?? 0)
         if let jwt { bytes.appendMessage(8, jwt.appendFields) }
+        bytes.appendField(9, varint: writeBytesPerDay ?? 0)
     }
 
     init(reading reader: WireReader) throws(DecodeError) {
@@ -234,6 +235,7 @@ extension TokenTerms {
             case 6: isAudited = try reader.bool(field)
             case 7: workPerSecond = max(1, try reader.varint(field))
             case 8: jwt = try JWTRule.read(reader.message(field))
+            case 9: writeBytesPerDay = max(1, try reader.varint(field))
             default: try reader.skip(field)
             }
         }

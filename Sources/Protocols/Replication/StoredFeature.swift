@@ -15,6 +15,7 @@ package enum StoredFeature: String, CaseIterable, Comparable, Hashable, Sendable
     case indexes
     case jwt
     case audienceClaim = "audience_claim"
+    case allowance = "write_bytes_per_day"
 
     /// How the feature reaches the directories of a cluster.
     package enum Spread: Sendable {
@@ -38,6 +39,7 @@ package enum StoredFeature: String, CaseIterable, Comparable, Hashable, Sendable
         case .indexes: (7, .release7, .leader, "indexes")
         case .jwt: (7, .release7, .tokens, "sign-in with JWTs")
         case .audienceClaim: (7, .release8, .tokens, "audience_claim")
+        case .allowance: (7, .release8, .tokens, "write_bytes_per_day")
         }
     }
 

@@ -17,6 +17,7 @@ import TokenRules
         terms.jwt = JWTRule(
             issuer: [1], audience: [2], audienceClaim: feature == .audienceClaim ? [3] : nil,
             claims: [], keys: .given([JWTKey(id: [], kind: .ed25519, material: [4])]))
+        terms.writeBytesPerDay = feature == .allowance ? 5 : nil
         return terms
     }
 
