@@ -5608,6 +5608,14 @@ components:
           minimum: 1
           description: The limit on each node, for the bodies of requests and responses together.
         work_per_second: { type: integer, format: int64, minimum: 1, description: The limit on each node for the work that `/v1/load` shows. }
+        write_bytes_per_day:
+          type: integer
+          format: int64
+          minimum: 1
+          description: |
+            The allowance of each subject on each node. It begins full, and refills evenly. A written
+            key costs its length, its whole new value and 100 bytes. A write that does not fit gets
+            507 `quota_exceeded`.
         streams: { type: integer, format: int64, minimum: 1, description: Open watches and streamed reads on each node. }
         audit: { type: boolean, description: Write a log line for each request. }
         secret_sha256:
@@ -5664,6 +5672,7 @@ components:
         requests_per_second: { type: integer, format: int64 }
         bytes_per_second: { type: integer, format: int64 }
         work_per_second: { type: integer, format: int64 }
+        write_bytes_per_day: { type: integer, format: int64 }
         streams: { type: integer, format: int64 }
         audit: { type: boolean }
         created_at: { type: string, format: date-time }

@@ -12,7 +12,7 @@ import { openCreation } from "./token.js";
  * @typedef {{space: string, read?: boolean, write?: boolean}} Right
  * @typedef {{name: string, role?: string, rights: Right[], requests_per_second?: number,
  *   bytes_per_second?: number, work_per_second?: number, streams?: number, audit: boolean,
- *   expires_at?: string, jwt?: Rule, warning?: string}} Token
+ *   write_bytes_per_day?: number, expires_at?: string, jwt?: Rule, warning?: string}} Token
  * @typedef {{issuer: string, audience: string, audience_claim?: string,
  *   claims?: Record<string, string>}} Rule
  */
@@ -44,6 +44,7 @@ function limitsOf(token) {
   return [
     requests && `${whole(requests)} requests/s`, bytes && `${size(bytes)}/s`,
     token.work_per_second && `${whole(token.work_per_second)} work/s`,
+    token.write_bytes_per_day && `${size(token.write_bytes_per_day)} written/day`,
     streams !== undefined && counted(streams, "stream"), audit && "audited",
   ].filter(Boolean).join(", ") || "–";
 }

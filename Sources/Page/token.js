@@ -131,6 +131,8 @@ export function openCreation(isEnforced) {
   const days = html("input", { name: "days", type: "number", min: 1, placeholder: "never" });
   const rate = html("input", { name: "rate", type: "number", min: 1, placeholder: "no limit" });
   const work = html("input", { name: "work", type: "number", min: 1, placeholder: "no limit" });
+  const allowance =
+    html("input", { name: "allowance", type: "number", min: 1, placeholder: "no limit" });
   openDialog({
     title: "New token", action: "Create",
     content: [
@@ -142,7 +144,8 @@ export function openCreation(isEnforced) {
       rights.list, html("div", {}, button("Add a right to keys", () => rights.add())),
       html("div", { class: "pair" },
         labelled("Expires in (days)", days), labelled("Requests per second and node", rate),
-        labelled("Work per second and node", work)),
+        labelled("Work per second and node", work),
+        labelled("Bytes written per day, user and node", allowance)),
     ],
     submit: async () => {
       // A token for JWTs that allows nothing is a ban.
@@ -154,6 +157,7 @@ export function openCreation(isEnforced) {
         ttl_seconds: days.value ? Number(days.value) * SECONDS_PER_DAY : undefined,
         requests_per_second: rate.value ? Number(rate.value) : undefined,
         work_per_second: work.value ? Number(work.value) : undefined,
+        write_bytes_per_day: allowance.value ? Number(allowance.value) : undefined,
       });
       if (!token.secret) {
         showResult(`Created ${token.name}. It applies to ` +

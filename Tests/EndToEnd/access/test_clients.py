@@ -23,7 +23,7 @@ def test_the_manual_shows_what_happens(programs):
 def test_the_options_become_the_terms_of_a_token(admin, programs):
     programs.variables["MARTLET_TOKEN_FILE"] = str(admin.file)
     options = "--read kv:a: --write kv:a: --read raw: --role monitor --ttl 1h --streams 2 --audit"
-    options += " --requests-per-second 500 --bytes-per-second 1MiB"
+    options += " --requests-per-second 500 --bytes-per-second 1MiB --write-bytes-per-day 2KiB"
     created = token(programs, "create", "shop", *options.split())
     assert created.text.startswith("mlt_") and created.messages == ""
     (programs.folder / "shop").write_text(created.text)
@@ -31,6 +31,8 @@ def test_the_options_become_the_terms_of_a_token(admin, programs):
     assert shown["rights"] == [right("kv", "a:"), right("raw", "", "r")]
     terms = ("role", "requests_per_second", "bytes_per_second", "streams", "audit")
     assert [shown[name] for name in terms] == ["monitor", 500, 1 << 20, 2, True]
+    assert shown["write_bytes_per_day"] == 2048
+    assert " write-bytes-per-day=2048 " in token(programs, "show", "shop").text
     assert token(programs, "show", "shop").text.endswith(f"\t{shown['expires_at']}\n")
     again = token(programs, "create", "shop", "--role", "admin", "--file", "new", status=1)
     assert again.text == "" and list(programs.folder.glob("new*")) == []

@@ -46,9 +46,11 @@ def test_tokens_are_created_and_their_secrets_shown_once(page, start):
     page.type("dialog [name=days]", "30")
     page.type("dialog [name=rate]", "500")
     page.type("dialog [name=work]", "25000")
+    page.type("dialog [name=allowance]", str(1 << 20))
     shop = take_secret(page)
     assert [status_of_put(node, key, shop) for key in ("%3Cb%3E%FF/1", "a")] == [200, 403]
     page.wait("#tokens tr:nth-child(2)", "shop–kv<b>\\xff/read, write500 requests/s, 25,000 work/s")
+    page.wait("#tokens tr:nth-child(2)", "MiB written/day")
     assert "Never" not in page.texts("#tokens tr:nth-child(2)")[0]
     kept = page.run("return document.documentElement.outerHTML + JSON.stringify(sessionStorage)")
     assert shop not in kept

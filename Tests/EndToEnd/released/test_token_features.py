@@ -27,11 +27,12 @@ class Feature:
         return result.stderr
 
 
-@pytest.fixture(params=["jwt", "audience_claim"])
+@pytest.fixture(params=["jwt", "audience_claim", "write_bytes_per_day"])
 def feature(request, issuer):
     level, title, terms = {
         "jwt": (10, "sign-in", {"jwt": issuer.rule()}),
         "audience_claim": (11, "audience_claim", {"jwt": issuer.rule(audience_claim="azp")}),
+        "write_bytes_per_day": (11, "write_bytes_per_day", {"write_bytes_per_day": 5000}),
     }[request.param]
     variable = f"MARTLET_LEVEL_{level}_PROGRAM"
     if not os.environ.get(variable):

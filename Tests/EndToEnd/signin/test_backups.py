@@ -15,7 +15,7 @@ def backup(node, admin, issuer):
     given = issuer.rule(
         issuer="app", claims={'/a"': "\\"}, jwks=issuer.jwks(), audience_claim="azp"
     )
-    admin.create("given", HOME, jwt=given, streams=3)
+    admin.create("given", HOME, jwt=given, streams=3, write_bytes_per_day=5000)
     assert send(node, issuer.sign("u"), "PUT /v1/kv/users/u/draft", b"one").status == 200
     return admin.send("GET /v1/backup?with_tokens=true").body
 
@@ -37,6 +37,7 @@ def test_a_restore_succeeds_while_the_issuer_is_down(backup, start, issuer):
     assert new.send(RESTORE, backup).json()["added_tokens"] == 2
     assert send(new.node, issuer.sign("u"), READ).status == 503
     assert send(new.node, issuer.sign("u", iss="app", **{'a"': "\\"}), READ).body == b"one"
+    assert new.send("GET /v1/tokens/given").json()["write_bytes_per_day"] == 5000
     again = new.send("GET /v1/backup?with_tokens=true").body
     assert header(again)["tokens"][1:] == header(backup)["tokens"][1:]
 

@@ -86,6 +86,17 @@ def test_a_token_needs_no_rights_but_loses_none_by_mistake(node, issuer, token):
     assert "--read" in token("update app --streams 1", status=64).messages
 
 
+def test_writers_without_an_allowance_cause_a_warning(node, issuer, token):
+    writers = f"users {terms(issuer.url)} --write kv:users/{{sub}}/"
+    for verb in "create", "update":
+        assert "warning[no_allowance]" in token(f"{verb} {writers}").messages
+    assert token(f"update {writers.replace('--any-subject', '--claim a=b')}").messages == ""
+    assert "a size" in token(f"update {writers} --write-bytes-per-day much", status=64).messages
+    token(f"update {writers} --write-bytes-per-day 0", status=65)
+    assert token(f"update {writers} --write-bytes-per-day 200000").messages == ""
+    assert send(node, issuer.sign("u"), "GET /v1/token").json()["write_bytes_per_day"] == 200_000
+
+
 def test_users_that_could_be_confused_cause_a_warning(issuer, token, programs):
     for alg in ("ES256", "EdDSA"):
         (programs.folder / alg).write_text(issuer.public_pem(alg))

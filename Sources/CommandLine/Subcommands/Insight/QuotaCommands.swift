@@ -88,7 +88,9 @@ struct SetQuotaCommand: AsyncParsableCommand {
             "PUT", Bytes("/v1/quotas/\(percentEncoded(name))".utf8),
             headers: [ClientHeader("content-type", "application/json")], body: json.bytes,
             changes: .quotas)
-        warnOfVariable(in: [prefix])
+        warnOfVariable(
+            in: [prefix],
+            advice: "end the prefix before the braces, and give the token --write-bytes-per-day")
     }
 }
 

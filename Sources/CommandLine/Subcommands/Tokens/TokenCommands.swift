@@ -45,7 +45,8 @@ struct CreateTokenCommand: AsyncParsableCommand {
             prefixes, {sub} or another claim stands for the value in each JWT.
 
               martlet token create users --issuer https://login.example --audience notes \\
-                --any-subject --read 'kv:users/{sub}/' --write 'kv:users/{sub}/'
+                --any-subject --read 'kv:users/{sub}/' --write 'kv:users/{sub}/' \\
+                --write-bytes-per-day 10MiB
             """)
 
     @Argument(help: "The name of the token.") var name: String

@@ -88,6 +88,10 @@ private func claims(of token: AnswerObject) -> String {
     return pairs.compactMap { name, value in value.map { "\(name)=\($0)" } }.joined(separator: " ")
 }
 
+private let limitNames = [
+    "requests_per_second", "bytes_per_second", "work_per_second", "write_bytes_per_day", "streams",
+]
+
 /// Rights and limits are written as the options of `martlet token create`.
 private func show(_ tokens: [AnswerObject], _ output: OutputOptions) {
     guard !tokens.isEmpty else { return }
@@ -99,8 +103,7 @@ private func show(_ tokens: [AnswerObject], _ output: OutputOptions) {
             }.joined(separator: " ")
         }
         let limits =
-            ["requests_per_second", "bytes_per_second", "work_per_second", "streams"].compactMap {
-                name in
+            limitNames.compactMap { name in
                 token.number(name).map { "\(name.replacing("_", with: "-"))=\($0)" }
             } + (token.flag("audit") == true ? ["audit"] : [])
         func cell(_ text: String?) -> String { text.flatMap { $0.isEmpty ? nil : $0 } ?? "-" }

@@ -40,6 +40,11 @@ struct TokenOptions: ParsableArguments {
     var workPerSecond: Int?
 
     @Option(
+        help: ArgumentHelp(
+            "What each user may store through each node, as in 1MiB. [none]", valueName: "size"))
+    var writeBytesPerDay: String?
+
+    @Option(
         help: ArgumentHelp("The limit of open watches and streams. [none]", valueName: "n"))
     var streams: Int?
 
@@ -65,6 +70,9 @@ struct TokenOptions: ParsableArguments {
         if let bytesPerSecond, ByteSize(bytesPerSecond) == nil {
             throw ValidationError("--bytes-per-second is a size, as in 10MiB.")
         }
+        if let writeBytesPerDay, ByteSize(writeBytesPerDay) == nil {
+            throw ValidationError("--write-bytes-per-day is a size, as in 1MiB.")
+        }
     }
 
     /// The body of the request. The node checks the limits.
@@ -78,6 +86,9 @@ struct TokenOptions: ParsableArguments {
             body.add("bytes_per_second", size.bytes)
         }
         if let workPerSecond { body.add("work_per_second", workPerSecond) }
+        if let size = writeBytesPerDay.flatMap(ByteSize.init) {
+            body.add("write_bytes_per_day", size.bytes)
+        }
         if let streams { body.add("streams", streams) }
         if audit { body.add("audit", true) }
         if let rule = try jwt.rule() { body.addRaw("jwt", rule.text) }
@@ -86,6 +97,12 @@ struct TokenOptions: ParsableArguments {
 
     /// Follows a change that has succeeded.
     func warnOfMistakes(in name: String, at server: NodeClient) async {
+        if jwt.anySubject, !write.isEmpty, writeBytesPerDay == nil {
+            let fact =
+                "every user of the issuer may write, and one of them can fill a quota or the disk"
+            let advice = "martlet token update with the same options and --write-bytes-per-day 1MiB"
+            report(Diagnosis(.warning, "no_allowance", fact, advice: advice), format: .text)
+        }
         if jwt.issuer != nil { return await server.warnOfSharedSubjects(with: name) }
         if lacksRights {
             let advice = "martlet token update with \(Self.adviceOnRights)"

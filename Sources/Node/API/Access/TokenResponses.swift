@@ -100,6 +100,7 @@ extension TokenTerms {
         if let rate = requestsPerSecond { json.member("requests_per_second", rate) }
         if let rate = bytesPerSecond { json.member("bytes_per_second", rate) }
         if let rate = workPerSecond { json.member("work_per_second", rate) }
+        if let bytes = writeBytesPerDay { json.member("write_bytes_per_day", bytes) }
         if let streams { json.member("streams", streams) }
         json.member("audit", isAudited)
         if let jwt {

@@ -16,8 +16,8 @@ extension Router {
     private static let secretNames = FieldNames(.secretDigest, .rotate)
     private static let tokenNames = secretNames.union(
         FieldNames(
-            .role, .rights, .timeToLive, .requestRate, .byteRate, .workRate, .streams, .audit, .jwt)
-    )
+            .role, .rights, .timeToLive, .requestRate, .byteRate, .workRate, .allowance, .streams,
+            .audit, .jwt))
     private static let rightNames = FieldNames(.space, .prefix, .prefixBase64, .read, .write)
 
     func tokens(
@@ -171,6 +171,7 @@ extension Router {
         terms.requestsPerSecond = try fields.integer(.requestRate, in: Limits.tokenRates)
         terms.bytesPerSecond = try fields.integer(.byteRate, in: Limits.tokenRates)
         terms.workPerSecond = try fields.integer(.workRate, in: Limits.tokenRates)
+        terms.writeBytesPerDay = try fields.integer(.allowance, in: Limits.tokenRates)
         terms.streams = try fields.integer(.streams, in: Limits.tokenStreams)
         terms.isAudited = try fields.flag(.audit) ?? false
         return terms

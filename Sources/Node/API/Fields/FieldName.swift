@@ -33,8 +33,8 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case address
     case storeID
     case nonce
-    case role, rights, read, write, requestRate, byteRate, workRate, streams, audit, secretDigest,
-        rotate
+    case role, rights, read, write, requestRate, byteRate, workRate, allowance, streams, audit,
+        secretDigest, rotate
     case space
     case ranges
     case bytes
@@ -135,6 +135,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .requestRate: "requests_per_second"
         case .byteRate: "bytes_per_second"
         case .workRate: "work_per_second"
+        case .allowance: "write_bytes_per_day"
         case .streams: "streams"
         case .audit: "audit"
         case .secretDigest: "secret_sha256"

@@ -101,6 +101,7 @@ SETTINGS |= {"replace_after_seconds": 7200, "merge_after_seconds": 7200, "balanc
 SETTINGS |= {"move_bytes_per_second": 1 << 24, "async_outcomes": True}
 TOKEN: Json = {"role": "monitor", "streams": 9, "audit": True, "secret_sha256": "ab" * 32} | TTL
 TOKEN |= {f"{unit}_per_second": 100_000 for unit in ("requests", "bytes", "work")}
+TOKEN |= {"write_bytes_per_day": 100_000}
 TOKEN |= {"rights": [{"space": "kv", "prefix": "b/", "read": True, "write": True}], "rotate": False}
 # A node may call an issuer, so this is its own address.
 ISSUER: Json = {"issuer": "$url", "audience": "notes"}
