@@ -1,19 +1,16 @@
 /// Limits of the work, the log entries and the responses that one request can cause.
 ///
-/// The work of a read is counted in *looks*: it asks whether its result is still wanted before each
-/// seek, and after every `visitsPerLook` records or `bytesPerLook` bytes. In memory a look stands
-/// for about four microseconds.
+/// The work of a read is counted in the *looks* of its `ReadMeter`. In memory a look stands for
+/// about four microseconds.
 package import Base
 internal import QuerySyntax
 
 extension Limits {
-    package static let visitsPerLook = 16
     /// The work of a request and of a written key, in the units of reads.
     package static let workPerRequest = 2
     package static let workPerWrittenKey = 2
     /// Written bytes that count as one unit of work.
     package static let writtenBytesPerWork = 1 << 10
-    package static let bytesPerLook = 16 << 10
     /// Maximum work of a decision on an event loop: about four milliseconds. A longer one is
     /// repeated on a reader thread.
     package static let looksInline = 1_024

@@ -81,8 +81,8 @@ package enum EngineRead: Hashable, Sendable {
     ///
     /// - Parameters:
     ///   - view: the state to read; nil for the newest state of the engine.
-    ///   - isWanted: asked for each unit of work (`Limits.visitsPerLook`). When it is false, the
-    ///     read ends with `deadlineExceeded`.
+    ///   - isWanted: asked for each unit of work (`ReadMeter`). When it is false, the read ends
+    ///     with `deadlineExceeded`.
     package func run(
         on engine: any KeyValueEngine, _ view: (any EngineView)? = nil, at time: ReadTime,
         tier: ReadTier, limits: RuleLimits = RuleLimits(), isWanted: () -> Bool = { true }
@@ -214,23 +214,15 @@ package enum EngineRead: Hashable, Sendable {
 
     /// Scans raw keys; nil if it was cancelled because the result is no longer needed.
     static func scan(
-        _ view: any EngineView, _ range: KeyRange, reverse: Bool = false, tier: ReadTier,
+        _ view: any EngineView, _ range: KeyRange, tier: ReadTier,
         _ isWanted: () -> Bool,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome? {
-        var visits = 0
-        var isGivenUp = false
-        let outcome = try view.scan(
-            .raw, RawSpace.range(range), reverse: reverse, tier: tier
-        ) { key, record in
-            visits += 1
-            if visits % Limits.visitsPerLook == 0, !isWanted() {
-                isGivenUp = true
-                return .stop
-            }
-            return visit(key, record)
+        var meter = ReadMeter()
+        let outcome = try view.scan(.raw, RawSpace.range(range), reverse: false, tier: tier) {
+            meter.pass($0, $1, isWanted) ? visit($0, $1) : .stop
         }
-        return isGivenUp ? nil : outcome
+        return meter.isUnwanted ? nil : outcome
     }
 
     /// - Parameters:

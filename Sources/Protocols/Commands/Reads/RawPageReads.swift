@@ -14,15 +14,21 @@ extension EngineRead {
         var walk = PageWalk(
             scan: scan, expiry: expiry, byteLimit: limits.bytesPerPage,
             tier: tier)
+        var meter = ReadMeter()
+        // It holds for all seeks of the page together, and expired entries count.
+        let recordsMax = tier == .cached ? Limits.entriesVisitedInline : .max
         while !range.isEmpty {
-            // A common prefix is one visit, so the regular check between visits may never happen.
-            guard isWanted() else { return .refused(.deadlineExceeded) }
-            let outcome = try EngineRead.scan(
-                view, range, reverse: scan.reverse, tier: tier, isWanted
-            ) { key, record in walk.visit(RawSpace.userKey(key), record) }
-            guard let outcome else { return .refused(.deadlineExceeded) }
+            guard meter.seek(isWanted) else { return .refused(.deadlineExceeded) }
+            let stored = RawSpace.range(range)
+            let outcome = try view.scan(.raw, stored, reverse: scan.reverse, tier: tier) {
+                guard meter.pass($0, $1, isWanted), meter.recordCount <= recordsMax else {
+                    return .stop
+                }
+                return walk.visit(RawSpace.userKey($0), $1)
+            }
+            if meter.isUnwanted { return .refused(.deadlineExceeded) }
             if let error = walk.error { throw error }
-            if walk.isSpent { return nil }
+            if walk.isSpent || meter.recordCount > recordsMax { return nil }
             if walk.isUnrecorded { return .expiryUnrecorded }
             switch outcome {
             case .notCached: return nil
@@ -52,12 +58,9 @@ private struct PageWalk {
     /// Whether a value has expired by the clock but not by the record.
     private(set) var isUnrecorded = false
     private(set) var error: StorageError?
-    /// The number of entries that may still be read, over all seeks of the page, including expired
-    /// ones.
-    private(set) var visitsLeft: Int
     /// The bytes that the page may still copy.
     private var bytesLeft: Int
-    /// Whether one of these limits ended the walk.
+    /// Whether that limit has ended the walk.
     private(set) var isSpent = false
     private var last: Key?
     private var folder: Key?
@@ -67,18 +70,12 @@ private struct PageWalk {
         search = scan.delimiter.map { PatternSearch($0) }
         self.byteLimit = byteLimit
         self.expiry = expiry
-        visitsLeft = tier == .cached ? Limits.entriesVisitedInline : .max
         bytesLeft = tier == .cached ? Limits.bytesScannedInline : .max
     }
 
     mutating func visit(
         _ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer
     ) -> ScanStep {
-        guard visitsLeft > 0 else {
-            isSpent = true
-            return .stop
-        }
-        visitsLeft -= 1
         let valueCount: Int
         let expiresAt: WallTime?
         do {

@@ -168,15 +168,14 @@ extension ChangeIndex {
             // Seconds of commits. The event loop needs about 2 µs for even the shortest record.
             let recordsMax = 4_096
             var mark = try ChangeIndex.mark(of: parent, in: view, tier: .disk) ?? .zero
-            var (byteCount, recordCount) = (0, 0)
+            var meter = ReadMeter()
             var damage: DecodeError?
             let range = ChangeIndex.range(from: safePoint, in: parent)
             _ = try view.scan(.raw, range, reverse: true, tier: .disk) { key, value in
                 do throws(DecodeError) {
                     let record = try Record(key: key, value: value, in: parent)
-                    byteCount += key.count + value.count
-                    recordCount += 1
-                    guard byteCount <= byteLimit, recordCount <= recordsMax else {
+                    meter.pass(key, value) { true }
+                    guard meter.byteCount <= byteLimit, meter.recordCount <= recordsMax else {
                         mark = max(mark, .last(of: record.wall))
                         return .stop
                     }

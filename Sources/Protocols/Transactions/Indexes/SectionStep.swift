@@ -26,9 +26,6 @@ struct BuildExtent: Hashable, Sendable {
 }
 
 extension IndexSection {
-    /// The bytes of a value that count as a further visit.
-    private static let bytesPerVisit = 1 << 10
-
     fileprivate var isBuilding: Bool { backlog != nil && stage != .removing }
 
     /// The progress of the build in thousandths. Only a finished one has them all.
@@ -63,19 +60,17 @@ extension IndexSection {
         into step: inout SectionStep
     ) throws(StorageError) -> Key? {
         guard !range.isEmpty else { return nil }
-        var (visits, byteCount) = (0, 0)
+        var meter = ReadMeter()
         var next: Key?
         var damage: DecodeError?
         try view.scanOnce(range) { key, record in
-            visits += 1
-            guard visits + byteCount / Self.bytesPerVisit <= limits.visitsPerSectionStep,
-                step.batch.byteCount < Limits.indexEntryBytesPerStep,
-                !visits.isMultiple(of: Limits.visitsPerLook) || isWanted()
+            guard meter.weight < limits.visitsPerSectionStep, !meter.isUnwanted,
+                step.batch.byteCount < Limits.indexEntryBytesPerStep
             else {
                 next = Key(Bytes(key))
                 return .stop
             }
-            byteCount += key.count + record.count
+            meter.pass(key, record, isWanted)
             do throws(DecodeError) {
                 if isBuilding {
                     try addEntries(ofStored: key, record, to: &step.batch)
@@ -89,7 +84,7 @@ extension IndexSection {
             }
         }
         if let damage { throw .corrupt("a record under the index \(definition.name): \(damage)") }
-        step.after?.extent?.passedBytes += UInt64(byteCount)
+        step.after?.extent?.passedBytes += UInt64(meter.byteCount)
         return next
     }
 

@@ -20,7 +20,7 @@ struct EntryWalk {
     /// No scan competes with an index that the query names. Its walk pauses at `entriesMax`.
     private let isNamed: Bool
     private var entriesMax: Int
-    private(set) var entryCount = 0
+    private var meter = ReadMeter()
     /// The last entry, the earlier ones with its cells and its row, and whether one was old enough.
     private var last = Bytes()
     private var adjacentCount = 0
@@ -37,6 +37,8 @@ struct EntryWalk {
         (self.section, self.isNamed, self.scan, self.reader) = (section, isNamed, scan, reader)
         entriesMax = reader.limits.versionsPerQueryStep
     }
+
+    var entryCount: Int { meter.recordCount }
 
     /// Lets a walk that has paused pass as many entries again.
     mutating func extend() { entriesMax = entryCount + reader.limits.versionsPerQueryStep }
@@ -92,10 +94,13 @@ struct EntryWalk {
         _ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer, of rows: KeyRange,
         _ visit: Visitor
     ) throws(Interruption) {
-        entryCount += 1
-        if entryCount.isMultiple(of: Limits.visitsPerLook), try !look() {
-            return ending = .overtaken
+        // The index pays for each look, which may advance the scan.
+        var looks = 0
+        meter.pass(key, record) {
+            looks += 1
+            return true
         }
+        for _ in 0..<looks where try !look() { return ending = .overtaken }
         let entry: IndexEntry
         do throws(DecodeError) {
             entry = try section.entry(key, record)

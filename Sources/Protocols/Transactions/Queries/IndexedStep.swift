@@ -111,7 +111,7 @@ struct IndexedStep {
         }
         var rows = ProposedRows(
             evaluation: blank, foundCount: start.foundCount,
-            reserve: 2 * min(limit, Self.reservedEntries / 2) / Limits.visitsPerLook)
+            reserve: 2 * min(limit, Self.reservedEntries / 2) / Limits.costPerSeek)
         walk.scan.holdRows()
         var unread = KeyRange(start: start.entry)
         // Odd rows may stand anywhere in the order, so they do not count towards the limit.

@@ -25,9 +25,6 @@ struct QueryScan {
     private var knownRows: Int?
     /// A step that ranks groups may end before the floor, whose rows would then earn credit twice.
     private let mayRecall: Bool
-    /// Whether large values count as work, as they do for credit. A query that has nothing to do
-    /// with indexes keeps its released price, for which the limits of tokens were chosen.
-    private var chargesSizes: Bool
 
     /// The rows that one seek passes in search of further candidates.
     private static let windows = 2 * Limits.costPerSeek...64 * Limits.costPerSeek
@@ -49,7 +46,6 @@ struct QueryScan {
         evaluation = query.scope.paused?.evaluation ?? blank
         progress = query.scope.paused?.progress ?? ScanProgress(rest: range)
         mayRecall = !query.isGrouped || !query.isSorted
-        chargesSizes = query.text.index != nil
         costLeft = steps * reader.limits.versionsPerQueryStep
     }
 
@@ -98,7 +94,6 @@ struct QueryScan {
     /// Makes the index pay. One step of a request may also spend the work of the request itself.
     mutating func limitCredit(isFirst: Bool) {
         freeLooks = Limits.looksOfEmptyScan + (isFirst ? Limits.workPerRequest : 0)
-        chargesSizes = true
     }
 
     /// The looks that may be spent. The one seek of a plain scan is kept in reserve besides.
@@ -131,10 +126,6 @@ struct QueryScan {
         guard !hasEnded, !isOverdue else { return false }
         progress.extraLooks += looks
         return true
-    }
-
-    private func charge(looksOfSizes looks: Int) throws(Interruption) {
-        for _ in 0..<looks where chargesSizes && !reader.isWanted() { throw .ruling(.unwanted) }
     }
 
     /// Scans a slice. Each one needs a seek, so they grow.
@@ -178,7 +169,6 @@ struct QueryScan {
             if credit > reserve {
                 let reading = try reader.evaluate(candidate, in: &other)
                 progress.extraLooks += reading.looks
-                try charge(looksOfSizes: reading.looks - 1)
                 return reading
             }
             try earn()
@@ -237,7 +227,6 @@ struct QueryScan {
         // A scan would read the value too.
         progress.extraLooks += 1
         progress.sharedCost += (reading.looks - 1) * Limits.costPerSeek
-        try charge(looksOfSizes: reading.looks - 1)
         if reading.goesOn { skip(KeyRange(only: candidate.row)) } else { isStopped = true }
     }
 
@@ -299,7 +288,6 @@ struct QueryScan {
         let next = unread ?? budget.next
         let passed = max(records - budget.versionCount - (next == nil ? 0 : 1), rowCost - sizeCost)
         let cost = passed + sizeCost
-        try charge(looksOfSizes: cost / Limits.costPerSeek - passed / Limits.costPerSeek)
         progress.passedRows += rowCost - sizeCost
         progress.sharedCost += cost
         progress.extraLooks += 1

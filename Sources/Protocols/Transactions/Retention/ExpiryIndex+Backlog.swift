@@ -23,15 +23,16 @@ extension ExpiryIndex {
         else { return nil }
         let range = try decode(backlog: found)
         var batch = WriteBatch()
-        var visits = 0
+        var meter = ReadMeter()
         var damage: DecodeError?
         let outcome = try view.scan(.raw, range, reverse: false, tier: .disk) { stored, version in
-            visits += 1
-            if visits > Limits.garbageVisitsPerStep || batch.byteCount > Limits.bytesPerPart {
+            if meter.weight >= Limits.garbageVisitsPerStep || batch.byteCount > Limits.bytesPerPart
+            {
                 let rest = KeyRange(start: Key(Bytes(stored)), end: range.end)
                 batch.put(.raw, backlog, encode(backlog: rest))
                 return .stop
             }
+            meter.pass(stored, version) { true }
             do throws(DecodeError) {
                 if let expiry = try VersionRecord.decode(version).expiresAt {
                     batch.put(.raw, key(stored, expiresAt: expiry, in: records), record)

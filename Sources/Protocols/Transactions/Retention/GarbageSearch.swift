@@ -109,17 +109,15 @@ package struct GarbageSearch {
             guard walk.finding.next == nil else { break }
             walk.finish()
         }
-        return walk.finding
+        var finding = walk.finding
+        finding.visits = walk.meter.recordCount + walk.seekVisits
+        return finding
     }
 }
 
 private struct GarbageWalk {
-    /// Visits between two looks at whether the result is still wanted.
-    private static let visitsPerLook = 16
     /// What a seek counts as. It may read a block of each level from the disk.
     private static let visitsPerSeek = 64
-    /// The bytes of a value that count as a further visit, so that a step reads some megabytes.
-    private static let bytesPerVisit = 1 << 10
 
     private let search: GarbageSearch
     private(set) var finding = GarbageSearch.Finding()
@@ -131,8 +129,8 @@ private struct GarbageWalk {
     /// Entries of sections have a limit of their own, so that a step takes as many versions.
     private var entryBytes = 0
     private let entryByteLimit: Int
-    private var bytesRead = 0
-    private var isUnwanted = false
+    private(set) var meter = ReadMeter()
+    private(set) var seekVisits = 0
     /// What the versions of the present key share.
     private var prefix: Bytes = []
     /// The newest version of the present key that is not above the safe point, once it was seen.
@@ -194,10 +192,8 @@ private struct GarbageWalk {
                 finding.later.extend(downTo: search.safePoint)
                 return stop(at: VersionedSpace.key(prefix, at: search.safePoint))
             }
-            finding.visits += 1
-            bytesRead += record.count
+            meter.pass(stored, record, isWanted)
             finding.allowance?.charge(stored.count + record.count)
-            if finding.visits.isMultiple(of: Self.visitsPerLook), !isWanted() { isUnwanted = true }
             let content = try VersionRecord.decode(record)
             guard !content.isIntent else { return .more }
             finding.latest = max(
@@ -222,8 +218,8 @@ private struct GarbageWalk {
 
     /// Returns false if the step is full, so that the next one begins with this key.
     mutating func seek(to start: Key, isWanted: () -> Bool) -> Bool {
-        finding.visits += Self.visitsPerSeek
-        if !isWanted() { isUnwanted = true }
+        seekVisits += Self.visitsPerSeek
+        meter.seek(isWanted)
         if isFull { finding.next = GarbageSearch.Cursor(start) }
         return !isFull
     }
@@ -254,8 +250,8 @@ private struct GarbageWalk {
     }
 
     private var isFull: Bool {
-        isUnwanted || bytes >= search.scope.byteLimit || entryBytes >= entryByteLimit
-            || finding.visits + bytesRead / Self.bytesPerVisit >= search.scope.visitLimit
+        meter.isUnwanted || bytes >= search.scope.byteLimit || entryBytes >= entryByteLimit
+            || meter.weight + seekVisits >= search.scope.visitLimit
     }
 
     private mutating func addEntries(

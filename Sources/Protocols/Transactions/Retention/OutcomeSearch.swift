@@ -26,9 +26,6 @@ package struct OutcomeSearch {
         }
     }
 
-    /// Visits between two looks at whether the result is still wanted.
-    private static let visitsPerLook = 16
-
     private let safePoint: Timestamp
     private let ages: Ages
     private let scope: GarbageSearch.Scope
@@ -54,18 +51,18 @@ package struct OutcomeSearch {
     ) throws(StorageError) -> GarbageSearch.Finding {
         var finding = GarbageSearch.Finding()
         var decided: [(key: Key, version: Timestamp)] = []
-        var byteCount = 0
+        var (meter, byteCount) = (ReadMeter(), 0)
         var damage: DecodeError?
         var range = VersionedSpace.range(scope.keys, under: OutcomeSpace.prefix)
         if hasSettings, scope.keys.isEmpty { range = SettingsOutcomes.stored }
         if range.contains(start.key) { range.start = start.key }
         _ = try view.scan(.raw, range, reverse: false, tier: .disk) { key, record in
-            let isFull = byteCount >= scope.byteLimit || finding.visits >= scope.visitLimit
-            if isFull || (finding.visits + 1).isMultiple(of: Self.visitsPerLook) && !isWanted() {
+            let isFull = byteCount >= scope.byteLimit || meter.recordCount >= scope.visitLimit
+            if isFull || meter.isUnwanted {
                 finding.next = GarbageSearch.Cursor(Key(Bytes(key)))
                 return .stop
             }
-            finding.visits += 1
+            meter.pass(key, record, isWanted)
             do throws(DecodeError) {
                 switch try fate(key, record) {
                 case .stays: return .more
@@ -81,7 +78,7 @@ package struct OutcomeSearch {
         }
         if let damage { throw .corrupt("a recorded outcome: \(damage)") }
         if !hasSettings { finding.keys.removeAll(where: SettingsOutcomes.stored.contains) }
-        finding.hasOutcomes = finding.visits > 0
+        (finding.visits, finding.hasOutcomes) = (meter.recordCount, meter.recordCount > 0)
         if !decided.isEmpty {
             let limit = min(safePoint, try unlockedBelow())
             finding.keys += decided.filter { $0.version < limit }.map(\.key)

@@ -53,9 +53,8 @@ struct ConflictSearch {
     private(set) var validUntil: WallTime?
     /// Skips the keys of a range that were deleted before the client read.
     private var runs: RunFinder?
+    private var meter = ReadMeter()
 
-    /// Visits between two looks at whether the answer is still wanted.
-    private static let visitsPerLook = 16
     /// Old versions of one key that a walk steps over before it seeks. A seek costs about as much.
     private static let versionsSteppedOver = 32
 
@@ -103,7 +102,7 @@ struct ConflictSearch {
         defer { runs?.interrupt() }
         var rest: KeyRange? = first
         while let range = rest.take(), !range.isEmpty {
-            guard reader.isWanted() else { return .unwanted }
+            guard meter.seek(reader.isWanted) else { return .unwanted }
             let ending = try walk(range, isOneKey: isOneKey, rest: &rest)
             guard ending == .complete else { return ending }
         }
@@ -117,15 +116,10 @@ struct ConflictSearch {
     ) throws(StorageError) -> VersionReader.Ending {
         let reader = reader
         var prefix: Bytes = []
-        var (visits, steppedOver) = (0, 0)
-        var (isUnwanted, isBelowExpiry) = (false, false)
+        var (steppedOver, isBelowExpiry) = (0, false)
         var damage: DecodeError?
         func visit(_ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer) -> ScanStep {
-            visits += 1
-            if visits.isMultiple(of: Self.visitsPerLook), !reader.isWanted() {
-                isUnwanted = true
-                return .stop
-            }
+            guard meter.pass(key, record, reader.isWanted) else { return .stop }
             guard runs?.step(key, record) != false else { return .stop }
             do throws(DecodeError) {
                 let parts = try VersionedSpace.parts(of: key)
@@ -155,7 +149,7 @@ struct ConflictSearch {
             ? try reader.view.scanGroup(from: stored.start, tier: reader.tier, visit)
             : try reader.view.scan(.raw, stored, reverse: false, tier: reader.tier, visit)
         if let damage { throw .corrupt("a version: \(damage)") }
-        if isUnwanted { return .unwanted }
+        if meter.isUnwanted { return .unwanted }
         var skipped = stored
         if runs?.skip(&skipped) == true { rest = skipped }
         return outcome == .notCached ? .notCached : .complete

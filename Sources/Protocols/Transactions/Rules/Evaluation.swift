@@ -73,7 +73,7 @@ struct Evaluation {
         results.append(result)
     }
 
-    /// Accounts for units of work (`Limits.visitsPerLook`), and ends an unwanted decision.
+    /// Accounts for units of work (`ReadMeter`), and ends an unwanted decision.
     private func look(times: Int = 1) throws(Interruption) {
         for _ in 0..<times where !reader.isWanted() { throw .ruling(.unwanted) }
     }
@@ -122,7 +122,7 @@ struct Evaluation {
             return try expire(entry) ? .expired : .missing
         case .inspect(let inspection):
             do throws(StorageError) {
-                return .inspected(try inspection.report(of: reader.view))
+                return .inspected(try inspection.report(with: reader))
             } catch {
                 throw .storage(error)
             }
@@ -254,7 +254,8 @@ struct Evaluation {
             let ending = try visit(range, reverse: scan.reverse) { builder.add($0, $1) }
             builder.endWalk(of: range, isComplete: ending == .complete)
         }
-        try look(times: builder.page.contentBytes / Limits.bytesPerLook)
+        // The scan has counted the stored values, but not those of this transaction.
+        if writes.count > 0 { try look(times: builder.page.contentBytes / Limits.bytesPerLook) }
         return builder.page
     }
 

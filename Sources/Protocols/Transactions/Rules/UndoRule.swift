@@ -54,12 +54,12 @@ package struct UndoRule {
         var walk = UndoWalk(undo, to: target, limit: limit, reader)
         var stored = VersionedSpace.range(undo.range)
         while !stored.isEmpty {
-            guard reader.isWanted() else { return .unwanted }
+            guard walk.meter.seek(reader.isWanted) else { return .unwanted }
             let outcome = try reader.view.scan(
                 .raw, stored, reverse: false, tier: .disk
             ) { walk.step($0, $1, isWanted: reader.isWanted) }
             if let error = walk.error { throw .corrupt("a version: \(error)") }
-            if walk.isUnwanted { return .unwanted }
+            if walk.meter.isUnwanted { return .unwanted }
             guard outcome == .stopped, let next = walk.next else { break }
             stored.start = next
         }
@@ -87,12 +87,11 @@ private struct UndoWalk {
     private(set) var result: UndoResult
     private(set) var writes = PendingWrites()
     private(set) var error: DecodeError?
-    private(set) var isUnwanted = false
+    var meter = ReadMeter()
     /// The stored key from which the scan continues; nil at the end and after an error.
     private(set) var next: Key?
 
     private var writtenBytes = 0
-    private var visits = 0
     /// The common prefix of the current key's versions.
     private var prefix: Bytes = []
     private var steppedOver = 0
@@ -144,11 +143,7 @@ private struct UndoWalk {
                 isCompared = false
                 steppedOver = 0
             }
-            visits += 1
-            if visits.isMultiple(of: Limits.visitsPerLook), !isWanted() {
-                isUnwanted = true
-                return .stop
-            }
+            guard meter.pass(stored, record, isWanted) else { return .stop }
             if !isCompared { try take(record, parts.version) }
             steppedOver += 1
             guard steppedOver > Self.versionsSteppedOver else { return .more }
@@ -232,7 +227,7 @@ private struct UndoWalk {
     }
 
     private var isFull: Bool {
-        writes.count >= limit.keys || writtenBytes >= limit.bytes || visits >= limit.versions
-            || entryBytesLeft <= 0
+        writes.count >= limit.keys || writtenBytes >= limit.bytes
+            || meter.recordCount >= limit.versions || entryBytesLeft <= 0
     }
 }

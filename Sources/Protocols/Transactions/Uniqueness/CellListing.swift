@@ -29,7 +29,7 @@ package struct CellListing: Hashable, Sendable {
         var (count, byteCount, valueBytes) = (0, 0, 0)
         while page.last == nil, let entry = try rows.take(from: &stored) {
             guard isWanted() else { return .unwanted }
-            if own.contains(entry.row), let found = try rows.value(with: entry) {
+            if own.contains(entry.row), let found = try rows.value(with: entry, isWanted) {
                 page.rows.append(entry)
                 byteCount += entry.byteCount
                 valueBytes += found.value.count

@@ -53,7 +53,8 @@ package struct Probe: Hashable, Sendable {
             while let other = try rows.take(from: &stored) {
                 guard other.row != claim.row else { continue }
                 guard isWanted() else { return .unwanted }
-                let (value, intent) = (try rows.value(with: other), try rows.intentHas(other))
+                let value = try rows.value(with: other, isWanted)
+                let intent = try rows.intentHas(other)
                 guard value != nil || intent == true else { continue }
                 let holds = value.map { $0.expiresAt.map { $0 > start.wall } ?? true } ?? false
                 report.rivals.append(

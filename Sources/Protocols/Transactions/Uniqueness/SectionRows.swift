@@ -50,10 +50,11 @@ struct SectionRows {
     }
 
     /// The newest committed value of the row if it has these cells, even after its expiry.
-    func value(with entry: Claim) throws(StorageError) -> VersionedValue? {
+    func value(with entry: Claim, _ isWanted: () -> Bool) throws(StorageError) -> VersionedValue? {
         let belowIntents = Timestamp(rawValue: Timestamp.newest.rawValue - 1)
         let reader = VersionReader(view, at: belowIntents, wall: Timestamp.zero.wall, tier: .disk)
         guard case .found(let found) = try reader.get(entry.row) else { return nil }
+        noteDiscarded(byteCount: found.value.count, isWanted)
         return section.definition.uniqueCells(of: found.value) == entry.cells ? found : nil
     }
 

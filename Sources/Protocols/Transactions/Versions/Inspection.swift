@@ -20,15 +20,15 @@ package struct Inspection: Hashable, Sendable {
     /// The keys that the inspecting region must have.
     package var extent: KeyRange? { key.map { KeyRange(only: $0) } ?? range }
 
-    func report(of view: any EngineView) throws(StorageError) -> InspectionReport {
+    func report(with reader: VersionReader) throws(StorageError) -> InspectionReport {
         var report = InspectionReport()
-        var locks = try PartLock.all(of: range ?? .all, in: view, tier: .disk) ?? []
+        var locks = try PartLock.all(of: range ?? .all, in: reader.view, tier: .disk) ?? []
         if let key {
             locks = locks.filter { lock in
                 lock.footprint.keys.contains(key)
                     || lock.footprint.ranges.contains { $0.contains(key) }
             }
-            try addVersions(of: key, in: view, to: &report)
+            try addVersions(of: key, with: reader, to: &report)
         }
         locks.sort { ($0.id.start, $0.id.part) < ($1.id.start, $1.id.part) }
         report.locks = locks.prefix(limit).map { lock in
@@ -44,11 +44,14 @@ package struct Inspection: Hashable, Sendable {
     }
 
     private func addVersions(
-        of key: Key, in view: any EngineView, to report: inout InspectionReport
+        of key: Key, with reader: VersionReader, to report: inout InspectionReport
     ) throws(StorageError) {
         var damage: DecodeError?
         let range = VersionedSpace.versions(of: key)
-        _ = try view.scan(.raw, range, reverse: false, tier: .disk) { stored, record in
+        var meter = ReadMeter()
+        _ = try reader.view.scan(.raw, range, reverse: false, tier: .disk) { stored, record in
+            report.isTruncated = !meter.pass(stored, record, reader.isWanted)
+            guard !report.isTruncated else { return .stop }
             do throws(DecodeError) {
                 let content = try VersionRecord.decode(record)
                 guard !content.isIntent else {

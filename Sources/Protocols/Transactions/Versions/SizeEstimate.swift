@@ -26,24 +26,23 @@ struct SizeEstimate {
         guard !range.isEmpty else { return }
         var sample = Marks()
         var sampleEnd: Key?
+        var meter = ReadMeter()
         _ = try view.scan(.raw, range, reverse: false, tier: .disk) { key, value in
             guard sample.total < Self.sampleBytes else {
                 sampleEnd = Key(Bytes(key))
                 return .stop
             }
             sample.add(key, value)
-            return .more
+            return meter.pass(key, value, isWanted) ? .more : .stop
         }
         guard let sampleEnd else {
             measured = sample
             return
         }
         var unflushed = Marks()
-        var visits = 0
         try view.scanUnflushed(range) { key, value in
             unflushed.add(key, value)
-            visits += 1
-            return visits.isMultiple(of: Limits.visitsPerLook) && !isWanted() ? .stop : .more
+            return meter.pass(key, value, isWanted) ? .more : .stop
         }
         measured = unflushed
         let inTables = sample.total - min(sample.total, unflushed.bytes(below: sampleEnd))

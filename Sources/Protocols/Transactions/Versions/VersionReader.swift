@@ -15,14 +15,6 @@ package enum VersionLookup: Hashable, Sendable {
     case notCached
 }
 
-/// Counts the work of a record that a read has copied, and that its result will not contain. A read
-/// that is no longer wanted ends at its next look. History: (1) a value of 4 MiB expires, (2) a
-/// batch reads its key 500 times, (3) the results are empty, so the event loop never yields.
-@inline(__always)
-package func noteDiscarded(byteCount: Int, _ isWanted: () -> Bool) {
-    for _ in 0..<(byteCount / Limits.bytesPerLook) where !isWanted() { return }
-}
-
 package struct VersionReader {
     package let view: any EngineView
     /// Later versions are not seen.
@@ -32,7 +24,7 @@ package struct VersionReader {
     package let tier: ReadTier
     package let records: RegionRecords
     package let limits: RuleLimits
-    /// Asked once for each unit of work (`Limits.visitsPerLook`); once it is false a read ends.
+    /// Asked once for each unit of work (`ReadMeter`); once it is false a read ends.
     package let isWanted: () -> Bool
 
     /// Versions of one key that a scan steps over before it seeks to the next key. A seek costs
@@ -165,26 +157,23 @@ package struct VersionReader {
         runs.begin(&stored)
         defer { runs.interrupt() }
         var seeks = 0
-        var passed = PassedBytes(tier, areCopied: reverse)
+        var meter = ReadMeter()
+        let (versionsMax, bytesMax) = (budget.versionCount, self.bytesMax)
+        defer { budget.versionCount -= meter.recordCount }
         while !stored.isEmpty {
-            guard isWanted() else { return .unwanted }
+            guard meter.seek(isWanted) else { return .unwanted }
             if tier == .cached, seeks == Self.seeksInline { return .notCached }
             seeks += 1
             var walk = VersionWalk(
                 version: version, wall: wall, reverse: reverse,
                 steppedOverMax: Self.versionsSteppedOver)
-            var visits = 0
             var interruption: Ending?
             let outcome = try view.scan(.raw, stored, reverse: reverse, tier: tier) { key, record in
-                visits += 1
-                if visits.isMultiple(of: Limits.visitsPerLook), !isWanted() {
-                    interruption = .unwanted
-                } else {
-                    interruption = passed.add(record.count, isWanted)
+                if let ending = pass(key, record, &meter, bytesMax: bytesMax) {
+                    interruption = ending
+                    return .stop
                 }
-                guard interruption == nil else { return .stop }
-                budget.versionCount -= 1
-                if budget.versionCount < 0, let next = walk.undecidedKey(of: key),
+                if meter.recordCount > versionsMax, let next = walk.undecidedKey(of: key),
                     reverse || next != range.start
                 {
                     budget.next = next
@@ -211,10 +200,25 @@ package struct VersionReader {
             }
             stored.end = next
             runs.interrupt()
-            if let ending = try show(walk.key, &passed, visit) { return ending }
+            if let ending = try show(walk.key, &meter, visit) { return ending }
         }
         runs.complete(whole)
         return .complete
+    }
+
+    /// The bytes that one scan may pass. History: (1) a reverse listing of 50 keys copied their
+    /// values of 2 MiB, (2) only its short result was counted, (3) a hundred such requests blocked
+    /// the event loop until an election.
+    private var bytesMax: Int { tier == .cached ? Limits.bytesScannedInline : .max }
+
+    /// Returns how the scan ends, if it must not touch the record.
+    @inline(__always)
+    private func pass(
+        _ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer, _ meter: inout ReadMeter,
+        bytesMax: Int
+    ) -> Ending? {
+        guard meter.byteCount &+ record.count <= bytesMax else { return .notCached }
+        return meter.pass(key, record, isWanted) ? nil : .unwanted
     }
 
     /// Visits the value of one key, without a copy, on a reader thread.
@@ -223,6 +227,7 @@ package struct VersionReader {
     ) throws(StorageError) {
         var walk = VersionWalk(version: version, wall: wall, reverse: false, steppedOverMax: 1)
         try view.scanAnotherGroup(from: VersionedSpace.key(key, at: version)) { stored, record in
+            noteDiscarded(byteCount: record.count, isWanted)
             _ = walk.step(stored, record, visit)
             return .stop
         }
@@ -231,47 +236,18 @@ package struct VersionReader {
 
     /// The same within a scan. Returns nil if that goes on.
     private func show(
-        _ key: Key, _ passed: inout PassedBytes,
+        _ key: Key, _ meter: inout ReadMeter,
         _ visit: (_ key: UnsafeRawBufferPointer, _ entry: Entry) -> ScanStep
     ) throws(StorageError) -> Ending? {
         var walk = VersionWalk(version: version, wall: wall, reverse: false, steppedOverMax: 1)
         var interruption: Ending?
         let start = VersionedSpace.key(key, at: version)
         let outcome = try view.scanGroup(from: start, tier: tier) { stored, record in
-            interruption = passed.add(record.count, isWanted)
+            interruption = pass(stored, record, &meter, bytesMax: bytesMax)
             if interruption == nil { _ = walk.step(stored, record, visit) }
             return .stop
         }
         if let error = walk.error { throw .corrupt("a version: \(error)") }
         return outcome == .notCached ? .notCached : walk.isStopped ? .stopped : interruption
-    }
-}
-
-/// Counts the bytes of the records that a scan passes, before it touches them. History: (1) a
-/// reverse listing of 50 keys copied their values of 2 MiB, (2) only its short result was counted,
-/// (3) a hundred such requests blocked the event loop until an election.
-private struct PassedBytes {
-    private var bytesLeft: Int
-    private let areCopied: Bool
-    /// The copied bytes since the last look.
-    private var copied = 0
-
-    init(_ tier: ReadTier, areCopied: Bool) {
-        bytesLeft = tier == .cached ? Limits.bytesScannedInline : .max
-        self.areCopied = areCopied
-    }
-
-    /// Returns how the scan ends, if it must not touch the record.
-    @inline(__always)
-    mutating func add(_ byteCount: Int, _ isWanted: () -> Bool) -> VersionReader.Ending? {
-        bytesLeft -= byteCount
-        guard bytesLeft >= 0 else { return .notCached }
-        guard areCopied else { return nil }
-        copied += byteCount
-        while copied >= Limits.bytesPerLook {
-            copied -= Limits.bytesPerLook
-            guard isWanted() else { return .unwanted }
-        }
-        return nil
     }
 }

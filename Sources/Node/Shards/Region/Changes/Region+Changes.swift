@@ -109,13 +109,14 @@ extension Region {
                 looksLeft -= 1
                 return looksLeft >= 0
             }
+            shard.unbilledWork += looks - looksLeft
             // Looks beyond one for each change stand for copied bytes.
             let excess = looks - looksLeft - Limits.changesReadInline
             shard.readBytes += max(0, excess) * Limits.bytesPerLook
             guard let outcome, looksLeft >= 0 else {
                 return readElsewhere(read, of: view, .answer(place, command), at: now, on: &shard)
             }
-            shard.readBytes += outcome.byteCount
+            shard.noteRead(byteCount: outcome.byteCount)
             shard.counters.count(command, outcome)
             complete(place, outcome, on: &shard)
         } catch {
