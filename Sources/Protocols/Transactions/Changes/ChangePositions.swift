@@ -3,22 +3,20 @@
 internal import Base
 internal import Storage
 
-struct ChangePositions {
-    enum Ending {
-        case complete, tooLong, notCached, unwanted
-    }
-
-    /// Versions of one key that a scan steps over before it seeks. A seek costs about as much.
+struct ChangePositions: Hashable, Sendable {
+    /// The `ReadMeter.weight` of the versions of one key that a scan steps over before it seeks. A
+    /// seek costs about as much.
     private static let versionsSteppedOver = 32
 
-    private let query: ChangeQuery
-    private var found: [ChangePosition] = []
+    let query: ChangeQuery
+    private(set) var found: [ChangePosition] = []
     private(set) var byteCount = 0
     /// The positions from here on are left to the next page.
     private(set) var next: ChangePosition?
 
     init(_ query: ChangeQuery) { self.query = query }
 
+    var count: Int { found.count }
     var isFull: Bool { next != nil || byteCount > query.byteLimit }
 
     mutating func add(_ position: ChangePosition) {
@@ -38,53 +36,70 @@ struct ChangePositions {
         return found
     }
 
-    private mutating func trim() {
+    mutating func trim() {
         found.sort()
-        var kept: [ChangePosition] = []
+        var count = 0
         byteCount = 0
-        for position in found where position != kept.last {
-            if !kept.isEmpty, byteCount >= query.byteLimit { end(at: position) }
-            if let next, position >= next { break }
-            kept.append(position)
-            byteCount += position.byteCount
+        for index in found.indices where count == 0 || found[index] != found[count - 1] {
+            if count > 0, byteCount >= query.byteLimit { end(at: found[index]) }
+            if let next, found[index] >= next { break }
+            byteCount += found[index].byteCount
+            found.swapAt(count, index)
+            count += 1
         }
-        found = kept
+        found.removeLast(found.count - count)
     }
 
     // MARK: Scans
 
-    /// Adds the stored versions of these keys.
-    /// - Parameter visitLimit: the number of records after which the scan gives up.
+    /// Adds the keys that one commit has written, until their records would fill the page.
+    mutating func add(
+        _ keys: KeyRange, at version: Timestamp, in reader: VersionReader
+    ) throws(StorageError) -> VersionReader.Ending {
+        if let next, next <= ChangePosition(version, keys.start) { return .complete }
+        var (stored, meter) = (VersionedSpace.range(keys), ReadMeter())
+        let walk = Walk(versions: version...version, room: query.byteLimit)
+        return try scan(&stored, walk, in: reader, &meter) { _ in true }
+    }
+
+    /// Adds the stored versions of the query, and leaves in `stored` what it has not passed.
     mutating func scan(
-        _ keys: KeyRange, for versions: ClosedRange<Timestamp>, in reader: VersionReader,
-        visitLimit: Int = .max
-    ) throws(StorageError) -> Ending {
-        var stored = VersionedSpace.range(keys)
-        var visits = 0
-        while !stored.isEmpty {
-            guard reader.isWanted() else { return .unwanted }
-            var walk = Walk(versions: versions)
-            var ending = Ending.complete
+        _ stored: inout KeyRange, in reader: VersionReader, _ meter: inout ReadMeter,
+        while mayGoOn: (ReadMeter) -> Bool
+    ) throws(StorageError) -> VersionReader.Ending {
+        let walk = Walk(versions: query.from.version...query.through, room: .max)
+        return try scan(&stored, walk, in: reader, &meter, while: mayGoOn)
+    }
+
+    private mutating func scan(
+        _ stored: inout KeyRange, _ first: Walk, in reader: VersionReader,
+        _ meter: inout ReadMeter, while mayGoOn: (ReadMeter) -> Bool
+    ) throws(StorageError) -> VersionReader.Ending {
+        var walk = first
+        while !stored.isEmpty, mayGoOn(meter) {
+            guard meter.seek(reader.isWanted) else { return .unwanted }
             let outcome = try reader.view.scan(.raw, stored, reverse: false, tier: reader.tier) {
-                key, _ in
-                visits += 1
-                if visits > visitLimit { ending = .tooLong }
-                if visits.isMultiple(of: Limits.visitsPerLook), !reader.isWanted() {
-                    ending = .unwanted
-                }
-                return ending == .complete ? visit(key, &walk) : .stop
+                key, record in
+                guard meter.pass(key, record, reader.isWanted),
+                    visit(key, byteCount: record.count, &walk) == .more
+                else { return .stop }
+                guard !mayGoOn(meter) else { return .more }
+                walk.seek = Key(Bytes(key)).successor
+                return .stop
             }
             if let damage = walk.damage { throw .corrupt("a version: \(damage)") }
+            if meter.isUnwanted { return .unwanted }
             if outcome == .notCached { return .notCached }
-            guard let seek = walk.seek else { return ending }
-            stored.start = seek
+            if let seek = walk.seek.take() { stored.start = seek } else { stored.end = .least }
         }
         return .complete
     }
 
-    /// The state of a scan between two seeks.
     private struct Walk {
         let versions: ClosedRange<Timestamp>
+        /// The bytes of changes that it may still find. Only one version can have such a limit,
+        /// because its positions are found in their order.
+        var room: Int
         /// What the versions of the present key share.
         var prefix = Bytes()
         var steppedOver = 0
@@ -92,7 +107,9 @@ struct ChangePositions {
         var damage: DecodeError?
     }
 
-    private mutating func visit(_ stored: UnsafeRawBufferPointer, _ walk: inout Walk) -> ScanStep {
+    private mutating func visit(
+        _ stored: UnsafeRawBufferPointer, byteCount: Int, _ walk: inout Walk
+    ) -> ScanStep {
         do throws(DecodeError) {
             let parts = try VersionedSpace.parts(of: stored)
             if walk.prefix.withUnsafeBytes({ compareBytes($0, parts.prefix) != 0 }) {
@@ -106,12 +123,15 @@ struct ChangePositions {
                 try VersionedSpace.decode(parts.prefix, into: &user)
                 let position = ChangePosition(parts.version, Key(user))
                 add(position)
+                guard parts.version == walk.versions.lowerBound else { return .more }
+                walk.room -= position.byteCount + byteCount
+                if walk.room < 0 { end(at: ChangePosition(parts.version, position.key.successor)) }
                 // Later keys have no earlier position.
-                let isBehind = next.map { position >= $0 } ?? false
-                return isBehind && parts.version == walk.versions.lowerBound ? .stop : .more
+                if let next, walk.room < 0 || position >= next { return .stop }
             }
-            walk.steppedOver += 1
+            walk.steppedOver += 1 + byteCount / ReadMeter.bytesPerRecord
             guard walk.steppedOver > Self.versionsSteppedOver else { return .more }
+            walk.steppedOver = 0
             walk.seek =
                 parts.version > newest
                 ? VersionedSpace.key(walk.prefix, at: newest) : Key(walk.prefix).prefixSuccessor

@@ -1,8 +1,13 @@
 /// Reads one page of the changes of a range, in the order of their versions.
 ///
-/// It first finds their positions, and then reads each version. The `ChangeIndex` has the
-/// positions, unless the page begins below it. A small range is also scanned if the page begins
-/// long ago, because the index has the changes of the whole region.
+/// It finds some positions, reads their versions, and goes on until the page is full. The
+/// `ChangeIndex` has the positions, unless the page begins below it. Then a scan of the range finds
+/// them, for many pages at once (`ScannedChanges`).
+///
+/// The index has the changes of the whole region, so a scan is cheaper for a small range and an old
+/// version. No estimate can tell. So the scan may read twice the bytes that the index has wasted:
+/// those for other keys, less those of the page. An index is slower to parse, so both take about
+/// equally long. The scan keeps its progress for the next page, and takes over once it is complete.
 ///
 /// The leader has made sure that the view has every commit up to the query's last version.
 internal import Base
@@ -29,6 +34,13 @@ package struct ChangeSearch {
     private let reader: VersionReader
     private let limits: FeedLimits
     private let checks: Checks
+    private var page: ChangePageBuilder
+    private var scan: ScannedChanges?
+    private var scanMeter = ReadMeter()
+    /// It counts each item as a record.
+    private var indexMeter = ReadMeter()
+    /// The bytes of the items that are outside of the range.
+    private var foreignBytes = 0
 
     /// - Parameter reader: the view, the tier and the records of the region.
     package init(
@@ -39,6 +51,7 @@ package struct ChangeSearch {
         self.reader = reader
         self.limits = limits
         self.checks = checks
+        page = ChangePageBuilder(query, with: reader, readBytesMax: limits.roundBytes)
     }
 
     /// - Parameter known: an earlier scan that covers the query.
@@ -51,174 +64,124 @@ package struct ChangeSearch {
         guard first <= query.through else { return .page(ChangePage()) }
 
         let hasIndex = first > query.indexedFrom ?? .newest && (first > mark || !checks.ofMark)
-        guard hasIndex else { return try readWithoutIndex(after: known) }
-        let age = query.through.wall.milliseconds - first.wall.milliseconds
-        let isOld = Duration.milliseconds(age) > limits.oldAfter
-        var positions = ChangePositions(query)
-        var ending = ChangePositions.Ending.tooLong
-        if isOld {
-            ending = try positions.scan(
-                query.range, for: first...query.through, in: reader,
-                visitLimit: limits.recordsScanned)
-        }
-        let isFromIndex = ending == .tooLong
-        if isFromIndex {
-            positions = ChangePositions(query)
-            ending = try lookUp(&positions)
-        }
-        guard ending == .complete else { return ending == .notCached ? .notCached : .unwanted }
-        let found = positions.sorted()
-        var page = ChangePage(next: positions.next)
-        page.isFromIndex = isFromIndex
-        return try read(found, into: page)
+        // An event loop cannot pass the progress of a scan on.
+        guard reader.tier == .disk || known?.isComplete != false else { return .notCached }
+        var search = self
+        search.scan = known
+        return try search.fillPage(hasIndex: hasIndex)
     }
 
-    private func readWithoutIndex(after known: ScannedChanges?) throws(StorageError) -> Finding {
-        var scan = known
-        if scan == nil {
-            var wide = query
-            wide.byteLimit = max(query.byteLimit, limits.roundBytes)
-            var all = ChangePositions(wide)
-            let versions = query.from.version...query.through
-            let ending = try all.scan(query.range, for: versions, in: reader)
-            guard ending == .complete else { return ending == .notCached ? .notCached : .unwanted }
-            let sorted = all.sorted()
-            let end = all.next ?? ChangePosition(query.through.successor)
-            scan = ScannedChanges(
-                range: query.range, span: query.from..<max(end, query.from), positions: sorted,
-                byteCount: all.byteCount)
+    private var isOld: Bool {
+        let age = query.through.wall.milliseconds - query.from.version.wall.milliseconds
+        return Duration.milliseconds(age) > limits.oldAfter
+    }
+
+    private mutating func fillPage(hasIndex: Bool) throws(StorageError) -> Finding {
+        var (rest, next) = (query, Optional(query.from))
+        var (ending, isFromIndex) = (VersionReader.Ending.complete, hasIndex)
+        while let from = next, ending == .complete {
+            (rest.from, rest.byteLimit) = (from, page.room)
+            if !hasIndex || isOld { ending = try advanceScan(of: rest, isAlone: !hasIndex) }
+            guard ending == .complete else { break }
+            var positions = ChangePositions(rest)
+            if let scan, scan.isComplete, scan.covers(rest) {
+                isFromIndex = false
+                scan.add(to: &positions, count: page.wantedCount)
+            } else {
+                ending = try lookUp(&positions)
+            }
+            if ending == .complete { ending = try page.read(positions.sorted()) }
+            next = page.next ?? positions.next
+            let hasScanEnded = !isFromIndex && next == scan?.span.upperBound
+            if hasScanEnded || indexMeter.recordCount > limits.indexedPerPage { break }
         }
-        var positions = scan?.positions(for: query) ?? ChangePositions(query)
-        let found = positions.sorted()
-        var page = ChangePage(next: positions.next)
-        if known == nil, reader.tier == .disk { page.scan = scan }
-        return try read(found, into: page)
+        if ending == .notCached { return .notCached }
+        if ending == .unwanted { return .unwanted }
+        var found = ChangePage(changes: page.changes, next: next)
+        found.isFromIndex = isFromIndex
+        if scanMeter.recordCount > 0, reader.tier == .disk { found.scan = scan }
+        return .page(found)
+    }
+
+    /// - Parameter isAlone: whether the scan has to end, because there is no index.
+    private mutating func advanceScan(
+        of rest: ChangeQuery, isAlone: Bool
+    ) throws(StorageError) -> VersionReader.Ending {
+        let (credit, recordsMax) = (2 * (foreignBytes - page.byteCount), limits.recordsScanned)
+        func mayGoOn(_ meter: ReadMeter) -> Bool {
+            isAlone || meter.byteCount < credit && meter.recordCount < recordsMax
+        }
+        guard mayGoOn(scanMeter) else { return .complete }
+        if scan?.covers(rest) != true { scan = ScannedChanges(rest, byteLimit: limits.roundBytes) }
+        return try scan?.advance(in: reader, &scanMeter, while: mayGoOn) ?? .complete
     }
 
     // MARK: The index
 
-    /// The records of a millisecond have no order, so a page ends only between two of those.
-    private func lookUp(
+    /// The records of a millisecond have no order, so it ends only between two of those.
+    private mutating func lookUp(
         _ positions: inout ChangePositions
-    ) throws(StorageError) -> ChangePositions.Ending {
+    ) throws(StorageError) -> VersionReader.Ending {
+        let (reader, rest, wanted) = (reader, positions.query, page.wantedCount)
+        var wall = rest.from.version.wall
         let range = KeyRange(
-            start: ChangeIndex.start(of: query.from.version.wall, in: reader.records),
+            start: ChangeIndex.start(of: wall, in: reader.records),
             end: ChangeIndex.start(
-                of: WallTime(milliseconds: query.through.wall.milliseconds + 1), in: reader.records)
-        )
-        var (wall, itemCount) = (query.from.version.wall, 0)
-        var spans: [ChangeIndex.Item] = []
+                of: WallTime(milliseconds: rest.through.wall.milliseconds + 1), in: reader.records))
+        // The turns of the scan become longer, because each costs a seek.
+        let foreignMax = isOld ? foreignBytes + foreignBytes / 4 + limits.scanTurnBytes : .max
+        var spans: [(version: Timestamp, keys: KeyRange)] = []
         var damage: DecodeError?
-        var isWanted = true
+        guard indexMeter.seek(reader.isWanted) else { return .unwanted }
         let outcome = try reader.view.scan(.raw, range, reverse: false, tier: reader.tier) {
             key, value in
             do throws(DecodeError) {
-                let record = try ChangeIndex.Record(key: key, value: value, in: reader.records)
-                let isFull = positions.isFull || !spans.isEmpty || itemCount > limits.indexedPerPage
-                if record.wall > wall, isFull {
-                    positions.end(at: ChangePosition(Timestamp(record.wall)))
+                let time = try ChangeIndex.time(of: key, in: reader.records)
+                if time > wall,
+                    positions.isFull || positions.count >= wanted || !spans.isEmpty
+                        || foreignBytes > foreignMax
+                        || indexMeter.recordCount > limits.indexedPerPage
+                {
+                    positions.end(at: ChangePosition(Timestamp(time)))
                     return .stop
                 }
-                wall = record.wall
-                try record.forEachItem { item in
-                    itemCount += 1
-                    if itemCount.isMultiple(of: Limits.visitsPerLook), isWanted {
-                        isWanted = reader.isWanted()
-                    }
-                    if item.end != nil {
-                        if !keys(of: item).isEmpty { spans.append(item) }
-                    } else if query.range.contains(item.key) {
-                        positions.add(ChangePosition(item.version, item.key))
+                wall = time
+                try ChangeIndex.Record(key: key, value: value, in: reader.records).forEachItem {
+                    indexMeter.pass(byteCount: $0.byteCount, reader.isWanted)
+                    if let keys = $0.keys(within: rest) {
+                        spans.append(($0.version, keys))
+                    } else if $0.end == nil, rest.range.contains($0.key) {
+                        positions.add(ChangePosition($0.version, $0.key))
+                    } else {
+                        foreignBytes += $0.byteCount
                     }
                 }
-                return isWanted ? .more : .stop
+                return indexMeter.isUnwanted ? .stop : .more
             } catch {
                 damage = error
                 return .stop
             }
         }
         if let damage { throw .corrupt("the index of changes: \(damage)") }
-        guard isWanted else { return .unwanted }
+        guard !indexMeter.isUnwanted else { return .unwanted }
         guard outcome != .notCached else { return .notCached }
-        for span in spans {
-            let ending = try positions.scan(
-                keys(of: span), for: span.version...span.version, in: reader)
+        for (version, keys) in spans.sorted(by: { $0.version < $1.version }) {
+            let ending = try positions.add(keys, at: version, in: reader)
             guard ending == .complete else { return ending }
         }
         return .complete
     }
+}
 
-    /// The keys of a span that belong into the page; the range may be empty.
-    private func keys(of span: ChangeIndex.Item) -> KeyRange {
-        guard span.version >= query.from.version, span.version <= query.through else {
-            return KeyRange(end: .least)
-        }
-        let start = span.version == query.from.version ? max(span.key, query.from.key) : span.key
-        return KeyRange(start: start, end: span.end).intersection(query.range)
-    }
+extension ChangeIndex.Item {
+    /// Its approximate size in a record.
+    fileprivate var byteCount: Int { key.bytes.count + (end?.bytes.count ?? 0) + 2 }
 
-    // MARK: The versions
-
-    private func read(
-        _ positions: [ChangePosition], into empty: ChangePage
-    ) throws(StorageError) -> Finding {
-        if reader.tier == .cached, positions.count > Limits.changesReadInline { return .notCached }
-        var page = empty
-        var byteCount = 0
-        for position in positions {
-            guard reader.isWanted() else { return .unwanted }
-            let stored = VersionedSpace.key(position.key, at: position.version)
-            let found = try reader.view.get(.raw, stored, tier: reader.tier)
-            guard found != .notCached else { return .notCached }
-            guard case .found(let record) = found else { continue }
-            var change = try record.withUnsafeBytes { decode($0, at: position) }.get()
-            let isComplete = query.detail.hasPrevious ? try addPrevious(to: &change) : true
-            // The whole record was copied, also if the change leaves out its value.
-            let copied = record.count + (change.previous?.value.count ?? 0)
-            if reader.tier == .cached { noteDiscarded(byteCount: copied, reader.isWanted) }
-            guard isComplete else { return .notCached }
-            byteCount += change.byteCount
-            guard byteCount <= query.byteLimit || page.changes.isEmpty && query.needsProgress else {
-                page.next = position
-                break
-            }
-            page.changes.append(change)
-        }
-        return .page(page)
-    }
-
-    /// - Returns: false if memory does not have the version before the change.
-    private func addPrevious(to change: inout Change) throws(StorageError) -> Bool {
-        let key = change.position.key
-        let older = VersionedSpace.key(key, at: change.position.version.predecessor)
-        var found: Result<Change, StorageError>?
-        let outcome = try reader.view.scanGroup(from: older, tier: reader.tier) { stored, record in
-            let order = UnsafeRawBufferPointer(rebasing: stored.suffix(VersionGroup.orderCount))
-            found = decode(record, at: ChangePosition(VersionedSpace.version(order), key))
-            return .stop
-        }
-        if let before = try found?.get(), before.kind == .put {
-            change.previous = VersionedValue(
-                value: before.value, version: before.position.version, expiresAt: before.expiresAt)
-        }
-        return outcome != .notCached
-    }
-
-    private func decode(
-        _ record: UnsafeRawBufferPointer, at position: ChangePosition
-    ) -> Result<Change, StorageError> {
-        do throws(DecodeError) {
-            let content = try VersionRecord.decode(record)
-            guard let count = content.valueCount else {
-                return .success(Change(content.isExpiry ? .expire : .delete, at: position))
-            }
-            var change = Change(.put, at: position)
-            if query.detail.hasValues { change.value = Bytes(record[..<count]) }
-            change.expiresAt = content.expiresAt
-            return .success(change)
-        } catch {
-            return .failure(
-                .corrupt("versioned key \(Fingerprint(of: position.key.bytes)): \(error)"))
-        }
+    /// The keys of a span that belong to the query; nil if there are none, or this is no span.
+    fileprivate func keys(within query: ChangeQuery) -> KeyRange? {
+        guard let end, version >= query.from.version, version <= query.through else { return nil }
+        let start = version == query.from.version ? max(key, query.from.key) : key
+        let keys = KeyRange(start: start, end: end).intersection(query.range)
+        return keys.isEmpty ? nil : keys
     }
 }

@@ -56,10 +56,12 @@ package struct FeedLimits: Hashable, Sendable {
 
     // MARK: Leaders
 
-    /// Age from which on a search first tries the keys of its range instead of the index.
+    /// Age from which on a search also scans the keys of its range, beside the index.
     package var oldAfter = Duration.seconds(1)
-    /// Number of records that this attempt visits: 1,000 keys with a few versions each.
+    /// Number of records that this scan visits for one page: 1,000 keys with a few versions each.
     package var recordsScanned = 4_000
+    /// Bytes of the index for other keys after which it gets its first turn: a block of a table.
+    var scanTurnBytes: Int { pageBytes / 256 }
     /// Number of indexed changes after which a page ends, even if none was in its range: about
     /// twenty milliseconds of a reader thread.
     package var indexedPerPage = 100_000

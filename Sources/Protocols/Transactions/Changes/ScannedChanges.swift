@@ -1,31 +1,62 @@
-/// The positions that a scan has found beyond its page, so that the next pages need no scan.
+/// The positions that a scan has found so far, so that the next pages do not repeat it.
 ///
 /// No commit joins the versions of a page later, so they stay true across elections and splits.
 /// History without them: (1) a region splits, and the child has no index of older changes, (2) a
 /// watch resumes, (3) each of its pages reads the whole region.
 package import Base
+internal import Storage
 
 package struct ScannedChanges: Hashable, Sendable {
-    let range: KeyRange
-    /// `positions` has every change of the range in this span, in order.
-    let span: Range<ChangePosition>
-    let positions: [ChangePosition]
-    let byteCount: Int
+    private var positions: ChangePositions
+    /// The stored keys that the scan has not passed.
+    private var unread: KeyRange
 
-    func covers(_ query: ChangeQuery) -> Bool {
-        span.contains(query.from) && range.intersection(query.range) == query.range
+    /// - Parameter byteLimit: of the positions that it keeps.
+    init(_ query: ChangeQuery, byteLimit: Int) {
+        var wide = query
+        wide.byteLimit = max(query.byteLimit, byteLimit)
+        (positions, unread) = (ChangePositions(wide), VersionedSpace.range(query.range))
     }
 
-    func positions(for query: ChangeQuery) -> ChangePositions {
-        var page = ChangePositions(query)
+    var isComplete: Bool { unread.isEmpty }
+    var byteCount: Int { positions.byteCount }
+
+    /// A complete scan has every change of its range in this span, in order.
+    var span: Range<ChangePosition> {
+        let end = positions.next ?? ChangePosition(positions.query.through.successor)
+        return positions.query.from..<max(end, positions.query.from)
+    }
+
+    /// Only a view with all commits of the scan can continue it.
+    func covers(_ query: ChangeQuery) -> Bool {
+        let own = positions.query
+        guard span.contains(query.from) else { return false }
+        return isComplete
+            ? own.range.intersection(query.range) == query.range
+            : own.range == query.range && own.through <= query.through
+    }
+
+    func continues(_ earlier: ScannedChanges) -> Bool { positions.query == earlier.positions.query }
+
+    mutating func advance(
+        in reader: VersionReader, _ meter: inout ReadMeter, while mayGoOn: (ReadMeter) -> Bool
+    ) throws(StorageError) -> VersionReader.Ending {
+        guard !isComplete else { return .complete }
+        defer { if isComplete { positions.trim() } }
+        return try positions.scan(&unread, in: reader, &meter, while: mayGoOn)
+    }
+
+    /// Adds the first positions of a query that a complete scan covers.
+    func add(to page: inout ChangePositions, count: Int) {
+        let (query, all) = (page.query, positions.found)
         if span.upperBound.version <= query.through { page.end(at: span.upperBound) }
-        for position in positions.drop(while: { $0 < query.from }) {
-            guard position.version <= query.through, position < page.next ?? span.upperBound else {
-                break
-            }
-            if query.range.contains(position.key) { page.add(position) }
+        for position in all[all.partitionPoint { $0 < query.from }...] {
+            guard position.version <= query.through, page.next.map({ position < $0 }) ?? true
+            else { return }
+            guard query.range.contains(position.key) else { continue }
+            guard page.count < count else { return page.end(at: position) }
+            page.add(position)
         }
-        return page
     }
 }
 
@@ -43,6 +74,7 @@ package struct RecentScans: Sendable {
     }
 
     package mutating func keep(_ scan: ScannedChanges, limits: FeedLimits, at now: Instant) {
+        scans.removeAll { scan.continues($0.scan) }
         scans.append((scan, now + Self.keptFor))
         // A small scan counts as a part of a page, which bounds their number.
         let least = limits.pageBytes / 8
