@@ -8,6 +8,11 @@
 ///
 /// The pages share one budget. Only a region with the lowest version may exceed it, by one change,
 /// so the round holds little more than the budget and the commit that it is reading.
+///
+/// A client that catches up may leave after its first commits, and the rest was then read in vain.
+/// So its regions first share one page, and theirs double. Its first commits wait until they
+/// outweigh that rest. History otherwise: (1) an import has filled eight regions in turn, (2) each
+/// request of an archive reads a page of all, (3) it gets only that of the first.
 package import Base
 package import Replication
 package import Transactions
@@ -18,6 +23,8 @@ package struct FeedRound: Sendable {
         var range: KeyRange
         var from: ChangePosition
         var needsProgress = false
+        /// The size of its pages so far.
+        var byteCount = 0
         /// When its page was first asked for.
         var askedAt: Instant?
     }
@@ -25,6 +32,10 @@ package struct FeedRound: Sendable {
     private let news: FeedNews
     private let detail: ChangeDetail
     private let limits: FeedLimits
+    private let isCatchingUp: Bool
+    /// Until the first commits of a client that catches up: the pages that had no room for their
+    /// first change, which their leaders have read.
+    private var emptyPageCount: Int?
     /// The next one is last.
     private var due: [Piece]
     private var asked: [Piece] = []
@@ -39,9 +50,10 @@ package struct FeedRound: Sendable {
 
     /// - Parameter ranges: ascending and disjoint.
     package init(
-        _ ranges: [KeyRange], of news: FeedNews, detail: ChangeDetail,
+        _ ranges: [KeyRange], of news: FeedNews, detail: ChangeDetail, isCatchingUp: Bool = false,
         limits: FeedLimits = FeedLimits()
     ) {
+        (self.isCatchingUp, emptyPageCount) = (isCatchingUp, isCatchingUp ? 0 : nil)
         self.news = news
         self.detail = detail
         self.limits = limits
@@ -79,6 +91,10 @@ package struct FeedRound: Sendable {
         var query = ChangeQuery(
             range: piece.range, from: piece.from, through: news.version,
             byteLimit: min(pageBytes, piece.needsProgress ? max(share, pageBytes / 16) : share))
+        if isCatchingUp {
+            let least = pageBytes / (due.count + asked.count + resting.count)
+            query.byteLimit = min(query.byteLimit, max(least, piece.byteCount))
+        }
         if isInLargeCommit { query.byteLimit = limits.largeBytes / (due.count + asked.count) }
         query.detail = detail
         query.needsProgress = piece.needsProgress
@@ -93,10 +109,13 @@ package struct FeedRound: Sendable {
 
     package mutating func receive(_ page: ChangePage, for query: ChangeQuery) {
         guard let place = place(of: query) else { return }
-        let range = asked.remove(at: place).range
+        let piece = asked.remove(at: place)
+        let size = page.changes.reduce(0) { $0 + $1.byteCount }
         found += page.changes
-        byteCount += page.changes.reduce(0) { $0 + $1.byteCount }
-        if let next = page.next { resting.append(Piece(range: range, from: next)) }
+        byteCount += size
+        guard let next = page.next else { return }
+        if size == 0, !query.needsProgress { emptyPageCount? += 1 }
+        resting.append(Piece(range: piece.range, from: next, byteCount: piece.byteCount + size))
     }
 
     /// The query was refused, and is sent again by the present map.
@@ -133,6 +152,11 @@ package struct FeedRound: Sendable {
         guard due.isEmpty, asked.isEmpty else { return nil }
         let lowest = resting.lazy.map(\.from.version).min()
         var through = lowest?.predecessor ?? news.version
+        if holdsFirstCommits(through: through),
+            let first = found.lazy.map(\.position.version).min()
+        {
+            through = min(through, first.predecessor)
+        }
         let whole = found.count { $0.position.version <= through }
         if whole > 0, !hasMoreCommits { found.sort { $0.position < $1.position } }
         var count = whole
@@ -143,6 +167,7 @@ package struct FeedRound: Sendable {
         }
         hasMoreCommits = count < whole
         isInLargeCommit = count == 0 && byteCount >= limits.largeBytes
+        if count > 0 { emptyPageCount = nil }
         let changes = Array(found[..<count])
         found.removeFirst(count)
         byteCount -= changes.reduce(0) { $0 + $1.byteCount }
@@ -151,5 +176,13 @@ package struct FeedRound: Sendable {
         resting.removeAll { $0.from.version == lowest }
         for place in due.indices { due[place].needsProgress = true }
         return (changes, through)
+    }
+
+    private func holdsFirstCommits(through: Timestamp) -> Bool {
+        guard let emptyPageCount, !resting.isEmpty, !found.isEmpty,
+            byteCount < min(limits.largeBytes, limits.roundBytes)
+        else { return false }
+        let later = found.reduce(0) { $0 + ($1.position.version > through ? $1.byteCount : 0) }
+        return byteCount - later < later + emptyPageCount * byteCount / found.count
     }
 }

@@ -45,6 +45,36 @@ private func change(_ version: UInt64, _ key: String) -> Change {
         #expect(taken?.through == at(50) && round.isDone)
     }
 
+    /// Eight regions have 100 changes each, which were written in turn or alternately.
+    @Test(arguments: [true, false], [1, 300])
+    func theFirstCommitsOfAClientThatCatchesUpOutweighTheRest(isInTurn: Bool, size: Int) {
+        let ranges = (0..<8).map { KeyRange(prefix: Key([$0])) }
+        let all = (0..<800).map { number in
+            let key = Key([UInt8(isInTurn ? number / 100 : number % 8)])
+            var change = Change(.put, at: ChangePosition(at(UInt64(11 + number)), key))
+            change.value = Bytes(repeating: 1, count: size)
+            return change
+        }
+        let news = FeedNews(version: at(900), quietThrough: at(10), ranges: [.all])
+        var round = FeedRound(ranges, of: news, detail: ChangeDetail(), isCatchingUp: true)
+        var (readCount, taken) = (0, [Change]())
+        for _ in 0..<1_000 where !round.isDone {
+            for query in queries(&round) {
+                let own = all.filter {
+                    query.range.contains($0.position.key) && $0.position >= query.from
+                }
+                let count = max(query.byteLimit / own[0].byteCount, query.needsProgress ? 1 : 0)
+                readCount += max(1, count)
+                let next = own.dropFirst(count).first?.position
+                round.receive(ChangePage(changes: Array(own.prefix(count)), next: next), for: query)
+            }
+            let new = round.takeCommits()?.changes ?? []
+            if taken.isEmpty, !new.isEmpty { #expect(readCount <= 2 * new.count) }
+            taken += new
+        }
+        #expect(taken == all)
+    }
+
     @Test func aRefusedQueryIsCutByTheNewMap() {
         var round = FeedRound([.all], of: Self.news, detail: ChangeDetail())
         let whole = queries(&round)

@@ -87,7 +87,9 @@ extension ChangeFeed {
         let isExact = groups[number]?.members.isUniform == true
         groups[number]?.isRoundExact = isExact
         groups[number]?.poll = nil
-        groups[number]?.round = FeedRound(pieces, of: news, detail: detail, limits: limits)
+        let isCatchingUp = groups[number]?.arrivals.isEmpty == false
+        groups[number]?.round = FeedRound(
+            pieces, of: news, detail: detail, isCatchingUp: isCatchingUp, limits: limits)
         groups[number]?.since = turn.now
         if !pieces.isEmpty { planCheck(of: number, at: turn.now) }
         continueRound(of: number, in: &turn)
