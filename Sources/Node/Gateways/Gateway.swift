@@ -142,9 +142,7 @@ package struct Gateway {
         case .disconnected(let exchange): endOpen(with: exchange, at: now, into: &effects)
         case .computed(let result): receive(result, at: now, into: &effects)
         case .body(let exchange, let piece): receive(piece, of: exchange, at: now, into: &effects)
-        case .writable(let exchange) where watches[exchange] != nil:
-            resumeWatch(exchange, at: now, into: &effects)
-        case .writable(let exchange): resumeStream(exchange, at: now, into: &effects)
+        case .writable(let exchange): noteWritable(exchange, at: now, into: &effects)
         case .deadlineReached:
             reachAccessDeadline(at: now, into: &effects)
             expireDue(at: now, into: &effects)
@@ -203,7 +201,7 @@ package struct Gateway {
 
     @inline(__always)
     private mutating func endStep(at now: Now, into effects: inout Effects) {
-        if watchWork.isWanted { serveWatches(at: now, into: &effects) }
+        if watchWork.isWanted || hasSentDeliveries { serveWatches(at: now, into: &effects) }
         deliveries.sendRuns(into: &effects)
     }
 

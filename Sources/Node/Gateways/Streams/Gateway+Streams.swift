@@ -7,6 +7,15 @@ internal import Messages
 internal import Transactions
 
 extension Gateway {
+    // Hot path: every watch of every delivery.
+    mutating func noteWritable(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+        switch watches.noteWritable(exchange) {
+        case nil: resumeStream(exchange, at: now, into: &effects)
+        case true?: resumeWatch(exchange, at: now, into: &effects)
+        case false?: break
+        }
+    }
+
     /// The stream can continue, because its connection has room or its page has arrived.
     mutating func resumeStream(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
         streams.markReady(exchange, at: now.instant)
@@ -31,7 +40,7 @@ extension Gateway {
     private mutating func feedStream(
         _ exchange: ExchangeID, at now: Now, into effects: inout Effects
     ) {
-        if watches[exchange] != nil { return feedWatch(exchange, at: now, into: &effects) }
+        if watches.slot(of: exchange) != nil { return feedWatch(exchange, at: now, into: &effects) }
         if backups.isBackup(exchange) { return feedBackup(exchange, at: now, into: &effects) }
         feedScan(exchange, at: now, into: &effects)
     }

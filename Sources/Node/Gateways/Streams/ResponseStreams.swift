@@ -29,16 +29,37 @@ package struct ResponseStreams: Sendable {
         var isQueued = false
         /// When its connection had room last.
         var readyAt = Instant.distantFuture
+
+        // Hot path: these change a stream in its place, with one lookup and without a copy.
+
+        /// Returns whether the stream has begun.
+        mutating func noteSent(_ byteCount: Int) -> Bool {
+            summary.byteCount += byteCount
+            hasUnsent = true
+            return summary.begunAt != nil
+        }
+
+        /// Returns false if the stream already waits.
+        mutating func enqueue(at now: Instant) -> Bool {
+            guard !isQueued else { return false }
+            (isQueued, readyAt, hasUnsent) = (true, now, false)
+            return true
+        }
     }
 
     private var streams: [ExchangeID: Stream] = [:]
     private var openedCount = 0
     private var ready: Deque<ExchangeID> = []
     private var readySince = Instant.origin
+    /// How many streams have left that queue so far.
+    private(set) var servedCount = 0
 
     package init() {}
 
     package var count: Int { streams.count }
+
+    /// How many have entered the queue of ready streams so far.
+    var queuedCount: Int { servedCount + ready.count }
 
     package var isEmpty: Bool { streams.isEmpty }
 
@@ -68,16 +89,18 @@ package struct ResponseStreams: Sendable {
     package mutating func send(
         _ part: Bytes, on exchange: ExchangeID, into effects: inout Effects
     ) {
-        invariant(streams[exchange]?.summary.begunAt != nil, "parts follow the head")
-        streams[exchange]?.summary.byteCount += part.count
-        streams[exchange]?.hasUnsent = true
+        let hasBegun = streams[exchange]?.noteSent(part.count)
+        invariant(hasBegun == true, "parts follow the head")
         effects.append(.stream(exchange, .part(part), nil))
     }
 
     /// Forgets a stream. The caller ends its response.
     package mutating func close(_ exchange: ExchangeID) -> Summary? {
         guard let stream = streams.removeValue(forKey: exchange) else { return nil }
-        if stream.isQueued { ready.removeFirst(of: exchange) }
+        if stream.isQueued {
+            ready.removeFirst(of: exchange)
+            servedCount += 1
+        }
         return stream.summary
     }
 
@@ -85,10 +108,7 @@ package struct ResponseStreams: Sendable {
 
     /// Queues a stream, unless it is closed or already waits.
     package mutating func markReady(_ exchange: ExchangeID, at now: Instant) {
-        guard streams[exchange]?.isQueued == false else { return }
-        streams[exchange]?.isQueued = true
-        streams[exchange]?.readyAt = now
-        streams[exchange]?.hasUnsent = false
+        guard streams[exchange]?.enqueue(at: now) == true else { return }
         ready.append(exchange)
         readySince = now
     }
@@ -97,6 +117,7 @@ package struct ResponseStreams: Sendable {
     package mutating func nextReady() -> ExchangeID? {
         guard let exchange = ready.popFirst() else { return nil }
         streams[exchange]?.isQueued = false
+        servedCount += 1
         return exchange
     }
 

@@ -10,7 +10,7 @@ struct FeedOrders: Sendable {
     /// Each gets the report `reached`, unless the feed has let it go.
     var asking: [Follower] = []
     var leaving: [Follower] = []
-    /// The weight of the deliveries that the core has passed to its watches.
+    /// The weight of the deliveries that the core has passed to its connections.
     var takenBytes = 0
 }
 

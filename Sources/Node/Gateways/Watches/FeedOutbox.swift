@@ -1,8 +1,9 @@
 /// Divides the reports of a `ChangeFeed` among the cores, and keeps the feed from outrunning them.
 ///
-/// While a core is behind, the next steps of the feed wait for a moment, so rounds become fewer and
-/// larger. A core that stays behind gets no more changes: its watches are dropped, and catch up by
-/// themselves. So one busy core neither stops the others nor collects changes without a limit.
+/// Until a core has sent a large round, the next poll waits for a moment. So rounds become fewer
+/// and larger, which matters because each visits every watch. A core that stays behind gets no more
+/// changes: its watches are dropped, and catch up by themselves. So one busy core neither stops the
+/// others nor collects changes without a limit.
 internal import Base
 internal import DequeModule
 internal import Transactions
@@ -79,12 +80,16 @@ struct FeedOutbox: Sendable {
         steps.removeAll { $0.group == group }
     }
 
-    /// The next step to send. Only a poll that waits for news also waits for other cores.
+    /// The next step to send. Only a poll that waits for news also waits for other cores. A page
+    /// is read while the one before it is encoded.
     mutating func nextStep(at now: Instant) -> (step: FeedStep, group: ChangeFeed.GroupNumber)? {
         nextDeadline = .distantFuture
         for (place, (step, group, until)) in steps.enumerated() {
             var backlog = backlogs[ownCore]
-            if case .poll(let poll) = step, poll.waits { backlog = backlogs.max() ?? 0 }
+            switch step {
+            case .poll(let poll): if poll.waits { backlog = backlogs.max() ?? 0 }
+            case .changes: backlog -= limits.pageBytes
+            }
             guard backlog > limits.pacedBytes, now < until else {
                 steps.remove(at: place)
                 return (step, group)

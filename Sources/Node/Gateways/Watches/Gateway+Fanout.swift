@@ -14,7 +14,8 @@ extension Gateway {
         let limits = watches.limits
         while budget.hasRoom, let watch = fanout.rest.first {
             let exchange = watch.exchange
-            switch admitReport(for: watch, at: now)?.withoutWait {
+            let slot = admitReport(for: watch, at: now)
+            switch slot.flatMap({ watches[slot: $0]?.request.format.withoutWait }) {
             case nil: break
             case let format? where fanout.needsThread(for: format, within: limits):
                 awaitThread(exchange, for: &fanout, as: format, at: now)
@@ -25,10 +26,10 @@ extension Gateway {
                 let part = fanout.encode(
                     as: format, answerLimit: limits.answerBytes, within: &budget)
                 guard let part else { continue }
-                if format.wait == nil {
+                if format.wait == nil, let slot {
                     queue(
                         part, of: fanout.commitCount, through: fanout.through, for: exchange,
-                        at: now)
+                        in: slot, at: now)
                 } else {
                     budget.visits -= watches.visits(toEnd: exchange)
                     answerWatch(
@@ -52,11 +53,13 @@ extension Gateway {
 
     private mutating func queue(
         _ part: Bytes, of commitCount: Int, through version: Timestamp, for exchange: ExchangeID,
-        at now: Now
+        in slot: Int, at now: Now
     ) {
         counters.watchCommits += UInt64(commitCount)
-        watches.advance(exchange, to: version)
-        if queue(part, for: exchange, at: now) { pause(exchange, through: version, at: now) }
+        watches.advance(slot: slot, to: version)
+        if watches[slot: slot]?.isWritable == true { streams.markReady(exchange, at: now.instant) }
+        let isBehind = watches.queue(part, slot: slot, at: now.instant)
+        if isBehind { pause(exchange, through: version, at: now) }
     }
 
     mutating func pause(_ exchange: ExchangeID, through version: Timestamp, at now: Now) {
@@ -80,6 +83,8 @@ extension Gateway {
         fanout.large[place].watches.append(exchange)
         watches[exchange]?.stage = .encoding
         watches.advance(exchange, to: fanout.before)
+        // A request for changes ends with these commits, and needs no further page.
+        if format.wait != nil { leaveFeed(exchange, at: now) }
     }
 
     /// The events go before the queued reports, which their watches would have to skip.
@@ -95,14 +100,15 @@ extension Gateway {
         let (part, version) = (events.bytes, events.version)
         while budget.hasRoom, let exchange = events.watches.popFirst() {
             budget.visits -= watches.visits(toEnd: exchange)
-            guard watches[exchange]?.stage == .encoding else { continue }
+            guard let slot = watches.slot(of: exchange), watches[slot: slot]?.stage == .encoding
+            else { continue }
             guard events.format.wait == nil else {
                 answerWatch(exchange, with: part, through: version, at: now, into: &effects)
                 continue
             }
             let hasLeft = watches[exchange]?.follower == nil
             watches[exchange]?.stage = hasLeft ? .paused : .following
-            queue(part, of: events.commitCount, through: version, for: exchange, at: now)
+            queue(part, of: events.commitCount, through: version, for: exchange, in: slot, at: now)
         }
         guard events.watches.isEmpty else { return watchWork.queue.prepend(.encoded(events)) }
         watches.endEncoding(events.changeBytes)

@@ -8,6 +8,9 @@ internal import Telemetry
 internal import Transactions
 
 extension Gateway {
+    @inline(__always)
+    var hasSentDeliveries: Bool { streams.servedCount >= watchWork.sentAt }
+
     /// Ends a step that has concerned watches. All other functions only add to the queue, so a step
     /// has one budget, and no delivery begins within another.
     @inline(never)
@@ -24,8 +27,9 @@ extension Gateway {
             } while budget.hasRoom && !watchWork.queue.isEmpty
             continueWaitingWatches(at: now, into: &effects)
         }
-        flushFeeds(at: now, into: &effects)
         feedStreams(at: now, into: &effects)
+        if hasSentDeliveries { watchWork.acknowledge() }
+        flushFeeds(at: now, into: &effects)
         watchWork.isWanted = false
         if !watchWork.isContinuing, !watchWork.queue.isEmpty || access.isChecking {
             watchWork.isContinuing = true
@@ -42,7 +46,8 @@ extension Gateway {
         case .reports(var reports, let isShared):
             guard let report = reports.list.popFirst() else {
                 return watchWork.noteTaken(
-                    reports.byteCount, shared: isShared, within: watches.limits)
+                    reports.byteCount, shared: isShared, before: streams.queuedCount,
+                    by: watches.limits)
             }
             watchWork.queue.prepend(.reports(reports, isShared: isShared))
             take(report, within: &budget, at: now, into: &effects)
@@ -76,11 +81,12 @@ extension Gateway {
 
     /// A watch whose earlier commits are with the thread cannot take a report. It leaves its feed,
     /// and meets the same commits or the same failure again later.
-    /// - Returns: the format of the watch; nil if it skips the report.
-    mutating func admitReport(for follower: Follower, at now: Now) -> WatchFormat? {
-        guard let (format, isEncoding) = watches.state(of: follower) else { return nil }
-        if isEncoding { leaveFeed(follower.exchange, at: now) }
-        return isEncoding ? nil : format
+    /// - Returns: the slot of the watch; nil if it skips the report.
+    mutating func admitReport(for follower: Follower, at now: Now) -> Int? {
+        guard let slot = watches.slot(of: follower) else { return nil }
+        guard watches[slot: slot]?.stage == .encoding else { return slot }
+        leaveFeed(follower.exchange, at: now)
+        return nil
     }
 
     private mutating func take(

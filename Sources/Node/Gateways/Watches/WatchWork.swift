@@ -27,6 +27,8 @@ struct WatchWork: Sendable {
     /// Whether the notice is on its way with which the queue continues.
     var isContinuing = false
     var queue: Deque<Item> = []
+    /// The taken deliveries are sent once `ResponseStreams.servedCount` has reached this.
+    private(set) var sentAt = Int.max
 
     /// The feed of this core, and then the shared feed of another core.
     private var links = [Link(), Link()]
@@ -46,12 +48,21 @@ struct WatchWork: Sendable {
 
     mutating func takeOrders(shared: Bool) -> FeedOrders? { links[shared ? 1 : 0].orders.take() }
 
-    /// Small deliveries share an acknowledgement, which is sent before their feed would wait.
-    mutating func noteTaken(_ byteCount: Int, shared: Bool, within limits: FeedLimits) {
-        let sum = links[shared ? 1 : 0].takenBytes + byteCount
-        let isDue = sum > limits.pacedBytes / 2
-        links[shared ? 1 : 0].takenBytes = isDue ? 0 : sum
-        if isDue { order(shared: shared) { $0.takenBytes += sum } }
+    /// Small deliveries share an acknowledgement, which is sent before their feed would wait. Later
+    /// ones do not postpone it, or a busy core would never send one.
+    /// - Parameter end: the end of the queue of streams, which has the delivery.
+    mutating func noteTaken(_ byteCount: Int, shared: Bool, before end: Int, by limits: FeedLimits)
+    {
+        links[shared ? 1 : 0].takenBytes += byteCount
+        if links[shared ? 1 : 0].takenBytes > limits.pacedBytes / 2 { sentAt = min(sentAt, end) }
+    }
+
+    mutating func acknowledge() {
+        sentAt = .max
+        for shared in [false, true] {
+            let sum = exchange(&links[shared ? 1 : 0].takenBytes, with: 0)
+            if sum > 0 { order(shared: shared) { $0.takenBytes += sum } }
+        }
     }
 }
 

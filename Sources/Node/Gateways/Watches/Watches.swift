@@ -48,8 +48,6 @@ package struct Watch: Sendable {
     fileprivate var number = 0
     /// The index of the range whose initial entries are being read.
     fileprivate var snapshotRange = 0
-    /// Its place among the timers.
-    fileprivate var slot = 0
     fileprivate var dueAt = Instant.distantFuture
     fileprivate var parts: Deque<Bytes> = []
     fileprivate var queuedBytes = 0
@@ -79,7 +77,9 @@ package struct Watches: Sendable {
     private static let partsPerVisit = 16
 
     package let limits: FeedLimits
-    private var watches: [ExchangeID: Watch] = [:]
+    /// A watch keeps its slot here and among the timers. A dictionary would copy it for each read.
+    private var watches: [Watch?] = []
+    private var slots: [ExchangeID: Int] = [:]
     private var openedCount = 0
     private var ranges: CoreShare
     private var holdings: Holdings
@@ -94,7 +94,6 @@ package struct Watches: Sendable {
     private var encodingBytes = 0
     /// A timer may be earlier than its watch is due, so that an event does not have to move it.
     private var timers = DeadlineHeap()
-    private var slots: [ExchangeID] = []
     private var freeSlots: [Int] = []
     /// No watch is due before this time.
     package private(set) var nextDeadline = Instant.distantFuture
@@ -108,8 +107,8 @@ package struct Watches: Sendable {
         memory = budgets.share(of: .watchBytes, total: limits.heldBytes, least: least)
     }
 
-    package var count: Int { watches.count }
-    package var isEmpty: Bool { watches.isEmpty }
+    package var count: Int { slots.count }
+    package var isEmpty: Bool { slots.isEmpty }
     package var isFull: Bool { !ranges.hasRoom(for: 1) }
 
     func hasRoom(for request: WatchRequest, of caller: Headroom.Caller) -> Bool {
@@ -118,66 +117,77 @@ package struct Watches: Sendable {
 
     /// The open watches, oldest first.
     package var exchanges: [ExchangeID] {
-        watches.map { ($0.value.number, $0.key) }.sorted { $0.0 < $1.0 }.map(\.1)
+        slots.map { (watches[$0.value]?.number ?? 0, $0.key) }.sorted { $0.0 < $1.0 }.map(\.1)
     }
 
+    func slot(of exchange: ExchangeID) -> Int? { slots[exchange] }
+
+    /// It changes an open watch, and neither opens nor removes one.
     package subscript(_ exchange: ExchangeID) -> Watch? {
-        _read { yield watches[exchange] }
-        _modify { yield &watches[exchange] }
+        _read { if let slot = slots[exchange] { yield watches[slot] } else { yield nil } }
+        _modify {
+            var missing: Watch?
+            if let slot = slots[exchange] { yield &watches[slot] } else { yield &missing }
+        }
     }
 
     package mutating func open(_ watch: Watch) {
         openedCount += 1
         holdings.add(watch.request.ranges.count, of: watch.context.holder, fits: !isFull)
         ranges.used += watch.request.ranges.count
-        watches[watch.context.exchange] = watch
-        watches[watch.context.exchange]?.number = openedCount
-        let slot = freeSlots.popLast() ?? slots.count
-        if slot == slots.count {
-            slots.append(watch.context.exchange)
+        let slot = freeSlots.popLast() ?? watches.count
+        if slot == watches.count {
+            watches.append(nil)
             timers.addSlot()
         }
-        slots[slot] = watch.context.exchange
-        watches[watch.context.exchange]?.slot = slot
+        slots[watch.context.exchange] = slot
+        watches[slot] = watch
+        watches[slot]?.number = openedCount
     }
 
     package mutating func remove(_ exchange: ExchangeID) -> Watch? {
-        guard let watch = watches.removeValue(forKey: exchange) else { return nil }
+        guard let slot = slots.removeValue(forKey: exchange), let watch = watches[slot].take()
+        else { return nil }
         ranges.used -= watch.request.ranges.count
         holdings.release(watch.request.ranges.count, of: watch.context.holder)
         for part in watch.parts + [watch.sent, watch.response] { held.release(part) }
         if watch.stage == .starved { starved.removeFirst(of: exchange) }
         if watch.stage == .readingPage { pagesInFlight -= 1 }
         if case .queuedForPage = watch.stage { pageQueue.removeFirst(of: exchange) }
-        timers.set(.distantFuture, of: watch.slot)
-        freeSlots.append(watch.slot)
-        if watches.isEmpty { nextDeadline = .distantFuture }
+        timers.set(.distantFuture, of: slot)
+        freeSlots.append(slot)
+        if isEmpty { nextDeadline = .distantFuture }
         return watch
     }
 
     /// What a visit counts in a `StepBudget` if it may end the watch, or move it to another feed.
     func visits(toEnd exchange: ExchangeID) -> Int {
-        watches[exchange].map { $0.request.ranges.count + $0.parts.count / Self.partsPerVisit } ?? 1
+        self[exchange].map { $0.request.ranges.count + $0.parts.count / Self.partsPerVisit } ?? 1
     }
 
     // MARK: Feeds
 
     /// Returns nil if the watch is no longer this follower.
-    func state(of follower: Follower) -> (format: WatchFormat, isEncoding: Bool)? {
-        guard let watch = watches[follower.exchange], watch.follower == follower else { return nil }
-        return (watch.request.format, watch.stage == .encoding)
+    func slot(of follower: Follower) -> Int? {
+        slots[follower.exchange].flatMap { watches[$0]?.follower == follower ? $0 : nil }
     }
 
+    subscript(slot slot: Int) -> Watch? { _read { yield watches[slot] } }
+
     mutating func advance(_ exchange: ExchangeID, to version: Timestamp) {
-        guard let place = watches.index(forKey: exchange) else { return }
-        watches.values[place].version = max(watches.values[place].version ?? version, version)
+        if let slot = slots[exchange] { advance(slot: slot, to: version) }
+    }
+
+    mutating func advance(slot: Int, to version: Timestamp) {
+        let reached = max(watches[slot]?.version ?? version, version)
+        watches[slot]?.version = reached
     }
 
     /// A watch that has asked for its version ignores the reply from now on, so it is due again.
     mutating func takeFollower(of exchange: ExchangeID, at now: Instant) -> Follower? {
-        if watches[exchange]?.isAsking == true { setDue(exchange, at: now) }
-        watches[exchange]?.isAsking = false
-        return watches[exchange]?.follower.take()
+        if self[exchange]?.isAsking == true { setDue(exchange, at: now) }
+        self[exchange]?.isAsking = false
+        return self[exchange]?.follower.take()
     }
 
     // MARK: Parts
@@ -193,49 +203,58 @@ package struct Watches: Sendable {
     /// - Returns: whether the watch has to pause.
     @discardableResult
     package mutating func queue(_ part: Bytes, for exchange: ExchangeID, at now: Instant) -> Bool {
-        guard let place = watches.index(forKey: exchange) else { return false }
+        slots[exchange].map { queue(part, slot: $0, at: now) } ?? false
+    }
+
+    mutating func queue(_ part: Bytes, slot: Int, at now: Instant) -> Bool {
+        guard let waiting = watches[slot]?.queuedBytes else { return false }
         let dueAt = now + limits.progressPause
-        watches.values[place].parts.append(part)
-        watches.values[place].queuedBytes += part.count
-        if dueAt < watches.values[place].dueAt { setDue(exchange, at: dueAt) }
-        watches.values[place].dueAt = dueAt
+        watches[slot]?.parts.append(part)
+        watches[slot]?.queuedBytes += part.count
+        if dueAt < watches[slot]?.dueAt ?? dueAt { setDue(slot: slot, at: dueAt) }
+        watches[slot]?.dueAt = dueAt
         held.hold(part)
-        return watches.values[place].queuedBytes - part.count > shrunk(limits.queuedBytes)
+        return waiting > shrunk(limits.queuedBytes)
     }
 
     /// What the connection gets next, if it has room. Small parts are joined.
     package mutating func takePart(of exchange: ExchangeID) -> Bytes? {
-        guard let place = watches.index(forKey: exchange), watches.values[place].isWritable,
-            var part = watches.values[place].parts.popFirst()
+        guard let slot = slots[exchange], watches[slot]?.isWritable == true,
+            var part = watches[slot]?.parts.popFirst()
         else { return nil }
-        held.release(part)
-        while let size = watches.values[place].parts.first?.count,
-            part.count + size <= Limits.streamUnsentBytes
+        while let next = watches[slot]?.parts.first,
+            part.count + next.count <= Limits.streamUnsentBytes
         {
-            held.release(watches.values[place].parts[0])
-            part += watches.values[place].parts.removeFirst()
+            watches[slot]?.parts.removeFirst()
+            held.release(part)
+            held.release(next)
+            part += next
+            held.hold(part)
         }
-        held.hold(part)
-        watches.values[place].queuedBytes -= part.count
-        watches.values[place].sent = part
-        watches.values[place].isWritable = false
+        watches[slot]?.queuedBytes -= part.count
+        watches[slot]?.sent = part
+        watches[slot]?.isWritable = false
         return part
     }
 
     /// The connection has sent nearly all that it was given.
-    package mutating func noteWritable(_ exchange: ExchangeID) {
-        guard let place = watches.index(forKey: exchange) else { return }
-        held.release(watches.values[place].sent)
-        watches.values[place].sent = []
-        watches.values[place].isWritable = true
+    /// - Returns: whether this watch or another one has waited for that; nil if it is no watch.
+    @discardableResult
+    package mutating func noteWritable(_ exchange: ExchangeID) -> Bool? {
+        guard let slot = slots[exchange], let sent = watches[slot]?.sent else { return nil }
+        held.release(sent)
+        watches[slot]?.sent = []
+        watches[slot]?.isWritable = true
+        return watches[slot]?.stage != .following || watches[slot]?.hasParts == true
+            || !starved.isEmpty || !pageQueue.isEmpty
     }
 
     // MARK: Streamed responses
 
     mutating func beginResponse(_ body: Bytes, to exchange: ExchangeID) {
-        guard let place = watches.index(forKey: exchange) else { return }
-        watches.values[place].stage = .responding(byteCount: 0)
-        watches.values[place].response = body
+        guard let slot = slots[exchange] else { return }
+        watches[slot]?.stage = .responding(byteCount: 0)
+        watches[slot]?.response = body
         held.hold(body)
     }
 
@@ -243,13 +262,13 @@ package struct Watches: Sendable {
     /// share it, and its connection is dropped if it holds that memory for long. An archive gets
     /// small parts, because it has to pass every commit even on a slow link.
     mutating func takeNextOfResponse(to exchange: ExchangeID) -> Bytes? {
-        guard let watch = watches[exchange], case .responding(let start) = watch.stage,
+        guard let watch = self[exchange], case .responding(let start) = watch.stage,
             start < watch.response.count
         else { return nil }
         let part =
             watch.request.format.detail.isForArchive
             ? Bytes(watch.response[start...].prefix(limits.archivePartBytes)) : watch.response
-        watches[exchange]?.stage = .responding(byteCount: start + part.count)
+        self[exchange]?.stage = .responding(byteCount: start + part.count)
         return part
     }
 
@@ -258,7 +277,7 @@ package struct Watches: Sendable {
     /// Whether large events may be encoded for this watch. A client that is behind gets only half
     /// of the room, so that the rest is in connections, where a slow reader is noticed.
     package func hasRoom(for exchange: ExchangeID) -> Bool {
-        memory.hasRoom(for: watches[exchange]?.isIdle == true ? 0 : held.bytes)
+        memory.hasRoom(for: self[exchange]?.isIdle == true ? 0 : held.bytes)
     }
 
     /// Returns false if too much waits for the thread, or if starved watches wait for its end.
@@ -273,9 +292,9 @@ package struct Watches: Sendable {
 
     /// The watch follows again when its client has taken its events, or the core has room.
     package mutating func pause(_ exchange: ExchangeID, at version: Timestamp) {
-        let isIdle = watches[exchange]?.isIdle == true
-        watches[exchange]?.stage = isIdle ? .starved : .paused
-        watches[exchange]?.version = version
+        let isIdle = self[exchange]?.isIdle == true
+        self[exchange]?.stage = isIdle ? .starved : .paused
+        self[exchange]?.version = version
         if isIdle { starved.append(exchange) }
     }
 
@@ -284,19 +303,19 @@ package struct Watches: Sendable {
         guard let first = starved.first, encodingBytes == 0, memory.hasRoom(for: 0) else {
             return []
         }
-        let version = watches[first]?.version
+        let version = self[first]?.version
         let oldest = Array(starved.prefix(limits.visitsPerStep))
         starved.removeFirst(oldest.count)
-        starved.prepend(contentsOf: oldest.filter { watches[$0]?.version != version })
-        return oldest.filter { watches[$0]?.version == version }
+        starved.prepend(contentsOf: oldest.filter { self[$0]?.version != version })
+        return oldest.filter { self[$0]?.version == version }
     }
 
     // MARK: Snapshots
 
     /// Lets a watch wait for its turn to read a page.
     package mutating func queueForPage(_ exchange: ExchangeID) {
-        guard case .snapshot(let rest)? = watches[exchange]?.stage else { return }
-        watches[exchange]?.stage = .queuedForPage(rest)
+        guard case .snapshot(let rest)? = self[exchange]?.stage else { return }
+        self[exchange]?.stage = .queuedForPage(rest)
         pageQueue.append(exchange)
     }
 
@@ -304,28 +323,31 @@ package struct Watches: Sendable {
     package mutating func nextPage() -> (watch: Watch, rest: KeyRange)? {
         guard pagesInFlight < Limits.snapshotPagesPerCore, memory.hasRoom(for: 0),
             let exchange = pageQueue.popFirst(),
-            let watch = watches[exchange], case .queuedForPage(let rest) = watch.stage
+            let watch = self[exchange], case .queuedForPage(let rest) = watch.stage
         else { return nil }
-        watches[exchange]?.stage = .readingPage
+        self[exchange]?.stage = .readingPage
         pagesInFlight += 1
         return (watch, rest)
     }
 
     /// - Parameter rest: nil after the last page of a range.
     package mutating func pageArrived(for exchange: ExchangeID, rest: KeyRange?) {
-        guard watches[exchange]?.stage == .readingPage else { return }
-        if rest == nil { watches[exchange]?.snapshotRange += 1 }
+        guard self[exchange]?.stage == .readingPage else { return }
+        if rest == nil { self[exchange]?.snapshotRange += 1 }
         let next =
-            rest ?? watches[exchange].flatMap { $0.request.ranges[$0.snapshotRange...].first }
-        watches[exchange]?.stage = next.map { .snapshot($0) } ?? .paused
+            rest ?? self[exchange].flatMap { $0.request.ranges[$0.snapshotRange...].first }
+        self[exchange]?.stage = next.map { .snapshot($0) } ?? .paused
         pagesInFlight -= 1
     }
 
     // MARK: Time
 
     package mutating func setDue(_ exchange: ExchangeID, at time: Instant) {
-        guard let slot = watches[exchange]?.slot else { return }
-        watches[exchange]?.dueAt = time
+        if let slot = slots[exchange] { setDue(slot: slot, at: time) }
+    }
+
+    private mutating func setDue(slot: Int, at time: Instant) {
+        watches[slot]?.dueAt = time
         timers.set(time, of: slot)
         nextDeadline = min(nextDeadline, time)
     }
@@ -337,10 +359,11 @@ package struct Watches: Sendable {
         guard nextDeadline <= now else { return [] }
         var due: [ExchangeID] = []
         for slot in timers.takeDue(at: now, limit: limits.visitsPerStep) {
-            guard let dueAt = watches[slots[slot]]?.dueAt else { continue }
+            guard let dueAt = watches[slot]?.dueAt, let exchange = watches[slot]?.context.exchange
+            else { continue }
             let isDue = dueAt <= now || !mayPostpone
-            if isDue { due.append(slots[slot]) }
-            setDue(slots[slot], at: isDue ? now + limits.progressPause : dueAt)
+            if isDue { due.append(exchange) }
+            setDue(slot: slot, at: isDue ? now + limits.progressPause : dueAt)
         }
         let next = timers.earliest
         nextDeadline = next <= now ? next : max(next, now + limits.progressPause / 50)

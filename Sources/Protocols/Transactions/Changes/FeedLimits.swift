@@ -96,8 +96,8 @@ package struct FeedLimits: Hashable, Sendable {
     package var visitsPerStep = 512
     /// Bytes of deliveries that may wait for a core before a feed drops its watches: two rounds.
     package var backlogBytes = 16 << 20
-    /// Bytes of such deliveries above which the feed slows down: the work of a step or two.
-    package var pacedBytes: Int { backlogBytes / 64 }
+    /// Bytes of such deliveries above which the feed slows down: a commit for 256 watches.
+    package var pacedBytes: Int { backlogBytes / 256 }
     /// Bytes of changes from which on a response of `GET /v1/changes` is complete.
     package var answerBytes = Limits.bytesPerPage
     /// Bytes of JSON above which such a response is a stream. A smaller one finds room on any core.

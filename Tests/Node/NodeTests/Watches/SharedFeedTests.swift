@@ -48,6 +48,36 @@ import Transactions
         #expect(node.events(of: 0) == all && node.pageCount == 9 && node.waiting.count == 1)
     }
 
+    /// The parts of the larger commit exceed what a turn may send.
+    @Test(arguments: [1, 2], [100, 5_000])
+    func theNextPollWaitsUntilAThousandWatchesHaveTheirRound(cores: Int, byteCount: Int) {
+        let node = WatchingCores(cores)
+        for _ in 0..<1_000 { node.open("/v1/watch", on: 0) }
+        node.put("a", byteCount: byteCount)
+        // Each has a progress event and the commit.
+        #expect(node.partsBeforeSteps.suffix(2) == [1_000, 2_000] && node.waiting.count == 1)
+    }
+
+    @Test func onePageIsReadWhileTheLastOneIsEncoded() {
+        let node = WatchingCores(1) { $0.encodedInlineBytes = 100_000 }
+        node.pageSize = 20
+        node.open("/v1/watch", on: 0)
+        node.put(Array(repeating: "a", count: 40), byteCount: 50_000)
+        #expect(node.events(of: 0).count == 41 && node.pageCount == 2)
+        // Both pages were asked for before the client had more than its progress event.
+        #expect(node.partsBeforeSteps.suffix(3).prefix(2) == [1, 1])
+    }
+
+    @Test func aLongPollReadsNoPageBesideItsThread() {
+        let node = WatchingCores(1) { $0.encodedInlineBytes = 400 }
+        (node.pageSize, node.isThreadStalled) = (1, true)
+        node.put("a", "b", "c", byteCount: 500)
+        node.open("/v1/changes?since=100", on: 0)
+        node.isThreadStalled = false
+        node.settle()
+        #expect(node.endedCount == 1 && node.pageCount == 1)
+    }
+
     @Test func nothingOvertakesACommitThatIsWithTheThread() {
         let node = WatchingCores(2) {
             ($0.encodedInlineBytes, $0.progressPause) = (400, .milliseconds(100))

@@ -25,6 +25,10 @@ final class WatchingCores {
     private var last = Timestamp(rawValue: 100)
     private(set) var waiting: [(from: UnitAddress, request: RegionRequest)] = []
     private(set) var pageCount = 0
+    /// The most changes in a page.
+    var pageSize = Int.max
+    /// For each step of a feed, the number of parts that all clients had got before it.
+    private(set) var partsBeforeSteps: [Int] = []
 
     /// The parts or the body that each client has got.
     private(set) var received: [[Bytes]] = []
@@ -66,7 +70,9 @@ final class WatchingCores {
     }
 
     /// Each key is a commit. Their versions begin with 101.
-    func put(_ keys: String..., byteCount: Int = 1) {
+    func put(_ keys: String..., byteCount: Int = 1) { put(keys, byteCount: byteCount) }
+
+    func put(_ keys: [String], byteCount: Int) {
         for key in keys {
             last = last.successor
             changes.append(Change(.put, at: ChangePosition(last, Key(utf8: key))))
@@ -146,7 +152,9 @@ final class WatchingCores {
 
     private func carry(_ envelope: Envelope) {
         switch envelope.body {
-        case .request(let request): waiting.append((envelope.from, request))
+        case .request(let request):
+            waiting.append((envelope.from, request))
+            partsBeforeSteps.append(received.reduce(0) { $0 + $1.count })
         case .expire(let number):
             waiting.removeAll { $0.from == envelope.from && $0.request.number == number }
         case .toGateway: inboxes[envelope.to.core].append(.received(envelope))
@@ -172,7 +180,8 @@ final class WatchingCores {
                 query.range.contains($0.position.key) && $0.position >= query.from
                     && $0.position.version <= query.through
             }
-            outcome = .page(ChangePage(changes: found))
+            let next = found.dropFirst(pageSize).first?.position
+            outcome = .page(ChangePage(changes: Array(found.prefix(pageSize)), next: next))
         }
         post(.reply(RegionReply(number: request.number, outcomes: [.feed(outcome)])), to: core)
         return true
