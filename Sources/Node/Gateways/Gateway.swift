@@ -81,6 +81,8 @@ package struct Gateway {
     var scans: [ExchangeID: any PagedStream] = [:]
     var watches: Watches
     var watchWork = WatchWork()
+    /// Until when the watches pause whose callers have received too many events.
+    var slowedWatches: [ExchangeID: Instant] = [:]
     var feed: ChangeFeed
     var feedOutbox: FeedOutbox
 
@@ -203,20 +205,6 @@ package struct Gateway {
     private mutating func endStep(at now: Now, into effects: inout Effects) {
         if watchWork.isWanted || hasSentDeliveries { serveWatches(at: now, into: &effects) }
         deliveries.sendRuns(into: &effects)
-    }
-
-    private mutating func continueDueCoordinators(at now: Now, into effects: inout Effects) {
-        resume(deliveries.takeDue(at: now.instant), at: now, into: &effects)
-        for handle in deletions.takeDue(at: now.instant) {
-            stepDeletion(handle, .deadlineReached, at: now, into: &effects)
-        }
-        continueDueOpen(at: now, into: &effects)
-        if indexes.nextDeadline <= now.instant {
-            stepIndexes(.deadlineReached, at: now, into: &effects)
-        }
-        for handle in commits.takeDue(at: now.instant) {
-            stepCommit(handle, .deadlineReached, at: now, into: &effects)
-        }
     }
 
     // MARK: From a request to its answer

@@ -1,7 +1,11 @@
 /// What limited tokens have used on one core since its gateway last told the others.
 
 package struct TokenUse: Sendable {
-    package enum Unit: Sendable { case requests, bytes, work }
+    package enum Unit: CaseIterable, Sendable {
+        case requests, bytes, work
+        /// The bytes of watches, which the writes of others cause.
+        case events
+    }
 
     /// A new rate begins with a full bucket.
     package struct Bucket: Hashable, Sendable {

@@ -86,6 +86,7 @@ extension Gateway {
         {
             throw request.misreadVersion(at: now.wall) ?? .tooOldForSubject(oldest: oldest)
         }
+        if case .watch = operation { try meter.admitWatch(of: token, at: now.instant) }
         try meter.admit(token, weight: operation.weight, byteCount: bodyBytes, at: now.instant)
         guard operation.isLasting else { return }
         try countStream(of: token, on: context.bill, at: now.instant)
@@ -128,7 +129,10 @@ extension Gateway {
     /// Counts the bytes of a response against the limit of its token.
     @inline(__always)
     mutating func charge(_ context: ExchangeContext, byteCount: Int, at now: Instant) {
-        if let token = context.caller { meter.charge(token, byteCount: byteCount, at: now) }
+        guard let token = context.caller else { return }
+        meter.charge(
+            token, byteCount: byteCount, as: context.route.kind == .watch ? .events : .bytes,
+            at: now)
     }
 
     /// Removes the locks of other transactions, whose keys only operators may see.

@@ -5,6 +5,9 @@
 /// pass, and the rate holds on average. Each core has all buckets, and tells the others what it has
 /// used. So a node exceeds a limit by at most what its other cores admit in one pause.
 ///
+/// The events of watches have the rate of bytes, in a bucket of their own. History otherwise: (1) a
+/// visitor watches a prefix, (2) others write much there, (3) the visitor's only write is refused.
+///
 /// Each subject of a JWT has buckets and streams of its own, under the id of its caller.
 package import API
 package import Base
@@ -17,7 +20,7 @@ package struct TokenMeter: Sendable {
     private static let second: UInt64 = 1_000_000_000
     /// One request costs at most a day, which also keeps the sums far from an overflow.
     private static let costMax = 86_400 * second
-    /// The number of buckets above which new subjects are refused. Each has up to three.
+    /// The number of buckets above which new subjects are refused. Most have up to three.
     private static let bucketsMax = 3 * Limits.subjectsPerCore
 
     private let isAlone: Bool
@@ -50,9 +53,18 @@ package struct TokenMeter: Sendable {
         charge(token, work: Limits.workPerRequest, at: now)
     }
 
-    package mutating func charge(_ token: Token, byteCount: Int, at now: Instant) {
+    /// Refuses a new watch while the events of earlier ones are not paid for.
+    package func admitWatch(of token: Token, at now: Instant) throws(Problem) {
+        guard let rate = token.terms.bytesPerSecond else { return }
+        try refuseIfEmpty(Bucket(token: token.id, rate: rate, unit: .events), token, at: now)
+    }
+
+    package mutating func charge(
+        _ token: Token, byteCount: Int, as unit: @autoclosure () -> TokenUse.Unit = .bytes,
+        at now: Instant
+    ) {
         guard let rate = token.terms.bytesPerSecond, byteCount > 0 else { return }
-        use(byteCount, of: Bucket(token: token.id, rate: rate, unit: .bytes), at: now)
+        use(byteCount, of: Bucket(token: token.id, rate: rate, unit: unit()), at: now)
     }
 
     package mutating func charge(_ token: Token, work: Int, at now: Instant) {
@@ -60,24 +72,25 @@ package struct TokenMeter: Sendable {
         use(work, of: Bucket(token: token.id, rate: rate, unit: .work), at: now)
     }
 
-    /// Until when the token's bucket of work is empty; nil if it is not.
-    package func endOfDebt(of token: Token, at now: Instant) -> Instant? {
-        endOfDebt(of: token, token.terms.workPerSecond, .work, at: now)
+    /// Until when a bucket of the token is empty; nil if it is not.
+    package func endOfDebt(
+        of token: Token, in unit: TokenUse.Unit = .work, at now: Instant
+    ) -> Instant? {
+        guard let rate = token.terms.rate(of: unit),
+            let fullAt = paidUntil[Bucket(token: token.id, rate: rate, unit: unit)],
+            fullAt.nanoseconds > now.nanoseconds + Self.second
+        else { return nil }
+        return Instant(nanoseconds: fullAt.nanoseconds - Self.second)
     }
 
     /// The same for its work and its bytes.
     func endOfDebts(of token: Token, at now: Instant) -> Instant? {
-        let bytes = endOfDebt(of: token, token.terms.bytesPerSecond, .bytes, at: now)
-        return [bytes, endOfDebt(of: token, at: now)].compactMap { $0 }.max()
+        [.bytes, .work].compactMap { endOfDebt(of: token, in: $0, at: now) }.max()
     }
 
-    private func endOfDebt(of token: Token, _ rate: UInt64?, _ unit: TokenUse.Unit, at now: Instant)
-        -> Instant?
-    {
-        guard let rate, let fullAt = paidUntil[Bucket(token: token.id, rate: rate, unit: unit)],
-            fullAt.nanoseconds > now.nanoseconds + Self.second
-        else { return nil }
-        return Instant(nanoseconds: fullAt.nanoseconds - Self.second)
+    /// When one of the token's buckets is full again.
+    package func fullAt(_ unit: TokenUse.Unit, rate: UInt64, of token: Token) -> Instant {
+        paidUntil[Bucket(token: token.id, rate: rate, unit: unit)] ?? .origin
     }
 
     /// Counts a stream, unless its token has too many.
@@ -105,12 +118,8 @@ package struct TokenMeter: Sendable {
     private mutating func refuseNewSubject(_ token: Token, at now: Instant) throws(Problem) {
         if tidiedAt + .seconds(1) <= now { tidy(at: now) }
         guard token.signIn != nil, paidUntil.count >= Self.bucketsMax else { return }
-        let rates: [(UInt64?, TokenUse.Unit)] = [
-            (token.terms.requestsPerSecond, .requests), (token.terms.bytesPerSecond, .bytes),
-            (token.terms.workPerSecond, .work),
-        ]
-        let own = rates.compactMap { rate, unit in
-            rate.map { Bucket(token: token.id, rate: $0, unit: unit) }
+        let own = TokenUse.Unit.allCases.compactMap { unit in
+            token.terms.rate(of: unit).map { Bucket(token: token.id, rate: $0, unit: unit) }
         }
         if !own.isEmpty, own.allSatisfy({ paidUntil[$0] == nil }) { throw .tooManySubjects }
     }
@@ -118,7 +127,7 @@ package struct TokenMeter: Sendable {
     private func refuseIfEmpty(_ bucket: Bucket, _ token: Token, at now: Instant) throws(Problem) {
         let fullAt = paidUntil[bucket] ?? now
         guard fullAt.nanoseconds >= now.nanoseconds + Self.second else { return }
-        let name = bucket.unit == .bytes ? "bytes_per_second" : "requests_per_second"
+        let name = bucket.unit == .requests ? "requests_per_second" : "bytes_per_second"
         throw .rateLimited(token, name, bucket.rate, wait: fullAt.since(now) - .seconds(1))
     }
 
@@ -166,6 +175,16 @@ package struct TokenMeter: Sendable {
         // A filter would hash all other buckets again.
         let full = paidUntil.compactMap { $0.value <= now ? $0.key : nil }
         for bucket in full { paidUntil[bucket] = nil }
+    }
+}
+
+extension TokenTerms {
+    fileprivate func rate(of unit: TokenUse.Unit) -> UInt64? {
+        switch unit {
+        case .requests: requestsPerSecond
+        case .bytes, .events: bytesPerSecond
+        case .work: workPerSecond
+        }
     }
 }
 

@@ -58,6 +58,20 @@ extension Gateway {
         return min(min(owners, timestamps), waits)
     }
 
+    mutating func continueDueCoordinators(at now: Now, into effects: inout Effects) {
+        resume(deliveries.takeDue(at: now.instant), at: now, into: &effects)
+        for handle in deletions.takeDue(at: now.instant) {
+            stepDeletion(handle, .deadlineReached, at: now, into: &effects)
+        }
+        continueDueOpen(at: now, into: &effects)
+        if indexes.nextDeadline <= now.instant {
+            stepIndexes(.deadlineReached, at: now, into: &effects)
+        }
+        for handle in commits.takeDue(at: now.instant) {
+            stepCommit(handle, .deadlineReached, at: now, into: &effects)
+        }
+    }
+
     /// Expires overdue requests. Their shard replies at once with the outcomes that it knows.
     mutating func expireDue(at now: Now, into effects: inout Effects) {
         for place in requests.overdue(at: now.instant) {

@@ -6,6 +6,7 @@ internal import Commands
 internal import Coordination
 internal import DequeModule
 internal import Messages
+internal import TokenRules
 internal import Transactions
 
 extension Gateway {
@@ -37,7 +38,7 @@ extension Gateway {
         case .snapshot?:
             watches.queueForPage(exchange)
             readSnapshots(at: now, into: &effects)
-        case .paused?: joinFeed(exchange)
+        case .paused?: if !waitsForRate(exchange, at: now.instant) { joinFeed(exchange) }
         case .responding?: continueResponse(to: exchange, at: now, into: &effects)
         case .queuedForPage?, .readingPage?, .following?, .encoding?, .starved?, nil: break
         }
@@ -100,6 +101,40 @@ extension Gateway {
         charge(context, byteCount: part.count, at: now.instant)
         turn.spend(answerBytes: part.count)
         streams.send(part, on: exchange, into: &effects)
+        if let token = context.caller,
+            let end = meter.endOfDebt(of: token, in: .events, at: now.instant)
+        {
+            slowDown(exchange, until: end, at: now)
+        }
+    }
+
+    // MARK: The rate of events
+
+    /// Takes a watch out of its feed. Its queued events are still sent, so it waits without memory.
+    ///
+    /// It waits only for the debt that it has found, which includes all that it has sent before.
+    /// The caller's other watches could otherwise keep the bucket empty for good.
+    @inline(never)
+    private mutating func slowDown(_ exchange: ExchangeID, until end: Instant, at now: Now) {
+        guard let watch = watches[exchange], let version = watch.version else { return }
+        switch watch.stage {
+        case .following: pause(exchange, through: version, at: now)
+        // Without a follower, it pauses when its events have been encoded.
+        case .encoding: leaveFeed(exchange, at: now)
+        case .paused: break
+        case .snapshot, .queuedForPage, .readingPage, .starved, .responding: return
+        }
+        slowedWatches[exchange] = slowedWatches[exchange] ?? end
+    }
+
+    /// Returns true if a paused watch may not follow yet, and then sets its timer.
+    private mutating func waitsForRate(_ exchange: ExchangeID, at now: Instant) -> Bool {
+        guard let end = slowedWatches[exchange], now < end else {
+            slowedWatches[exchange] = nil
+            return false
+        }
+        watches.setDue(exchange, at: min(end, now + watches.limits.progressPause))
+        return true
     }
 
     // MARK: Snapshots
@@ -161,6 +196,11 @@ extension Gateway {
             watches[exchange]?.isAsking = true
             watchWork.order(shared: follower.isHandedOver) { $0.asking.append(follower) }
         } else if watch.stage == .starved || watch.stage == .encoding || health.isStopping {
+            sendVersion(to: exchange, at: now, into: &effects)
+        } else if watch.stage == .paused, watch.isWritable, !watch.hasParts,
+            slowedWatches[exchange] != nil
+        {
+            guard waitsForRate(exchange, at: now.instant) else { return joinFeed(exchange) }
             sendVersion(to: exchange, at: now, into: &effects)
         }
     }
@@ -225,6 +265,7 @@ extension Gateway {
 
     mutating func removeWatch(_ exchange: ExchangeID) -> Watch? {
         guard let watch = watches.remove(exchange) else { return nil }
+        slowedWatches[exchange] = nil
         if let follower = watch.follower {
             watchWork.order(shared: follower.isHandedOver) { $0.leaving.append(follower) }
         }

@@ -7,6 +7,7 @@ import Node
 import Replication
 import Telemetry
 import Testing
+import TokenRules
 
 final class ClusterGateway {
     let cluster: RegionCluster
@@ -48,6 +49,12 @@ final class ClusterGateway {
     func step(_ event: GatewayEvent) throws {
         host.step(event)
         try settle()
+    }
+
+    /// Gives these terms to all requests, for the minute in which a copy of the tokens is valid.
+    func limit(by terms: TokenTerms) {
+        let table = TokenTable.of(.named(Token.anonymousName, terms))
+        deliver(.toGateway(.tokens(AccessCopy(table, confirmedAt: cluster.now.instant))), from: nil)
     }
 
     func dropHeld() { queued = [] }

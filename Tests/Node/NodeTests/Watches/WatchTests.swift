@@ -7,6 +7,7 @@ import Node
 import Replication
 import Telemetry
 import Testing
+import TokenRules
 import Transactions
 
 /// The client of the first request of a gateway.
@@ -15,10 +16,11 @@ private final class Watching {
     let gateway: ClusterGateway
     private var acknowledged = 0
 
-    init(_ query: String = "", after writes: [String] = []) throws {
+    init(_ query: String = "", after writes: [String] = [], by terms: TokenTerms? = nil) throws {
         let writer = try ClusterGateway.divided { $0.historyKept = .seconds(60) }
         for key in writes { try writer.run(.put, "/v1/kv/\(key)", "0") }
         writer.restart()
+        if let terms { writer.limit(by: terms) }
         gateway = writer
         try gateway.ask(.get, "/v1/watch" + query)
         try read()
@@ -76,6 +78,35 @@ private final class Watching {
         try watch.gateway.step(.cancelled(Watching.client))
         try watch.gateway.pass(seconds: 1)
         #expect(watch.gateway.isIdle && watch.gateway.streamed.last == .abort)
+    }
+
+    @Test func eventsHaveABucketOfTheirOwnAndWaitForIt() throws {
+        var terms = TokenTerms.keys(.both, "")
+        terms.bytesPerSecond = 1_000
+        let watch = try Watching(by: terms)
+        let gateway = watch.gateway
+        // Another client writes more than the watcher may receive in twelve seconds.
+        let large = Transaction(then: [
+            .put(
+                Key(utf8: "z"), Bytes(repeating: 0x61, count: 13_000), timeToLive: nil,
+                returnPrevious: false)
+        ])
+        let route = try #require(gateway.cluster[1].statuses.first { $0.group == .first })
+        _ = gateway.cluster[1].send(.transaction(large), by: route.region.route, nil)
+        try gateway.pass(seconds: 1)
+        try watch.read()
+        try watch.put("vote")
+        #expect(try gateway.run(.get, "/v1/changes?wait_seconds=0").problem == .rateLimited)
+
+        func events(afterSeconds seconds: Int) throws -> [String] {
+            for _ in 0..<seconds {
+                try gateway.pass(seconds: 1)
+                try watch.read()
+            }
+            return watch.events
+        }
+        #expect(try events(afterSeconds: 8) == ["progress", "commit z", "progress"])
+        #expect(try events(afterSeconds: 6).last == "commit vote")
     }
 
     @Test func oneWatchFollowsSeveralKeysAndPrefixes() throws {
