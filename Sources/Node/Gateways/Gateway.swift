@@ -49,6 +49,7 @@ package struct Gateway {
     var waitingJWTs = WaitingJWTs()
     var keyRefreshes = KeyRefreshes()
     var meter: TokenMeter
+    var allowances = Allowances()
     var ledger = Ledger()
     var throttle = Throttle()
 

@@ -3,6 +3,7 @@
 /// These values travel with every call, so they contain only integers. Times are microseconds.
 package import Base
 package import TokenRules
+package import Transactions
 
 /// What a request waits for. `docs/operations/diagnosis.md` describes each phase.
 @usableFromInline
@@ -43,6 +44,9 @@ package struct CallCost: Hashable, Sendable {
     /// The slowest call that the coordinator of an open transaction has made; otherwise 0.
     @usableFromInline package var region: UInt64 = 0
     @usableFromInline package var store: UInt32 = 0
+    /// The `WriteCost` of writes that have a `WriteGrant`; otherwise 0.
+    @usableFromInline package var storedBytes: UInt32 = 0
+    @usableFromInline package var storedKeys: UInt32 = 0
 
     @inlinable package init() {}
 
@@ -95,6 +99,13 @@ package struct CallCost: Hashable, Sendable {
     @inlinable package mutating func add(work more: Int) {
         work = UInt32(clamping: Int(work) + more)
     }
+
+    package var stored: WriteCost { WriteCost(bytes: Int(storedBytes), keys: Int(storedKeys)) }
+
+    package mutating func add(stored more: WriteCost) {
+        storedBytes = UInt32(clamping: Int(storedBytes) + more.bytes)
+        storedKeys = UInt32(clamping: Int(storedKeys) + more.keys)
+    }
 }
 
 /// What a reader thread reports with its result.
@@ -117,6 +128,9 @@ package struct Payer: Hashable, Sendable {
 
     /// All clients without a token are one payer.
     package init(_ token: Token?) { number = token.map { $0.id &+ 2 } ?? 1 }
+
+    /// The id of the token or the subject, if it `isToken`.
+    package var token: UInt64 { number &- 2 }
 
     /// The cluster's own work, and the requests of earlier programs.
     @inlinable package static var cluster: Payer { Payer(number: 0) }

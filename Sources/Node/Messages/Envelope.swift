@@ -98,6 +98,8 @@ package struct RegionRequest: Sendable {
     package var lacksTickets = false
     /// The work after which the region refuses what is not decided yet; 0 for no bound.
     package var workMax: UInt32 = 0
+    /// Set for the writes of a caller that pays for what they store.
+    package var grant: WriteGrant?
     package var payer = Payer.cluster
 
     package init(
@@ -110,6 +112,9 @@ package struct RegionRequest: Sendable {
         self.rule = rule
         self.route = route
     }
+
+    /// The level of the first program that understands it, apart from its commands and its rule.
+    package var ownLevel: ProgramLevel { max(route.level, grant?.level ?? .release1) }
 }
 
 /// One outcome for each command of the request, in its order. A further reply without outcomes

@@ -5,6 +5,8 @@ package struct TokenUse: Sendable {
         case requests, bytes, work
         /// The bytes of watches, which the writes of others cause.
         case events
+        /// The cost of writes. Its rate is per day, and its bucket holds a day's worth.
+        case allowance
     }
 
     /// A new rate begins with a full bucket.
@@ -18,12 +20,12 @@ package struct TokenUse: Sendable {
         }
     }
 
-    /// Nanoseconds of each bucket.
-    package let used: [Bucket: UInt64]
+    /// Nanoseconds of each bucket. Those of an allowance are negative if more was returned.
+    package let used: [Bucket: Int64]
     /// The change of the open streams, by the id of their token.
     package let streams: [UInt64: Int]
 
-    package init(used: [Bucket: UInt64], streams: [UInt64: Int]) {
+    package init(used: [Bucket: Int64], streams: [UInt64: Int]) {
         (self.used, self.streams) = (used, streams)
     }
 }

@@ -40,6 +40,11 @@ package enum Refusal: Error, Hashable, Sendable {
     case diskFull(SpaceShortage)
     /// The write stores a value under this exceeded quota. Earlier programs read it as `diskFull`.
     case quotaExceeded(String)
+    /// The caller has used up its share of outcomes under this quota. Earlier programs read it as
+    /// `quotaExceeded`.
+    case outcomesExceeded(String)
+    /// The write costs more than the amount of its `WriteGrant`, or than its caller has left.
+    indirect case allowanceExceeded(AllowanceShortage)
     /// A bounded queue is full.
     case overloaded(resource: Resource)
     /// There is no leader here that can accept the command. Nothing was written.
@@ -97,7 +102,7 @@ package enum Refusal: Error, Hashable, Sendable {
         switch self {
         case .noLeader, .dismissed, .rangeChanging, .timeUnknown, .staleRoute: true
         case .diskFull, .quotaExceeded, .overloaded, .replicaTooStale, .notFollower,
-            .versionUnknown,
+            .versionUnknown, .outcomesExceeded, .allowanceExceeded,
             .versionExpired, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown,
             .storageFailed, .notUnderstood, .rangeClosed, .locked, .keyLocked, .restoring,
             .limitsUsedUp, .tooMuchWork:
@@ -110,11 +115,12 @@ package enum Refusal: Error, Hashable, Sendable {
         switch self {
         case .diskFull, .overloaded, .noLeader, .replicaTooStale, .notFollower, .versionUnknown,
             .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown, .storageFailed,
-            .locked, .keyLocked, .dismissed, .rangeChanging, .timeUnknown, .quotaExceeded:
+            .locked, .keyLocked, .dismissed, .rangeChanging, .timeUnknown, .quotaExceeded,
+            .outcomesExceeded:
             .release1
         case .notUnderstood, .versionExpired, .staleRoute, .rangeClosed: .release2
         case .restoring: .release3
-        case .limitsUsedUp, .tooMuchWork: .release8
+        case .limitsUsedUp, .tooMuchWork, .allowanceExceeded: .release8
         }
     }
 }

@@ -116,7 +116,8 @@ package struct BatchCoordinator: Sendable {
                 rest.append(command)
             case .refused(.outcomeUnknown): return nil
             // This write was not carried out either, and its outcome is final.
-            case .refused(.notUnderstood), .refused(.keyLocked), .refused(.overloaded(.lockWaits)):
+            case .refused(.notUnderstood), .refused(.keyLocked), .refused(.overloaded(.lockWaits)),
+                .refused(.allowanceExceeded):
                 break
             case .raw, .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion,
                 .restore, .index, .open,

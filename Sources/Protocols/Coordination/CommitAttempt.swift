@@ -137,7 +137,8 @@ extension Outcome {
         case .noLeader?, .staleRoute?, .overloaded?, .deadlineExceeded?, .locked?, .keyLocked?:
             false
         // These follow the search for the record.
-        case .diskFull?, .quotaExceeded?, .versionExpired?: false
+        case .diskFull?, .quotaExceeded?, .outcomesExceeded?, .allowanceExceeded?, .versionExpired?:
+            false
         default: true
         }
     }

@@ -100,7 +100,8 @@ enum Samples {
     static let refusals: [Refusal] =
         [
             .diskFull(SpaceShortage(free: 1, needed: 2, refusesDeletes: true)),
-            .quotaExceeded("shop"),
+            .quotaExceeded("shop"), .outcomesExceeded("shop"),
+            .allowanceExceeded(AllowanceShortage(needed: 1)), .allowanceExceeded(shortage),
             .diskFull(SpaceShortage(.files, free: 1, needed: 2, refusesDeletes: false)),
             .diskFull(SpaceShortage(.stores, free: 1, needed: 2, refusesDeletes: false)),
             .noLeader, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .replicaTooStale("old"),
@@ -140,6 +141,11 @@ enum Samples {
             + [1, UInt64.max].map { (payer) -> PeerEnvelope in
                 var request = RegionRequest(number: 1, deadline: deadline, commands: reads)
                 request.payer = Payer(number: payer)
+                return PeerEnvelope(core: 1, body: .request(request))
+            }
+            + grants.map { (grant) -> PeerEnvelope in
+                var request = RegionRequest(number: 1, deadline: deadline, commands: writes)
+                request.grant = grant
                 return PeerEnvelope(core: 1, body: .request(request))
             }
             + stamps.map {
@@ -195,6 +201,19 @@ extension Samples {
         var reply = RegionReply(number: 1, outcomes: [])
         for phase in RequestPhase.allCases { reply.cost[phase] = 1 << UInt32(2 * phase.rawValue) }
         (reply.cost.work, reply.cost.region, reply.cost.store) = (.max, 7, 3)
+        (reply.cost.storedBytes, reply.cost.storedKeys) = (.max, 2)
         return reply
+    }
+
+    fileprivate static var grants: [WriteGrant] {
+        var recording = WriteGrant(amount: .max)
+        recording.recordsResults = true
+        return [WriteGrant(), WriteGrant(amount: 0), recording]
+    }
+
+    fileprivate static var shortage: AllowanceShortage {
+        var shortage = AllowanceShortage(needed: 300)
+        (shortage.bytesPerDay, shortage.waitSeconds) = (1_000, 7)
+        return shortage
     }
 }

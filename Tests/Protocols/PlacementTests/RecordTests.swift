@@ -94,7 +94,9 @@ import Transactions
         (quota.usedBytes, quota.measuredAt) = (3, WallTime(milliseconds: 4))
         all += [QuotaRequest.list, .set(quota), .remove("a")].map { .ask(number: 9, .quotas($0)) }
         all += [[], [quota]].map { .answer(number: 9, .quotas($0)) }
-        all += [.exceeded(.init()), .exceeded(.init(term: 1, revision: 2, exceeded: [quota]))]
+        var notice = QuotaNotice(term: 1, revision: 2)
+        notice.list([quota, Quota("cache", space: .raw, prefix: .least, bytes: 5)])
+        all += [.exceeded(.init()), .exceeded(notice)]
         all += requests.map { .ask(number: 9, $0) }
         all += answers.map { .answer(number: 9, $0) }
         return all + steps.map { .order(MoveOrder($0, for: .first, membershipNumber: 4)) }

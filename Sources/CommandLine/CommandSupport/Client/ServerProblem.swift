@@ -107,6 +107,8 @@ package struct ServerProblem {
             member("oldest_version").map {
                 "\(server.momentOption) \($0)   # the oldest version that can be read"
             }
+        case .quotaExceeded where detail?.contains("write_bytes_per_day") == true:
+            server.command("token show", because: "shows this token's limits")
         case .outcomeUnknown where changes == .stores: server.storesAdvice
         case .outcomeUnknown where changes == .regions, .regionNotFound: server.regionsAdvice
         case .outcomeUnknown where changes == .tokens, .tokenNotFound: server.tokensAdvice

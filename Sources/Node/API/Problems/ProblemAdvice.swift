@@ -228,8 +228,9 @@ extension ProblemCode {
                 + "them, then repeat the request."
         case .versionNotSupported: "The request's HTTP version is not 1.0, 1.1 or 2."
         case .quotaExceeded:
-            "The keys under a prefix take more space than its quota allows: new values are "
-                + "refused, reads and deletes continue. Delete keys, or raise the quota."
+            "A prefix takes more space than its quota allows, or the caller has stored more than "
+                + "its own limit, such as write_bytes_per_day. Reads continue. Delete keys, wait "
+                + "as long as the detail says, or raise the limit."
         case .quotaNotFound: "There is no such quota; GET /v1/quotas lists them."
         case .indexNotFound: "There is no such index; GET /v1/indexes lists them."
         case .indexExists:

@@ -28,6 +28,8 @@ extension Problem {
         switch refusal {
         case .diskFull(let shortage): self.init(shortage)
         case .quotaExceeded(let name): self = .quotaExceeded(name)
+        case .outcomesExceeded(let name): self = .outcomesExceeded(name)
+        case .allowanceExceeded(let shortage): self.init(shortage)
         case .overloaded(let resource):
             self.init(
                 .overloaded,

@@ -88,6 +88,9 @@ extension Gateway {
         }
         if case .watch = operation { try meter.admitWatch(of: token, at: now.instant) }
         try meter.admit(token, weight: operation.weight, byteCount: bodyBytes, at: now.instant)
+        if context.bill.paysForWrites {
+            ledger.entries[context.bill.entry]?.prepaidBytes = bodyBytes
+        }
         guard operation.isLasting else { return }
         try countStream(of: token, on: context.bill, at: now.instant)
     }
@@ -240,6 +243,7 @@ extension ExchangeContext {
 extension TokenTerms {
     fileprivate var isLimited: Bool {
         requestsPerSecond != nil || bytesPerSecond != nil || workPerSecond != nil || streams != nil
+            || writeBytesPerDay != nil
     }
 }
 

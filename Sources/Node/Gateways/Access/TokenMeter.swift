@@ -1,9 +1,13 @@
-/// The limits of tokens on one node: requests, bytes and work per second, and open streams.
+/// The limits of tokens on one node: requests, bytes and work per second, stored bytes per day, and
+/// open streams.
 ///
 /// A rate is a bucket that holds one second's worth, kept as the time until which its use is paid.
 /// A request passes while the bucket is not empty and may overdraw it, so a batch of any size can
 /// pass, and the rate holds on average. Each core has all buckets, and tells the others what it has
 /// used. So a node exceeds a limit by at most what its other cores admit in one pause.
+///
+/// An allowance is a bucket that holds one day's worth. Its use is reserved in advance and partly
+/// returned (`Allowances`), so only deletes overdraw it.
 ///
 /// The events of watches have the rate of bytes, in a bucket of their own. History otherwise: (1) a
 /// visitor watches a prefix, (2) others write much there, (3) the visitor's only write is refused.
@@ -18,14 +22,15 @@ package struct TokenMeter: Sendable {
     private typealias Bucket = TokenUse.Bucket
 
     private static let second: UInt64 = 1_000_000_000
-    /// One request costs at most a day, which also keeps the sums far from an overflow.
-    private static let costMax = 86_400 * second
+    private static let day = 86_400 * second
+    /// The other cores learn at once of a write that takes this fraction of an allowance.
+    private static let urgentFraction: UInt64 = 64
     /// The number of buckets above which new subjects are refused. Most have up to three.
     private static let bucketsMax = 3 * Limits.subjectsPerCore
 
     private let isAlone: Bool
     private var paidUntil: [Bucket: Instant] = [:]
-    private var unshared: [Bucket: UInt64] = [:]
+    private var unshared: [Bucket: Int64] = [:]
     /// The open streams of limited tokens on all cores. Neither table contains a zero.
     private var streams: [UInt64: Int] = [:]
     private var unsharedStreams: [UInt64: Int] = [:]
@@ -131,20 +136,43 @@ package struct TokenMeter: Sendable {
         throw .rateLimited(token, name, bucket.rate, wait: fullAt.since(now) - .seconds(1))
     }
 
-    private mutating func use(_ count: Int, of bucket: Bucket, at now: Instant) {
+    /// One request costs at most a day, which also keeps the sums far from an overflow.
+    mutating func use(_ count: Int, of bucket: TokenUse.Bucket, at now: Instant) {
         let (product, isHuge) = UInt64(count).multipliedReportingOverflow(by: Self.second)
         let exact =
             isHuge ? min(UInt64(count) / bucket.rate, 86_400) * Self.second : product / bucket.rate
-        let cost = min(exact, Self.costMax)
+        payAndShare(Int64(min(exact, Self.day)), of: bucket, at: now)
+    }
+
+    private mutating func payAndShare(_ cost: Int64, of bucket: Bucket, at now: Instant) {
         pay(cost, of: bucket, at: now)
         guard !isAlone else { return }
         unshared[bucket, default: 0] += cost
         shareSoon(at: now)
     }
 
-    private mutating func pay(_ cost: UInt64, of bucket: Bucket, at now: Instant) {
-        let start = max(paidUntil[bucket] ?? now, now)
-        paidUntil[bucket] = Instant(nanoseconds: start.nanoseconds + cost)
+    private mutating func pay(_ cost: Int64, of bucket: Bucket, at now: Instant) {
+        let start = Int64(max(paidUntil[bucket] ?? now, now).nanoseconds)
+        paidUntil[bucket] = Instant(nanoseconds: UInt64(clamping: start + cost))
+    }
+
+    // MARK: Allowances
+
+    /// The bytes that are left; negative after deletes have overdrawn the allowance.
+    package func room(in bucket: TokenUse.Bucket, overdrawing: Bool = false, at now: Instant) -> Int
+    {
+        let used = max(paidUntil[bucket] ?? now, now).nanoseconds - now.nanoseconds
+        let left = Int128(Self.day) * (overdrawing ? 2 : 1) - Int128(used)
+        return Int(clamping: left * Int128(bucket.rate) / Int128(Self.day))
+    }
+
+    /// Takes bytes for which there is `room`, or returns them if the count is negative.
+    package mutating func spend(_ count: Int, of bucket: TokenUse.Bucket, at now: Instant) {
+        guard count != 0 else { return }
+        let cost = Int64(clamping: Int128(count) * Int128(Self.day) / Int128(bucket.rate))
+        payAndShare(cost, of: bucket, at: now)
+        // Each core could spend the whole bucket within one pause.
+        if !isAlone, cost.magnitude > Self.day / Self.urgentFraction { nextDeadline = now }
     }
 
     // MARK: The other cores
@@ -184,6 +212,7 @@ extension TokenTerms {
         case .requests: requestsPerSecond
         case .bytes, .events: bytesPerSecond
         case .work: workPerSecond
+        case .allowance: writeBytesPerDay
         }
     }
 }

@@ -85,6 +85,9 @@ extension Gateway {
                 if let owner = requests[exchange]?.owner {
                     open.hosted[owner.transaction]?.work.commitFreesLocks = isAsync
                 }
+                if allowances.hasAttempts {
+                    endAttempt(of: .commit(handle), for: exchange, with: outcome, at: now.instant)
+                }
                 answerCommit(exchange, outcome, at: now, into: &effects)
             }
         }

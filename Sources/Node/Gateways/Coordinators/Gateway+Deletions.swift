@@ -56,6 +56,7 @@ extension Gateway {
                 send(.rangeDeletion(step), for: .deletion(handle), until: deadline, into: &effects)
             case .answer(let outcome):
                 guard let exchange else { continue }
+                endAttempt(of: .deletion(handle), for: exchange, with: outcome, at: now.instant)
                 throttle.endCoordinated(exchange, at: now.instant)
                 proceed(exchange, coordinated: outcome, at: now, into: &effects)
             }

@@ -65,14 +65,17 @@ extension Gateway {
         if case .feed(let group) = owner, case .feed(.changes) = step {
             return bill(ofPageFor: group)
         }
-        let request: CommandExchange.Handle? =
-            switch owner {
-            case .commit(let commit): commits.exchange(of: commit)
-            case .deletion(let deletion): deletions.exchange(of: deletion)
-            case .inserts(let request): request
-            default: nil
-            }
-        return request.flatMap { requests[$0]?.context.bill } ?? Bill()
+        return request(ofStepsOf: owner).flatMap { requests[$0]?.context.bill } ?? Bill()
+    }
+
+    @inline(__always)
+    mutating func request(ofStepsOf owner: Parcel.Owner) -> CommandExchange.Handle? {
+        switch owner {
+        case .commit(let commit): commits.exchange(of: commit)
+        case .deletion(let deletion): deletions.exchange(of: deletion)
+        case .inserts(let request): request
+        default: nil
+        }
     }
 
     /// A token pays for the past changes that only its own watches read. History otherwise: (1) a
@@ -96,9 +99,14 @@ extension Gateway {
             else { return }
             ledger.add(call, reply.cost, to: bill.entry)
             charge(work: Int(reply.cost.work), on: bill)
+            if bill.paysForWrites {
+                deliveries.note(reply.cost.stored, of: handle)
+                chargeStored(reply.cost.stored, on: bill)
+            }
             if ledger.hasNotes(bill) { trace(call, of: deliveries.parcels[handle], reply.cost) }
         } else if let bill = deliveries.lateBills[reply.number] {
             charge(work: Int(reply.cost.work), on: bill)
+            chargeStored(reply.cost.stored, on: bill)
             guard ledger.slowCount > 0, !ledger.entries.contains(bill.entry) else { return }
             effects.append(.news(.lateReply(id(of: bill), reply.cost)))
         }

@@ -49,6 +49,7 @@ extension Gateway {
             return true
         }
         guard parcel.notBefore > now.instant else { return false }
+        if parcel.bill.paysForWrites { grant(&parcel, at: now.instant) }
         let held = deliveries.hold(parcel, at: now.instant, into: &effects)
         requests[handle]?.worker = .parcel(held)
         return true

@@ -23,6 +23,8 @@ struct Bill: Sendable {
     var isLimited = false
     /// Whether it has one of work or of bytes.
     fileprivate(set) var hasRates = false
+    /// False if the token has neither an allowance nor a limit of bytes.
+    fileprivate(set) var paysForWrites = false
 }
 
 struct Ledger: Sendable {
@@ -42,6 +44,8 @@ struct Ledger: Sendable {
         /// The work at which a transaction is refused, and that at which a batch pauses; or 0.
         var workMax: UInt32 = 0
         var pausesAt: UInt32 = 0
+        /// The bytes of its bodies that its writes have not stored yet.
+        var prepaidBytes = 0
     }
 
     struct Notes: Sendable {
@@ -87,6 +91,8 @@ struct Ledger: Sendable {
             tokens.count(requests: 1, work: work, at: bill.token, now.instant)
             bill.isLimited = token.terms.workPerSecond != nil
             bill.hasRates = bill.isLimited || token.terms.bytesPerSecond != nil
+            bill.paysForWrites =
+                token.terms.bytesPerSecond != nil || token.terms.writeBytesPerDay != nil
         }
         let entry = Entry(start: start, work: work, client: bill.client, token: bill.token)
         bill.entry = entries.insert(entry)
@@ -124,7 +130,11 @@ struct Ledger: Sendable {
         var entry = Entry(start: now.instant, client: bill.client, token: bill.token)
         entry.workMax = entries[request.entry]?.workMax ?? 0
         (bill.entry, bill.hasRates) = (entries.insert(entry), request.hasRates)
-        if let client = notes(of: request)?.client { note(bill) { $0.client = client } }
+        // The token may get a limit before the commit.
+        bill.paysForWrites = request.payer.isToken
+        if let names = notes(of: request), names.client != nil {
+            note(bill) { ($0.client, $0.token) = (names.client, names.token) }
+        }
         if let caller = subjects.caller(of: request.entry) { subjects.note(caller, of: bill.entry) }
         return bill
     }

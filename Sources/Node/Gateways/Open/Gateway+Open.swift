@@ -115,6 +115,9 @@ extension Gateway {
             return reply(to: caller, .open(OpenReport(.noRoom)), into: &effects)
         }
         open.callers[caller] = handle
+        if let bill = open.hosted[handle]?.bill {
+            ledger.entries[bill.entry]?.prepaidBytes += byteCount
+        }
         if requester != address { lockWaits.limit(&call, of: .call(caller), byteCount: byteCount) }
         // The rights need no room either, or a subject at its limit could not commit.
         let rightBytes = call.writable?.reduce(0) { $0 + $1.byteCount } ?? 0

@@ -16,10 +16,11 @@ package import KnownBugs
 package import Messages
 internal import Placement
 package import Replication
+internal import Transactions
 
 package struct Deliveries: Sendable {
     package struct Report: Sendable {
-        package let parcel: Parcel
+        package var parcel: Parcel
         /// nil if no region has taken the commands, and their owner has to cut them anew.
         package var outcomes: [Outcome]?
         var stamp: ReplicaStamp?
@@ -81,7 +82,7 @@ package struct Deliveries: Sendable {
         else { return }
         // An unknown command would close the connection, and leave every write on it in doubt.
         guard let (store, level) = routing.outdatedProgram(at: target),
-            request.commands.contains(where: { max($0.level, request.route.level) > level })
+            request.commands.contains(where: { max($0.level, request.ownLevel) > level })
         else {
             guard target.store == nil, request.joinsRun else {
                 let envelope = Envelope(from: address, to: target, body: .request(request))
@@ -225,6 +226,10 @@ package struct Deliveries: Sendable {
     @inline(__always)
     mutating func endCall(of handle: Parcel.Handle, on store: StoreID) -> (Bill, TimedCall)? {
         parcels[handle]?.endCall(on: store, at: now)
+    }
+
+    mutating func note(_ stored: WriteCost, of handle: Parcel.Handle) {
+        parcels[handle]?.storedCost = UInt32(clamping: stored.total)
     }
 
     /// - Parameter store: the sender; nil for this store.

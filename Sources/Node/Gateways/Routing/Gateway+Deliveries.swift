@@ -27,6 +27,7 @@ extension Gateway {
         guard var parcel = requests[handle]?.pack(run, as: handle, at: now.instant) else { return }
         parcel.route = route
         if parcel.bill.hasRates, holdsBack(&parcel, of: handle, at: now, into: &effects) { return }
+        if parcel.bill.paysForWrites { grant(&parcel, at: now.instant) }
         if let id = run[0].call?.id, let since = lostStores.loss(ofCoordinator: id) {
             parcel.beginWait(at: since)
         }
@@ -47,6 +48,7 @@ extension Gateway {
         if parcel.bill.hasRates, !pace(&parcel, of: handle, at: now.instant) {
             return endOverdrawn(handle, at: now, into: &effects)
         }
+        if parcel.bill.paysForWrites, keys.isEmpty { grant(&parcel, at: now.instant) }
         _ = parcel.waits(after: obstacle ?? .noLeader, by: routing, at: now.instant)
         let held = deliveries.hold(parcel, at: now.instant, into: &effects)
         requests[handle]?.worker = .parcel(held)
@@ -65,6 +67,7 @@ extension Gateway {
         {
             parcel.workMax = workLeft(on: parcel.bill)
         }
+        if parcel.bill.paysForWrites { grant(&parcel, at: deliveries.now) }
         return deliveries.send(parcel, by: routing, into: &effects)
     }
 
@@ -133,6 +136,7 @@ extension Gateway {
 
     mutating func pass(_ report: Deliveries.Report?, at now: Now, into effects: inout Effects) {
         guard let report else { return }
+        if report.parcel.allowance > 0 { return settle(report, at: now, into: &effects) }
         if report.parcel.unbilledSince < now.instant { bill(unanswered: report.parcel) }
         if report.parcel.throttledReads > 0 {
             throttle.endReads(
@@ -176,7 +180,7 @@ extension Gateway {
     }
 
     @inline(__always)
-    private mutating func note(_ report: Deliveries.Report, in handle: CommandExchange.Handle?) {
+    mutating func note(_ report: Deliveries.Report, in handle: CommandExchange.Handle?) {
         guard let stamp = report.stamp, let handle else { return }
         let store = report.parcel.target?.store ?? info.store
         let region = report.parcel.patience == .step ? nil : report.parcel.route.region

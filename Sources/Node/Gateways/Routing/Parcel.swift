@@ -100,6 +100,12 @@ package struct Parcel: Sendable {
     var bill = Bill()
     /// It is paused until then, because its caller is in debt.
     var notBefore = Instant.origin
+    /// Every sending has the same grant, because a write is sent again only if it had no effect.
+    var grant: WriteGrant?
+    /// The cost that the last reply has named.
+    var storedCost: UInt32 = 0
+    /// The `write_bytes_per_day` from which the amount is reserved; 0 if nothing is.
+    var allowance: UInt64 = 0
     /// When it began or had its last reply, and when it was sent last.
     var unbilledSince: Instant
     var sentAt = Instant.origin
@@ -333,6 +339,7 @@ extension Parcel {
             rule: rule, route: route)
         (request.payer, sentAt) = (bill.isLimited ? bill.payer.limited : bill.payer, now)
         request.workMax = workMax
+        request.grant = grant
         return (request, receiver)
     }
 }

@@ -9,6 +9,10 @@ enum CallCostRecord {
         bytes.appendMessage(number) { bytes in
             cost.forEachPhase { bytes.appendField(UInt32($0.rawValue), varint: UInt64($1)) }
             bytes.appendField(13, varint: UInt64(cost.work))
+            if cost.storedBytes > 0 || cost.storedKeys > 0 {
+                bytes.appendField(16, varint: UInt64(cost.storedBytes))
+                bytes.appendField(17, varint: UInt64(cost.storedKeys))
+            }
             guard cost.region > 0 else { return }
             bytes.appendField(14, varint: cost.region)
             bytes.appendField(15, varint: UInt64(cost.store))
@@ -25,6 +29,8 @@ enum CallCostRecord {
             case 13: cost.work = UInt32(clamping: try reader.varint(field))
             case 14: cost.region = try reader.varint(field)
             case 15: cost.store = UInt32(clamping: try reader.varint(field))
+            case 16: cost.storedBytes = UInt32(clamping: try reader.varint(field))
+            case 17: cost.storedKeys = UInt32(clamping: try reader.varint(field))
             default: try reader.skip(field)
             }
         }

@@ -63,7 +63,7 @@ package struct PeerEnvelope: Sendable {
         switch body {
         case .request(let request):
             request.rule != nil && request.commands.first?.kind == .transaction
-                ? .release3 : request.commands.reduce(request.route.level) { max($0, $1.level) }
+                ? .release3 : request.commands.reduce(request.ownLevel) { max($0, $1.level) }
         case .raft(let message): message.level
         case .placement(.exceeded), .placement(.ask(_, .quotas)): .release6
         case .placement(.raise(let feature)), .placement(.raised(let feature)): feature.level
@@ -122,6 +122,7 @@ package struct PeerEnvelope: Sendable {
                     bytes.appendField(15, bool: request.payer.isClient)
                 }
                 bytes.appendField(20, varint: UInt64(request.workMax))
+                if let grant = request.grant { GrantRecord.append(grant, 16, to: &bytes) }
                 bytes.appendField(62, bool: request.isRunOfVersionedWrites)
             }
         case .reply(let reply):
@@ -192,6 +193,7 @@ package struct PeerEnvelope: Sendable {
         var route = RegionRoute.first
         var givesTickets = false
         var (payer, workMax) = (Payer.cluster, 0 as UInt32)
+        var grant: WriteGrant?
         while let field = try reader.next() {
             switch field.number {
             case 1: number = try reader.varint(field)
@@ -202,6 +204,7 @@ package struct PeerEnvelope: Sendable {
             case 14: payer = Payer(number: try reader.fixed64(field))
             case 15: if try reader.bool(field) { payer = Payer(nil) }
             case 20: workMax = UInt32(clamping: try reader.varint(field))
+            case 16: grant = try GrantRecord.read(reader.message(field))
             case 62: givesTickets = try reader.bool(field)
             default: try reader.skip(field)
             }
@@ -218,7 +221,7 @@ package struct PeerEnvelope: Sendable {
             number: number, deadline: now + .nanoseconds(Int64(min(left, longest))),
             commands: commands, rule: rule, route: route)
         request.lacksTickets = !givesTickets && request.isRunOfVersionedWrites
-        (request.payer, request.workMax) = (payer, workMax)
+        (request.payer, request.workMax, request.grant) = (payer, workMax, grant)
         return request
     }
 

@@ -118,6 +118,10 @@ enum PeerOutcomeRecord {
             bytes.appendField(15, bool: shortage.refusesDeletes)
             bytes.appendField(16, varint: shortage.unit.rawValue)
         case .quotaExceeded(let name): bytes.appendField(12, bytes: Bytes(name.utf8))
+        case .outcomesExceeded(let name):
+            bytes.appendField(12, bytes: Bytes(name.utf8))
+            bytes.appendField(25, bool: true)
+        case .allowanceExceeded(let shortage): GrantRecord.append(shortage, 26, to: &bytes)
         case .overloaded(let resource):
             bytes.appendField(11, varint: 1)
             bytes.appendField(12, bytes: Bytes(resource.label.utf8))
@@ -198,6 +202,8 @@ enum PeerOutcomeRecord {
         var open: OpenReport?
         var lock: LockID?
         var isDismissed = false
+        var isOfOutcomes = false
+        var allowance: AllowanceShortage?
         var resource: Refusal.Resource?
         var regions: [RegionDescriptor] = []
         var shortage = SpaceShortage(free: 0, needed: 0, refusesDeletes: false)
@@ -236,6 +242,8 @@ enum PeerOutcomeRecord {
             case 22: fields.regions.append(try RegionRecord.read(reader.message(field)))
             case 23: fields.step = try StepOutcomeRecord.read(reader.message(field))
             case 24: fields.deletion = try DeletionOutcomeRecord.read(reader.message(field))
+            case 25: fields.isOfOutcomes = try reader.bool(field)
+            case 26: fields.allowance = try GrantRecord.shortage(reader.message(field))
             case 61 where !isInReport:
                 fields.open = try OpenStepRecord.report(reader.message(field))
             case 70: fields.indexStep = try IndexStepRecord.outcome(reader.message(field))
@@ -300,8 +308,9 @@ enum PeerOutcomeRecord {
         _ fields: Fields, at offset: Int
     ) throws(DecodeError) -> Refusal {
         switch fields.refusal {
+        case 0 where fields.isOfOutcomes: return .outcomesExceeded(fields.text)
         case 0 where !fields.text.isEmpty: return .quotaExceeded(fields.text)
-        case 0: return .diskFull(fields.shortage)
+        case 0: return fields.allowance.map { .allowanceExceeded($0) } ?? .diskFull(fields.shortage)
         case 1:
             let resource =
                 fields.resource ?? Refusal.Resource.allCases.first { $0.label == fields.text }

@@ -94,7 +94,7 @@ package struct ExceededQuotas: Sendable {
 }
 
 extension Quota {
-    fileprivate func covers(_ key: Key) -> Bool { key.bytes.starts(with: prefix.bytes) }
+    func covers(_ key: Key) -> Bool { key.bytes.starts(with: prefix.bytes) }
 }
 
 extension Key {

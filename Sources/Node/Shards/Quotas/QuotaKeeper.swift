@@ -56,7 +56,8 @@ package struct QuotaKeeper: Sendable {
     package init(_ stored: [Quota]?, term: Term, mutations: Mutations = Mutations()) {
         quotas = stored ?? []
         draft = quotas
-        notice = QuotaNotice(term: term, exceeded: quotas.filter(\.isExceeded))
+        notice = QuotaNotice(term: term)
+        notice.list(quotas)
         noticeAt = stored == nil ? .distantFuture : .origin
         rules = RegionRules(mutations: mutations)
     }
@@ -138,7 +139,8 @@ package struct QuotaKeeper: Sendable {
         }
         quotas = written
         notice.revision += 1
-        (notice.exceeded, noticeAt) = (written.filter(\.isExceeded), .origin)
+        notice.list(written)
+        noticeAt = .origin
         if !calls.isEmpty { measureAt = .origin }
         answered = (answered + calls).suffix(Limits.quotaChangesKept)
         return calls

@@ -92,7 +92,7 @@ extension Shard {
     mutating func adopt(_ notice: QuotaNotice) {
         guard notice.isNewer(than: placement.quotas.notice) else { return }
         placement.quotas.notice = notice
-        state.exceeded = ExceededQuotas(notice.exceeded, after: state.exceeded)
+        state.adopt(notice)
         // A `ShardMessage` would make the other cores believe that the store has split.
         for core in 1..<settings.cores {
             state.send(.placement(.exceeded(notice)), to: UnitAddress(core: core, unit: .shard))

@@ -15,6 +15,7 @@ package struct PendingRequest: Sendable {
     var deadline: Instant
     let payer: Payer
     let workMax: UInt32
+    var grant: WriteGrant?
     var watch: Stopwatch
     var commands: [CommandState]
     var missing: Int
@@ -49,7 +50,7 @@ package struct PendingRequest: Sendable {
         commands = request.commands.map { _ in .begun }
         missing = request.commands.count
         let isRead = request.commands.first?.isWrite == false
-        (payer, workMax) = (request.payer, request.workMax)
+        (payer, workMax, grant) = (request.payer, request.workMax, request.grant)
         watch = Stopwatch(in: isRead ? .replicate : .queue, at: now)
         if isRead { reads = request }
     }

@@ -31,9 +31,7 @@ extension Shard {
             guard state.failure == nil else { return }
             if let store = sender.store { return receive(message, from: store, at: now) }
             if case .lookUp(let key) = message { lookUp(key, at: now) }
-            if case .exceeded(let new) = message {
-                state.exceeded = ExceededQuotas(new.exceeded, after: state.exceeded)
-            }
+            if case .exceeded(let new) = message { state.adopt(new) }
         case .notice(let notice): receive(notice, from: sender, at: now)
         }
     }

@@ -47,6 +47,7 @@ struct ShardState {
 
     var disk: DiskGuard?
     var exceeded: ExceededQuotas?
+    var outcomeShares: OutcomeShares?
     var catalog = IndexCatalog()
     var features = StoreFeatures()
     /// How long the syncs of the store's log take.

@@ -48,17 +48,23 @@ package enum QuotaRequest: Hashable, Sendable {
     case remove(String)
 }
 
-/// The exceeded quotas, from the leader of region 1 to every store.
+/// The quotas, from the leader of region 1 to every store.
 package struct QuotaNotice: Hashable, Sendable {
     package var term: Term
     /// Rises with each write of the term.
     package var revision: UInt64
     package var exceeded: [Quota]
+    /// Those that are not exceeded. An earlier program names none.
+    package var others: [Quota] = []
 
     package init(term: Term = 0, revision: UInt64 = 0, exceeded: [Quota] = []) {
         self.term = term
         self.revision = revision
         self.exceeded = exceeded
+    }
+
+    package mutating func list(_ quotas: [Quota]) {
+        (exceeded, others) = (quotas.filter(\.isExceeded), quotas.filter { !$0.isExceeded })
     }
 
     package func isNewer(than other: QuotaNotice) -> Bool {

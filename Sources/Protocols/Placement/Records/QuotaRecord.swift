@@ -74,6 +74,7 @@ extension QuotaNotice {
             bytes.appendField(1, varint: term)
             bytes.appendField(2, varint: revision)
             for quota in exceeded { quota.append(3, to: &bytes) }
+            for quota in others { quota.append(4, to: &bytes) }
         }
     }
 
@@ -85,6 +86,7 @@ extension QuotaNotice {
             case 1: term = try reader.varint(field)
             case 2: revision = try reader.varint(field)
             case 3: exceeded.append(try Quota(reading: reader.message(field)))
+            case 4: others.append(try Quota(reading: reader.message(field)))
             default: try reader.skip(field)
             }
         }

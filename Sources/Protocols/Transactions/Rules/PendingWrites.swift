@@ -44,6 +44,7 @@ package struct PendingWrites: Hashable, Sendable {
         /// Every key ends with a version, which `store` replaces.
         var batch = WriteBatch()
         var count = 0
+        var costBytes = 0
         var areDeletions = true
         var expiries: ClosedRange<WallTime>?
         var hull: KeyRange?
@@ -99,7 +100,7 @@ package struct PendingWrites: Hashable, Sendable {
             }
         }
         var made = Encoded(
-            count: fixed.count, areDeletions: fixed.areDeletions,
+            count: fixed.count, costBytes: fixed.cost.bytes, areDeletions: fixed.areDeletions,
             expiries: fixed.expiries(from: Timestamp.zero.wall), hull: fixed.hull, entries: entries)
         fixed.store(at: .zero, in: records, into: &made.batch)
         (encoded, list, values) = (made, timed.list, timed.values)
@@ -112,6 +113,15 @@ package struct PendingWrites: Hashable, Sendable {
     package var areDeletions: Bool {
         encoded?.areDeletions != false
             && !values.contains { if case .put = $0 { true } else { false } }
+    }
+
+    package var cost: WriteCost {
+        var bytes = encoded.map { $0.costBytes + ($0.entries?.byteCount ?? 0) } ?? 0
+        for (key, write) in zip(order, values) {
+            bytes += key.bytes.count
+            if case .put(let value, _) = write { bytes += value.count }
+        }
+        return WriteCost(bytes: bytes, keys: count)
     }
 
     /// The first result for a key that gets a value.

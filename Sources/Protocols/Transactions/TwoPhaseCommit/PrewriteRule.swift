@@ -154,7 +154,7 @@ package struct Prewrite: Hashable, Sendable {
             decision.batch.put(.raw, id.lockKey, lock.encoded)
         }
         decision.reservedBytes = lock.commitBytes
-        decision.freesSpace = writes.areDeletions
+        (decision.freesSpace, decision.cost) = (writes.areDeletions, writes.cost)
         if writes.storedBytes <= reader.limits.keptIntentBytes, writes.count <= Limits.keysPerPart {
             decision.intents = KeptIntents(writes: writes, name: lock.name)
         }
@@ -172,6 +172,8 @@ package struct StepDecision: Hashable, Sendable {
     package var reservedBytes = 0
     /// Whether a prewrite only deletes, so that a full disk accepts it.
     package var freesSpace = false
+    /// The cost of the writes of a prewrite.
+    package var cost = WriteCost()
     /// When the first and the last of the committed values expire.
     package var expiries: ClosedRange<WallTime>?
     /// The keys that the step commits, for the `ChangeIndex`.

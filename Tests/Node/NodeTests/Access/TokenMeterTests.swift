@@ -63,6 +63,32 @@ import TokenRules
         #expect((4_000...4_600).contains(passed))
     }
 
+    @Test(arguments: [1, 200_000, 1 << 53] as [UInt64])
+    func anAllowanceBeginsFullAndRefillsEvenly(rate: UInt64) {
+        var meter = TokenMeter(cores: 1)
+        let bucket = TokenUse.Bucket(token: 1, rate: rate, unit: .allowance)
+        func room(afterHours hours: UInt64) -> Int {
+            meter.room(in: bucket, at: accessTime(hours * 3_600_000).instant)
+        }
+        #expect(room(afterHours: 0) == rate)
+        meter.spend(Int(rate), of: bucket, at: accessTime(0).instant)
+        #expect([0, 6, 24, 48].map(room) == [0, Int(rate) / 4, Int(rate), Int(rate)])
+    }
+
+    @Test func theOtherCoresLearnWhatIsReservedAndReturned() throws {
+        var (one, other) = (TokenMeter(cores: 2), TokenMeter(cores: 2))
+        let bucket = TokenUse.Bucket(token: 1, rate: 86_400, unit: .allowance)
+        let now = accessTime(0).instant
+        func roomOfOther(after spent: Int) throws -> Int {
+            one.spend(spent, of: bucket, at: now)
+            #expect(one.nextDeadline == now, "a large write is shared without a pause")
+            let share = one.share()
+            other.take(try #require(share), at: now)
+            return other.room(in: bucket, at: now)
+        }
+        #expect(try [80_000, -30_000].map(roomOfOther) == [6_400, 36_400])
+    }
+
     @Test func streamsCountOnAllCoresUntilTheyEnd() throws {
         var (one, other) = (TokenMeter(cores: 2), TokenMeter(cores: 2))
         let (limited, now) = (token(streams: 2), accessTime(0).instant)

@@ -136,6 +136,8 @@ final class ClusterGateway {
                 queued.append(envelope)
             } else if case .toGateway = envelope.body {
                 host.step(.received(envelope))
+            } else if case .reply = envelope.body {
+                host.step(.received(envelope))
             } else {
                 cluster[envelope.to.store?.number ?? 1].inbox.append(.received(envelope))
             }

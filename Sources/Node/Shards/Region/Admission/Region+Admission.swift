@@ -28,6 +28,7 @@ extension Region {
             }
             var task = WriteTask(command, at: place, in: slot, until: request.deadline)
             (task.payer, task.waitsWithoutTicket) = (request.payer, request.lacksTickets)
+            task.hasGrant = request.grant != nil
             let write = shard.work.writes.insert(consume task)
             shard.requests[handle]?.commands[index] = .writing(write)
             if letsWait(write, command, at: now, on: &shard) { continue }

@@ -70,6 +70,12 @@ extension Region {
         if let refusal = shard.exceeded?.refusal(of: step, decision, by: rules) {
             return abandon(write, refusal, at: now, on: &shard)
         }
+        let bill =
+            task.hasGrant || shard.outcomeShares != nil
+            ? StorageBill(of: step, decision, shard.requests[task.place.request]?.grant) : nil
+        if isPrewrite, let bill, let refusal = shard.refusal(of: bill, by: write) {
+            return refuseWhenConfirmed(write, refusal, at: now, on: &shard)
+        }
         // A prewrite takes the space for both phases. History that this prevents: (1) a prewrite
         // uses the last free bytes, (2) commit and rollback are refused, (3) readers wait forever.
         if isPrewrite || !rules.finishesOnFullDisk,
@@ -79,18 +85,9 @@ extension Region {
         {
             return abandon(write, refusal, at: now, on: &shard)
         }
+        if let bill { shard.note(bill, by: write) }
         if case .prewrite(let prewrite) = step {
-            // A revision replaces the intents, unless its entry is refused. Only the data knows.
-            var intents = prewrite.revisedAt == nil ? decision.intents : nil
-            rules.injectBug(in: &intents, of: prewrite, among: admission.locks)
-            admission.noteDecided(id, by: decision, intents: intents)
-            // What has expired for the prewrite must have expired at the commit timestamp, even if
-            // another leader issues that.
-            recordBound(for: time.issuePresent(at: now.wall))
-            traceLocks(of: prewrite.work, at: nil)
-            let work = shard.noteWritten(
-                keys: prewrite.work.then.count, byteCount: decision.batch.byteCount)
-            weigh(task.command, work: work, isReplicated: true)
+            noteLocked(by: prewrite, decision, task.command, at: now, on: &shard)
         }
         proposals.add { $0.append(decision.batch) }
         noteFinish(decision)
@@ -101,6 +98,24 @@ extension Region {
         }
         shard.work.writes[write]?.attempt.noteStored(decision)
         joinNext(write, outcome, at: now, on: &shard)
+    }
+
+    @inline(__always)
+    private mutating func noteLocked(
+        by prewrite: Prewrite, _ decision: StepDecision, _ command: Command, at now: Now,
+        on shard: inout ShardState
+    ) {
+        // A revision replaces the intents, unless its entry is refused. Only the data knows.
+        var intents = prewrite.revisedAt == nil ? decision.intents : nil
+        rules.injectBug(in: &intents, of: prewrite, among: admission.locks)
+        admission.noteDecided(prewrite.id, by: decision, intents: intents)
+        // What has expired for the prewrite must have expired at the commit timestamp, even if
+        // another leader issues that.
+        recordBound(for: time.issuePresent(at: now.wall))
+        traceLocks(of: prewrite.work, at: nil)
+        let work = shard.noteWritten(
+            keys: prewrite.work.then.count, byteCount: decision.batch.byteCount)
+        weigh(command, work: work, isReplicated: true)
     }
 
     /// Gives the lock of an async commit its results and its `minCommit`.

@@ -254,6 +254,13 @@ extension Region {
         if let refusal = shard.exceeded?.refusal(of: decision.writes) {
             return abandon(write, refusal, at: now, on: &shard)
         }
+        let bill =
+            shard.work.writes[write]?.hasGrant == true
+                || identity != nil && shard.outcomeShares != nil
+            ? StorageBill(of: command, decision.writes, recordBytes: record.count) : nil
+        if let bill, let refusal = shard.refusal(of: bill, by: write) {
+            return refuseWhenConfirmed(write, refusal, at: now, on: &shard)
+        }
         let indexBytes = writesIndex ? decision.writes.keys.byteCount : 0
         if let refusal = takeSpace(
             for: command, decision.writes.storedBytes + record.count + indexBytes,
@@ -261,6 +268,7 @@ extension Region {
         {
             return abandon(write, refusal, at: now, on: &shard)
         }
+        if let bill { shard.note(bill, by: write) }
         let expiries = decision.writes.expiries(from: version.wall)
         let (records, entry) = (records, proposals.nextEntry)
         leadership?.cleanup.noteWrite(expiries?.upperBound ?? version.wall)

@@ -10,6 +10,7 @@ internal import Messages
 internal import Raw
 internal import Replication
 internal import Storage
+internal import Transactions
 
 extension Region {
     mutating func countReadyRanges(at now: Now, on shard: inout ShardState) {
@@ -49,9 +50,13 @@ extension Region {
         guard !hasTooMuchUnsynced(on: shard) else {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
-        if let refusal = takeSpace(for: task.command, weight.byteCount, on: &shard) {
+        let cost = WriteCost(deleting: count, of: weight)
+        if let refusal = shard.refusal(toStore: cost, by: write)
+            ?? takeSpace(for: task.command, weight.byteCount, on: &shard)
+        {
             return abandon(write, refusal, at: now, on: &shard)
         }
+        if task.hasGrant { shard.noteStored(cost, by: write) }
         if case .rangeDeletion(let step) = task.command {
             let group = group
             let change = leadership?.intent.prepare(step, in: group, live: count, weight)

@@ -9,6 +9,7 @@ internal import Commands
 internal import Messages
 internal import Raw
 internal import Storage
+internal import Transactions
 
 extension Region {
     /// Finds the current value, if the rule needs it. The write holds its latch.
@@ -81,13 +82,18 @@ extension Region {
         if let refusal = shard.exceeded?.refusal(of: command) {
             return abandon(write, refusal, at: now, on: &shard)
         }
+        // An event during which this replica has begun to lead may show an earlier time.
+        let wall = max(now.wall, reachedTime)
+        let cost = task.hasGrant ? WriteCost(of: task.command, over: current, at: wall) : nil
+        if let cost, let refusal = shard.refusal(toStore: cost, by: write) {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
         if let refusal = takeSpace(
             for: task.command, command.storedBytes(over: current), on: &shard)
         {
             return abandon(write, refusal, at: now, on: &shard)
         }
-        // An event during which this replica has begun to lead may show an earlier time.
-        let wall = max(now.wall, reachedTime)
+        if let cost { shard.noteStored(cost, by: write) }
         let sizeBefore = proposals.nextByteCount
         let (decided, hasChanges) = proposals.add { batch in
             let before = batch.count

@@ -122,6 +122,9 @@ extension Region {
         switch refusal {
         case .versionUnknown, .rangeTooLarge, .answerTooLarge:
             answerUnchanged(write, .refused(refusal), at: now, on: &shard)
+        // Another leader may have recorded the outcome of this very request.
+        case .allowanceExceeded, .outcomesExceeded:
+            answerUnchanged(write, .refused(refusal), at: now, on: &shard)
         default: abandon(write, refusal, at: now, on: &shard)
         }
     }

@@ -26,6 +26,8 @@ package struct WriteTask: Sendable {
     var state = State.waiting
     /// See `RegionRequest.lacksTickets`.
     var waitsWithoutTicket = false
+    /// Whether its request has a `WriteGrant`.
+    var hasGrant = false
     var pass = Admission.Pass()
     /// Used only by versioned writes.
     var attempt = TransactionAttempt()
