@@ -1,8 +1,10 @@
 """Storage quotas on real nodes: what is refused, what still works, and how space returns."""
 
+import itertools
 import os
 
 import pytest
+from admin import Admin, right, send
 from harness import patience, until
 
 PATHS = {"kv": "/v1", "raw": "/v1/raw"}
@@ -213,3 +215,32 @@ def test_space_returns_although_it_is_little_of_its_file(start, space, query):
     node.succeed("PUT", "/v1/quotas/shop", {"space": space, "prefix": "s/", "bytes": 200_000})
     until(lambda: "quota_cleared" in node.log.read_text(), "the space returns", patience(240), 0.1)
     assert put(node, "s/new", space).status == 200
+
+
+@pytest.mark.parametrize("keys", [["shop/a"], ["shop/a", "z"]], ids=["one region", "two regions"])
+def test_outcomes_are_bounded_for_each_caller_and_fill_no_quota(new_cluster, keys):
+    [node] = cluster = new_cluster(1)
+    cluster.split("t", "kv")
+    node.succeed("PUT", f"/v1/kv/{keys[-1]}", os.urandom(20_000).hex())
+    admin = Admin(node)
+    visitor = admin.create("visitor", right("kv", "", "r"))
+    owner = admin.create("owner", right("kv", ""))
+    admin.send("PUT /v1/quotas/shop", {"space": "kv", "prefix": "shop/", "bytes": 200_000})
+
+    def read(secret, name):
+        body = {"then": [{"op": "get", "key": key} for key in keys]}
+        return send(node, secret, "POST /v1/txn", body, {"Idempotency-Key": str(name)})
+
+    names = itertools.count()
+    until(lambda: read(visitor, next(names)).status == 507, "the visitor has used up its share")
+    assert "too many outcomes under the quota shop" in read(visitor, "new").json()["detail"]
+    assert read(visitor, 0).status == 200
+
+    def quota():
+        return admin.send("GET /v1/quotas").json()["quotas"][0]
+
+    seen = set()
+    until(lambda: seen.add(quota().get("measured_at")) or len(seen) > 2, "a new measurement")
+    assert quota()["used_bytes"] < 100_000
+    assert read(owner, "new").status == 200
+    assert send(node, owner, "PUT /v1/kv/shop/b", "hat").status == 200

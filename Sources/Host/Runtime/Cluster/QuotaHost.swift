@@ -14,7 +14,7 @@ final class QuotaHost: Sendable {
     var exceeded: [KeyRange] { ranges.withLock { $0 } }
 
     func reclaim(_ new: [KeyRange]) {
-        ranges.withLock { $0 = new + new.map(\.outcomes) + new.map(\.sections) }
+        ranges.withLock { $0 = new + new.map(\.sections) }
     }
 
     func survey(_ asked: [KeyRange]) {

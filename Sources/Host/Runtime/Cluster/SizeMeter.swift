@@ -31,7 +31,8 @@ final class SizeMeter: @unchecked Sendable {
         self.peers = peers
     }
 
-    /// Measures the pieces that the ranges have in these spans.
+    /// Measures the pieces that the ranges have in these spans. Recorded outcomes are left out,
+    /// because any caller can place them under any prefix (`OutcomeShares`).
     /// - Parameter done: gets nil if the store is too busy or too slow.
     func measure(
         _ ranges: [KeyRange], in spans: MeasuredSpans,
@@ -51,9 +52,7 @@ final class SizeMeter: @unchecked Sendable {
                 }
                 for span in spans.all where span.overlaps(range) {
                     guard Clocks.monotonic() < deadline else { return nil }
-                    let piece = span.intersection(range)
-                    byteCount += try engine.bytes(ofStored: piece)
-                    byteCount += try engine.bytes(ofStored: piece.outcomes)
+                    byteCount += try engine.bytes(ofStored: span.intersection(range))
                 }
                 answer.sizes.append(byteCount)
             }
@@ -120,12 +119,9 @@ final class SizeMeter: @unchecked Sendable {
 }
 
 extension KeyRange {
-    /// The outcomes and verdicts that belong to the versioned keys among these stored ones.
-    var outcomes: KeyRange { anchored(under: OutcomeSpace.prefix) }
-    /// The entries of the sections that begin at these keys.
-    var sections: KeyRange { anchored(under: IndexSection.space) }
-
-    private func anchored(under first: UInt8) -> KeyRange {
+    /// The entries of the sections that begin at the versioned keys among these stored ones.
+    var sections: KeyRange {
+        let first = IndexSection.space
         func moved(_ bound: Key?) -> Key {
             guard let bytes = bound?.bytes, bytes.first ?? 0 <= VersionedSpace.prefix else {
                 return Key([first + 1])
