@@ -96,7 +96,8 @@ package struct ImportRun {
         let remaining: RemainingKeys
         do throws(CommandFailure) {
             try await copy(&entries, to: &load, &columns)
-            remaining = try await RemainingKeys(after: load, entries.advice, isChosen: isChosen)
+            remaining = try await RemainingKeys(
+                after: load, entries.advice, isChosen: isChosen, countsAll: json)
         } catch {
             // Only the error advises an import, because the others would meet the same error.
             for var warning in repetition(load, entries.advice) + entries.warnings {

@@ -12,18 +12,21 @@ struct RemainingKeys {
     private(set) var warnings: [Diagnosis] = []
     private let stored: StoredKeys
     private let advice: ImportAdvice
+    private let countsAll: Bool
 
     /// One page of keys, which costs about as much as the start of the command.
     private static let othersCountedMax = Limits.entriesPerPage
 
     /// Counts the keys, and with `--prune` deletes the rows of a longer version of the input.
-    /// - Parameter isChosen: whether the prefix is from the file's name. Another import may have
-    ///   chosen it at the same time.
+    /// - Parameters:
+    ///   - isChosen: whether the prefix is from the file's name. Another import may have chosen it
+    ///     at the same time.
+    ///   - countsAll: whether a script gets the number, which is worth a read of the whole table.
     init(
-        after load: ImportLoad, _ advice: ImportAdvice, isChosen: Bool
+        after load: ImportLoad, _ advice: ImportAdvice, isChosen: Bool, countsAll: Bool
     ) async throws(CommandFailure) {
         stored = load.stored.forReport
-        self.advice = advice
+        (self.advice, self.countsAll) = (advice, countsAll)
         // A failed export leaves an empty file, which must not empty the table.
         guard load.imported > 0 else { return }
         let rows = NumberedRows(advice, in: load.stored)
@@ -56,10 +59,11 @@ struct RemainingKeys {
             warnings.append(Diagnosis(.warning, "rows_remain", fact, advice: command))
         }
         guard let prefix = advice.options.keyPrefix, !prefix.isEmpty else { return }
+        // A prefix that was empty has only the keys of this import, and of any concurrent one.
+        let isBounded = if case .empty = load.replaced.state { false } else { !countsAll }
         let (total, isComplete) = try await stored.repeating {
             [stored] () async throws(CommandFailure) -> (count: Int, isComplete: Bool) in
-            // A prefix that was empty has only the keys of this import, and of any concurrent one.
-            if case .empty = load.replaced.state { return (try await stored.count(prefix), true) }
+            guard isBounded else { return (try await stored.count(prefix), true) }
             return try await stored.count(prefix, upTo: load.keys.count + Self.othersCountedMax)
         }
         let others = max(0, total - load.keys.count)

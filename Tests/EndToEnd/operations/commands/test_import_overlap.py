@@ -35,13 +35,13 @@ def test_the_report_counts_replaced_values_and_other_keys(martlet, shell, tmp_pa
     assert "t/f" in shell(advice(done, "other_keys")).text
 
 
-def test_the_report_does_not_count_a_large_table(martlet, shell, tmp_path):
+def test_only_the_json_counts_a_large_table(martlet, shell, tmp_path):
     (tmp_path / "old").write_text("key,value\n" + "".join(f"{n},1\n" for n in range(10_500)))
     (tmp_path / "new").write_text("key,value\nnew,1\n")
     shell(f"{martlet} import old --prefix t/")
+    assert "at least 10000 keys" in shell(f"{martlet} import new --prefix t/").messages
     done = shell(f"{martlet} import new --prefix t/ --json")
-    assert "other_keys" not in json.loads(done.text) and "at least 10000 keys" in done.messages
-    assert json.loads(shell(f"{martlet} import old --prefix t/ --json").text)["other_keys"] == 1
+    assert json.loads(done.text)["other_keys"] == 10_500
 
 
 @pytest.mark.parametrize("prefix", ["", "--prefix t/"])
