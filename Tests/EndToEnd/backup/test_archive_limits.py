@@ -57,3 +57,25 @@ def test_commits_are_stored_during_a_slow_backup(new_cluster, archive, tmp_path)
     writer.await_that(lambda: max(folder.glob("*/*/log/*[0-9]")).name > name, "two segments")
     assert not list(folder.glob("*/*/kv/*/2"))
     archive.catch_up(writer, node)
+
+
+@pytest.mark.parametrize(
+    "limits",
+    [{"work_per_second": 200}, {"bytes_per_second": 20_000}],
+    ids=lambda limits: next(iter(limits)),
+)
+def test_a_backup_leaves_no_debt_for_the_segments(new_cluster, archive, tmp_path, limits):
+    cluster = new_cluster(1)
+    node = cluster[0]
+    put(node, "kv", {b"%d" % number: b"1" * 100 for number in range(9_000)})
+    writer = archive.start([node], *limited(cluster, tmp_path, **limits), "--flush-every", "1s")
+    folder = archive.words[0]
+    writer.await_that(lambda: len(list(folder.glob("*/*/log/*[0-9]"))) > 5, "six segments")
+    assert not list(folder.glob("*/*/kv/*/end")) and "rate_limited" not in writer.messages
+
+
+def test_flushes_leave_requests_for_the_backups(new_cluster, archive, tmp_path):
+    cluster = new_cluster(1)
+    options = [*limited(cluster, tmp_path, requests_per_second=1), "--flush-every", "1s"]
+    writer = archive.start([cluster[0]], *options)
+    writer.await_that(archive.ranges, "the first backups, and a later segment")

@@ -44,6 +44,7 @@ struct ArchiveFollower {
     mutating func run() async throws(CommandFailure) -> Bool {
         var attemptsAtStop = server.nodes.count
         while attemptsAtStop > 0 {
+            await writer.yieldToBackups()
             let (isLast, start) = (writer.isStopping, ContinuousClock.now)
             do throws(CommandFailure) {
                 let hasMore = try await storeNext()

@@ -71,6 +71,8 @@ extension ArchiveWriter {
     /// The backup has the version of a stored segment. History with a later one: (1) the backup has
     /// a commit, (2) a return to a disk image undoes it, (3) the segments go on from before it.
     func takeBackup(of space: KeySpace, at known: ArchiveProgress) async throws(CommandFailure) {
+        askingBackups.withLock { _ = $0.insert(space) }
+        defer { askingBackups.withLock { _ = $0.remove(space) } }
         let server = try connect()
         let limits = try await server.limitsOfWriter()
         if let streams = limits?.streams, streams < WriterLimits.streamsNeeded {
@@ -81,6 +83,7 @@ extension ArchiveWriter {
         }
         let (version, hasTokens) = (known.cursor.version, schedule.savesTokens(with: space))
         let parts = BackupPartWriter(space, at: version, in: known.timeline, of: archive) {
+            self.askingBackups.withLock { _ = $0.remove(space) }
             if let limits { await self.pause(forBlock: $0, within: limits) }
         }
         let query = [
@@ -90,6 +93,7 @@ extension ArchiveWriter {
         do throws(CommandFailure) {
             var download = Download(server: server, query: query, base: nil, output: parts)
             _ = try await download.run(expectsLimits: true)
+            askingBackups.withLock { _ = $0.insert(space) }
             try await parts.writeRest()
             let present = try await server.patiently { () async throws(CommandFailure) in
                 try await server.segment().content.cursor.version
@@ -113,6 +117,13 @@ extension ArchiveWriter {
         } catch {
             log("archive_failed", "parts of \(backup.folder) stay until they are pruned", error)
         }
+    }
+
+    /// Leaves the token to the few requests of the backups. History otherwise: (1) the token allows
+    /// one request a second, (2) the flushes take each of them, (3) no backup ever begins.
+    func yieldToBackups() async {
+        guard LimitWaits.hasWaited else { return }
+        await wait(Outage.limitPauseMax) { askingBackups.withLock { $0.isEmpty } }
     }
 
     /// The pauses go on during a stop, whose last segments have to pass too.

@@ -20,6 +20,8 @@ package final class ArchiveWriter: Sendable {
     let connection: ConnectionOptions
     let keyFile: ArchiveKeyFile?
     let pace = Mutex(BackupPace())
+    /// The spaces whose backups need an answer to a request, and do not only read a stream.
+    let askingBackups = Mutex<Set<KeySpace>>([])
     private let clocks = Mutex(ArchiveClocks())
     /// What the last line says, once the commits from before a stop are restorable.
     private let reachAtStop = Mutex<String?>(nil)
@@ -51,7 +53,7 @@ package final class ArchiveWriter: Sendable {
     var current: ArchiveProgress? { progress.withLock { $0 } }
     var isStopping: Bool { stopRequested.load(ordering: .relaxed) }
 
-    /// The writer waits for its token's limits itself, so that segments go before backups.
+    /// The writer waits for its token's limits itself, so that segments and backups take turns.
     func connect() throws(CommandFailure) -> NodeClient {
         try connection.connect(to: .versioned).withoutLimitWaits
     }

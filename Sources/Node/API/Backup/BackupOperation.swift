@@ -40,6 +40,8 @@ package struct BackupRequest: Hashable, Sendable {
 
     package init() {}
 
+    package var isOfArchive: Bool { after != nil }
+
     fileprivate init(_ fields: Fields) throws(Problem) {
         if let text = try fields.cursorText() {
             if let other = fields.names.subtracting(FieldNames(.cursor)).names.first {

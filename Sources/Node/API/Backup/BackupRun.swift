@@ -56,9 +56,12 @@ package struct BackupRun: Sendable {
 
     // MARK: Reads
 
+    /// Whether `nextRead` has a command.
+    package var needsRead: Bool { !isReading && writer.pageCount < 2 && read.space != nil }
+
     /// The read to send now, whose outcome goes to `receive`.
-    package mutating func nextRead() -> Command? {
-        guard !isReading, writer.pageCount < 2, let space = read.space else { return nil }
+    package mutating func nextRead(entryLimit: Int? = nil) -> Command? {
+        guard needsRead, let space = read.space else { return nil }
         isReading = true
         guard hasVersion else {
             // A named version stays held for minutes after the backup, and an archive must not
@@ -69,7 +72,7 @@ package struct BackupRun: Sendable {
         }
         if needsIndexes { return .index(.table(.list)) }
         let range = KeyRange(start: read.position, end: read.header.range.end)
-        let scan = RawScan(range: range, limit: Limits.entriesPerBackupPage)
+        let scan = RawScan(range: range, limit: entryLimit ?? Limits.entriesPerBackupPage)
         guard space == .versioned else { return .raw(.scan(scan)) }
         return .transaction(
             Transaction(then: [.scan(Transaction.Scan(scan))], asOf: .version(version), use: .page))

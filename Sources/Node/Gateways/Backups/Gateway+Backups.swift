@@ -19,11 +19,14 @@ extension Gateway {
         _ operation: BackupOperation, _ context: ExchangeContext, timeout: Duration, at now: Now,
         into effects: inout Effects
     ) {
-        let job: Job
+        var job: Job
         do throws(Problem) {
             if let problem = health.problemOfOutsider { throw problem }
             guard !health.isStopping else { throw .streamOfStoppingNode }
             job = Job(context: context, timeout: timeout, work: try work(for: operation, at: now))
+            if case .backup(let request) = operation {
+                job.share = BackupShare(of: context.caller, isOfArchive: request.isOfArchive)
+            }
             while !backups.add(job) {
                 guard context.route == .backup,
                     let idle = streams.idlest(of: backups.exchanges, at: now.instant)
@@ -186,7 +189,8 @@ extension Gateway {
     ) {
         guard var job = backups.take(client), case .backup(var run, let isStarved) = job.work
         else { return }
-        let read = job.context.method == .head && run.isReady ? nil : run.nextRead()
+        let waits = job.context.method == .head && run.isReady || pauses(job, run, at: now.instant)
+        let read = waits ? nil : run.nextRead(entryLimit: job.share?.entryLimit)
         job.work = .backup(run, isStarved: isStarved && !run.isReady)
         backups.put(job)
         if let read { call(read, for: job, at: now, into: &effects) }
@@ -202,11 +206,31 @@ extension Gateway {
         endStream(client, with: .end, into: &effects)
     }
 
+    /// A pause ends at the time that its beginning has found, because other requests of the token
+    /// could keep the buckets from ever filling. The head of the response does not wait.
+    private mutating func pauses(_ job: Job, _ run: BackupRun, at now: Instant) -> Bool {
+        let client = job.context.exchange
+        guard let share = job.share, run.needsRead else { return false }
+        if run.isReady, !share.readsAhead { return true }
+        guard run.isReady || streams[client]?.begunAt != nil else { return false }
+        let end = backups.pauses[client] ?? share.nextRead(by: meter, at: now)
+        backups.pauses[client] = end > now ? end : nil
+        return end > now
+    }
+
+    mutating func continuePausedBackups(at now: Now, into effects: inout Effects) {
+        for client in backups.exchanges
+        where backups.pauses[client] ?? .distantFuture <= now.instant {
+            continueBackup(client, at: now, into: &effects)
+        }
+    }
+
     /// Sends the next block, because the connection has room.
     mutating func feedBackup(_ client: ExchangeID, at now: Now, into effects: inout Effects) {
         guard var job = backups.take(client), case .backup(var run, _) = job.work else { return }
         let step = run.next()
         job.work = .backup(run, isStarved: step == nil)
+        if case .part(let lines)? = step { job.share?.noteBlock(byteCount: lines.count) }
         backups.put(job)
         switch step {
         case nil: break

@@ -19,11 +19,14 @@ struct HostedBackups: Sendable {
         var work: Work
         /// Until a region has answered, a failure is reported at once, like that of any request.
         var hasProgress = false
+        var share: BackupShare?
     }
 
     private var jobs: [ExchangeID: Job] = [:]
     /// The clients of `jobs`, oldest first.
     private(set) var exchanges: [ExchangeID] = []
+    /// When the backups that wait for their `BackupShare` go on.
+    var pauses: [ExchangeID: Instant] = [:]
     /// When the last line of a backup was sent.
     var lastSuccess = WallTime(milliseconds: 0)
     /// The newest moment that an archive has reported as restorable.
@@ -33,6 +36,9 @@ struct HostedBackups: Sendable {
     var listsIndexes = false
 
     var isEmpty: Bool { exchanges.isEmpty }
+    var nextDeadline: Instant {
+        pauses.isEmpty ? .distantFuture : pauses.values.reduce(.distantFuture, min)
+    }
     var contexts: [ExchangeContext] { exchanges.compactMap { jobs[$0]?.context } }
 
     func isBackup(_ exchange: ExchangeID) -> Bool {
@@ -60,6 +66,7 @@ struct HostedBackups: Sendable {
     @discardableResult
     mutating func end(_ exchange: ExchangeID) -> Job? {
         exchanges.removeAll { $0 == exchange }
+        pauses[exchange] = nil
         return take(exchange)
     }
 }

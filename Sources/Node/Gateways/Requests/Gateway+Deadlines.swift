@@ -21,7 +21,7 @@ extension Gateway {
             let hasTimer = min(spare.deadline, indexes.nextDeadline) < .distantFuture
             return isCoordinating || hasTimer ? coordinatorsDeadline : nil
         }
-        let waiting = min(turn.nextDeadline, streams.nextDeadline)
+        let waiting = min(min(turn.nextDeadline, streams.nextDeadline), backups.nextDeadline)
         let watching = min(watches.nextDeadline, min(feed.nextDeadline, feedOutbox.nextDeadline))
         let next = min(min(requests.nextDeadline, coordinatorsDeadline), min(waiting, watching))
         // Streams that wait for their clients have no deadline.
