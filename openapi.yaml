@@ -4877,6 +4877,7 @@ components:
       required: [zones, warnings]
       properties:
         fewest_copies: { type: integer, format: int32, description: 'The fewest good copies that a region has. Absent if that is not known.' }
+        fewer_copies: { type: string, description: 'A sentence on why a region has fewer copies than the setting `replicas`. Absent if none is known to.' }
         zones: { type: array, items: { $ref: '#/components/schemas/SurvivalZone' } }
         archive: { $ref: '#/components/schemas/SurvivalArchive' }
         backup_sent_at: { type: string, format: date-time, description: 'When a running node has last sent the end of a backup, of any keys.' }
@@ -4908,8 +4909,8 @@ components:
         code:
           type: string
           description: |
-            `quota_exceeded`, `archive_not_restorable`, `archive_behind`, `zone_needed`, `store_unencrypted` or
-            `archive_unencrypted`. Later versions may add others.
+            `quota_exceeded`, `archive_not_restorable`, `archive_behind`, `archive_lacks_indexes`, `zone_needed`,
+            `fewer_copies`, `store_unencrypted` or `archive_unencrypted`. Later versions may add others.
         detail: { type: string }
         advice: { type: string }
       example: { code: zone_needed, detail: the loss of zone a would stop writes, advice: add a store in a third zone }

@@ -55,6 +55,13 @@ function theft({ stores }, { archive, warnings }) {
   return [loss, isMistake ? "warning" : "neutral", text];
 }
 
+/** @param {Survival} survival @returns {Row[]} */
+function fewerCopies({ fewer_copies: text, warnings }) {
+  if (!text) return [];
+  const level = warnings.some(({ code }) => code === "fewer_copies") ? "warning" : "neutral";
+  return [["Copies", level, `${text[0].toUpperCase()}${text.slice(1)}.`]];
+}
+
 /** @param {Cluster} cluster @param {boolean} isOutdated */
 export function survivalCard(cluster, isOutdated) {
   const [title, { survival }] = ["What the cluster would survive", cluster.placement];
@@ -63,7 +70,7 @@ export function survivalCard(cluster, isOutdated) {
   }
   const rows = [
     lossOfStore(cluster, survival), ...lossOfZones(survival), lossOfAll(survival),
-    theft(cluster, survival),
+    theft(cluster, survival), ...fewerCopies(survival),
   ];
   return card("survival", title, null,
     table(["Loss", "Result"], rows.map(([loss, level, text]) => [loss, state(level, text)])));

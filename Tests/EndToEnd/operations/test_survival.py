@@ -51,6 +51,32 @@ def test_a_fourth_store_keeps_the_survival_of_its_zone(new_cluster):
     cluster.until(lambda: zones(cluster[1]) == {"a": True, "b": False, "c": False}, "the risk")
 
 
+@pytest.mark.long
+def test_zones_that_cost_copies_are_reported_until_that_is_accepted(new_cluster):
+    cluster = new_cluster(0)
+    cluster.create(3, zones="abc")
+    cluster.until(lambda: "no further store" in cluster.command("status"), "the reason")
+    cluster.until(lambda: cluster.run("stores", "--strict").returncode == 0, "no warning")
+    cluster.add(2, "--label", "zone=a")
+    cluster.until(lambda: warnings(cluster[4]) == ["fewer_copies"], "the warning")
+    assert "3 copies, although replicas is 5" in cluster.run("stores", "--strict").stderr
+    cluster.until(lambda: cluster.run("stores", "--check").returncode == 0, "a healthy cluster")
+    await_event(cluster, "fewer_copies")
+    cluster.command("settings", "--replicas", "3")
+    cluster.until(lambda: cluster.run("stores", "--strict").returncode == 0, "no warning")
+    assert "fewer_copies" not in survival(cluster[4])
+
+
+def test_a_writer_that_saves_no_indexes_is_reported(new_cluster):
+    cluster = new_cluster(2)
+    report(cluster[1], "", age=0)
+    assert warnings(cluster[1]) == []
+    cluster.command("index", "create", "names", "users/", "-c", "name:text")
+    cluster.until(lambda: warnings(cluster[1]) == ["archive_lacks_indexes"], "the warning")
+    report(cluster[1], "encrypted=false", age=0)
+    cluster.until(lambda: warnings(cluster[1]) == [], "the end of the warning")
+
+
 def test_a_needed_zone_fails_only_the_strict_check(new_cluster):
     cluster = new_cluster(0)
     cluster.create(3, zones="aab")

@@ -46,7 +46,7 @@ struct StoresCommand: AsyncParsableCommand {
 
     @Flag(help: "Exit 1 if stores or regions have a problem.") var check = false
 
-    @Flag(help: "Like --check, but also for warnings about zones, archive, encryption and quotas.")
+    @Flag(help: "Like --check, but also for warnings about what the cluster would survive.")
     var strict = false
 
     @Flag(help: "List the round trips between the stores.") var links = false

@@ -19,7 +19,7 @@ struct StatusCommand: AsyncParsableCommand {
             """)
 
     @Flag(help: "Exit 1 if the node is not ready, or its cluster has a problem.") var check = false
-    @Flag(help: "Like --check, but also for warnings about zones, archive, encryption and quotas.")
+    @Flag(help: "Like --check, but also for warnings about what the cluster would survive.")
     var strict = false
     @OptionGroup var output: OutputOptions
     @OptionGroup var node: NodeArgument

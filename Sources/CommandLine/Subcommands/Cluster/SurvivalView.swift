@@ -44,7 +44,8 @@ struct SurvivalView {
             ("loss of a store", lossOfStore), ("loss of a zone", lossOfZone),
             ("loss of all nodes", lossOfAll), ("not encrypted", plain),
         ]
-        return all.map { ($0, TextTable.printable($1)) }
+        let copies = survival.text("fewer_copies").map { [("copies", $0)] } ?? []
+        return (all + copies).map { ($0, TextTable.printable($1)) }
     }
 
     private var lossOfStore: String {

@@ -36,6 +36,7 @@ final class Surveyor: @unchecked Sendable {
     private var shouldExamineFiles = false
     private var archive = ArchiveMemory()
     private var archiveEvents = ArchiveEvents()
+    private var copyEvents = CopyGoalEvents()
     var peers: PeerHub { reader.peers }
     var diagnosis: NodeDiagnosis { scraper.diagnosis }
 
@@ -93,7 +94,7 @@ final class Surveyor: @unchecked Sendable {
         question.archive = archive.report(at: Clocks.monotonic())
         count(question, triesLeft: Limits.healthSurveysMax) { [self] copies in
             peers.switchboard.post(0, [.shard(.placement(.surveyed(copies)))])
-            if let report = copies.protection.archive { follow(report) }
+            follow(copies)
             for done in callers { done(copies) }
             if let next = nextCount.take(), !next.isEmpty { beginCount(for: next) }
         }
@@ -117,10 +118,15 @@ final class Surveyor: @unchecked Sendable {
         }
     }
 
-    private func follow(_ report: ArchiveReport) {
+    private func follow(_ copies: CopyCount) {
+        let report = copies.protection.archive
         archive.learn(report, at: Clocks.monotonic())
         guard peers.switchboard.all.first?.groupStatus?.isServing == true else { return }
-        for note in archiveEvents.follow(report) {
+        var notes = report.map { archiveEvents.follow($0) } ?? []
+        if copies.isComplete, copies.weakRegions == 0 {
+            notes += copyEvents.follow(copies.protection)
+        }
+        for note in notes {
             peers.logger.log(
                 level: note.isWarning ? .warning : .notice, "\(note.text)",
                 metadata: ["event": "\(note.event)"])

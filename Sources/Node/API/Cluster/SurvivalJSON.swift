@@ -11,6 +11,7 @@ extension JSONWriter {
         name("survival")
         beginObject()
         if let copies = survival.copies { member("fewest_copies", copies) }
+        if let text = survival.fewerCopies { member("fewer_copies", text) }
         name("zones")
         beginArray()
         for zone in survival.zones { write(zone) }

@@ -15,6 +15,8 @@ extension Protection {
             }
             archive?.append(5, to: &bytes)
             bytes.appendField(6, optionalVarint: backupSentAt?.milliseconds)
+            goal?.append(7, to: &bytes)
+            bytes.appendField(8, varint: hasIndexes ? 1 : 0)
         }
     }
 
@@ -29,6 +31,31 @@ extension Protection {
             case 4: isEncrypted[try reader.store(field)] = false
             case 5: archive = try ArchiveReport(reading: reader.message(field))
             case 6: backupSentAt = WallTime(milliseconds: try reader.varint(field))
+            case 7: goal = try CopyGoal(reading: reader.message(field))
+            case 8: hasIndexes = try reader.bool(field)
+            default: try reader.skip(field)
+            }
+        }
+    }
+}
+
+extension CopyGoal {
+    fileprivate func append(_ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            bytes.appendField(1, varint: UInt64(clamping: replicas))
+            bytes.appendField(2, varint: UInt64(clamping: possible))
+            bytes.appendField(3, varint: UInt64(clamping: voters))
+        }
+    }
+
+    fileprivate init(reading reader: WireReader) throws(DecodeError) {
+        self.init(replicas: 0, possible: 0, voters: 0)
+        var reader = reader
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: replicas = try reader.count(field)
+            case 2: possible = try reader.count(field)
+            case 3: voters = try reader.count(field)
             default: try reader.skip(field)
             }
         }

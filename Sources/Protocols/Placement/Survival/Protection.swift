@@ -13,6 +13,9 @@ package struct Protection: Hashable, Sendable {
     package var archive: ArchiveReport?
     /// When a running node has last sent the end of a backup.
     package var backupSentAt: WallTime?
+    /// Only the leader of region 1 sets these two, and none of 0.5.0.
+    package var goal: CopyGoal?
+    package var hasIndexes = false
 
     // The store that has asked adds the rest.
 
@@ -20,6 +23,12 @@ package struct Protection: Hashable, Sendable {
     package var exceededQuotas = 0
 
     package init() {}
+
+    /// The planner may keep more voters than it wants, as it does without `balance`.
+    var fewerCopies: Survival.Warning? {
+        guard let goal, let fewestCopies, fewestCopies <= goal.voters else { return nil }
+        return goal.warning
+    }
 
     /// Counts one set of voters. A store without a zone may be in any, so it saves no region.
     mutating func add(
@@ -41,5 +50,7 @@ package struct Protection: Hashable, Sendable {
         isEncrypted.merge(other.isEncrypted) { $1 }
         archive = other.archive?.merged(with: archive) ?? archive
         backupSentAt = [backupSentAt, other.backupSentAt].compactMap { $0 }.max()
+        goal = goal ?? other.goal
+        if other.hasIndexes { hasIndexes = true }
     }
 }

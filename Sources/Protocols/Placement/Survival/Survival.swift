@@ -38,9 +38,16 @@ package struct Survival: Sendable {
         (self.protection, isHealthy) = (protection, health.state == .ok)
     }
 
+    /// That a region has fewer copies than `replicas`, and why; nil if none is known to.
+    package var fewerCopies: String? {
+        copies.flatMap { protection.goal?.explanation(ofCopies: $0) }
+    }
+
     /// The most urgent one comes first.
     package var warnings: [Warning] {
-        [ofQuotas, ofArchive, ofZones, ofPlainStores, ofPlainArchive].compactMap { $0 }
+        let ofCopies = isHealthy ? protection.fewerCopies : nil
+        return [ofQuotas, ofArchive, ofOldWriter, ofZones, ofCopies, ofPlainStores, ofPlainArchive]
+            .compactMap { $0 }
     }
 
     private var ofQuotas: Warning? {
@@ -66,6 +73,18 @@ package struct Survival: Sendable {
                 advice: "read the log of martlet archive run, and start it if it has ended")
         case .current?, nil: nil
         }
+    }
+
+    /// Writers have described themselves for as long as they have saved indexes.
+    private var ofOldWriter: Warning? {
+        guard protection.hasIndexes, let writer = protection.archive?.writer,
+            writer.isEncrypted == nil
+        else { return nil }
+        return Warning(
+            code: "archive_lacks_indexes",
+            fact: "the writer of the archive is older than 0.5.0, so a restore would have only "
+                + "the indexes of its last full backup",
+            advice: "upgrade the program that runs martlet archive run")
     }
 
     /// One zone promises nothing, and a degraded cluster has a warning with the cause already.

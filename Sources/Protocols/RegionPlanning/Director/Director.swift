@@ -91,6 +91,15 @@ package struct Director: Sendable {
 
     package var gauges: PlacementGauges { cluster?.gauges ?? PlacementGauges() }
 
+    /// nil without the setting `replicas`.
+    /// - Parameter members: the voters of region 1, which have every region until the activation.
+    package func copyGoal(members: Int) -> CopyGoal? {
+        if let cluster { return cluster.chart.copyGoal }
+        return ledger.applied.settings.replicas.map {
+            CopyGoal(replicas: $0, possible: min($0, members), voters: min($0, members))
+        }
+    }
+
     package mutating func step(
         _ event: Event, in surroundings: Surroundings, at now: Now, into effects: inout [Effect]
     ) throws(StorageError) {

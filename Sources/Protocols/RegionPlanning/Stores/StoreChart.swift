@@ -110,6 +110,10 @@ struct StoreChart: Sendable {
     /// How many voters a region would have without regard to zones.
     func mostVoters(of region: GroupID) -> Int { region == .first ? systemVotersMax : votersMax }
 
+    var copyGoal: CopyGoal? {
+        settings.replicas.map { CopyGoal(replicas: $0, possible: votersMax, voters: voters) }
+    }
+
     func hasMajority(_ voters: [ReplicaID]) -> Bool {
         2 * voters.count { self[$0.store]?.isPresent == true } > voters.count
     }

@@ -141,4 +141,42 @@ struct LayoutTests {
         ]
         #expect(exposed.warnings.map(\.code) == codes)
     }
+
+    @Test(
+        arguments: [
+            ("aaabc", 5, "half of the votes", true), ("aaaaabc", 7, "half of the votes", true),
+            ("aabc", 5, "half of the votes", false), ("abc", 5, "no further store", false),
+            ("aaabc", 3, nil, false), ("aabbc", 5, nil, false),
+        ] as [(String, Int, String?, Bool)])
+    func fewerCopiesHaveAReason(layout: String, replicas: Int, reason: String?, warns: Bool) throws
+    {
+        let cluster = active(layout, replicas: replicas)
+        cluster.run(seconds: 4)
+        let goal = try #require(cluster.director.copyGoal(members: layout.count))
+        let count = try #require(cluster.regions.keys.map { cluster.voters($0).count }.min())
+        let found = survival(String("abcdefg".prefix(count))) { $0.goal = goal }
+        #expect(
+            found.fewerCopies.map { $0.contains(reason ?? "nothing") } == reason.map { _ in true })
+        #expect(found.warnings.map(\.code) == (warns ? ["fewer_copies"] : []))
+    }
+
+    @Test func copiesThatAreBehindOrSurplusAreNotBlamedOnZones() {
+        let goal = CopyGoal(replicas: 5, possible: 5, voters: 3)
+        let behind = survival("abc", good: [1, 2]) { $0.goal = goal }
+        #expect(behind.fewerCopies?.contains("not caught up") == true && behind.warnings.isEmpty)
+        let surplus = survival("aaabc") { $0.goal = goal }
+        #expect(surplus.fewerCopies == nil && surplus.warnings.map(\.code) == ["zone_needed"])
+    }
+
+    @Test func aWriterThatDoesNotDescribeItselfSavesNoIndexes() {
+        let cases: [(Bool, Bool?)] = [(true, nil), (true, false), (false, nil)]
+        for (hasIndexes, isEncrypted) in cases {
+            let found = survival("abc") {
+                ($0.hasIndexes, $0.archive) = (hasIndexes, ArchiveReport(contact: .init(.zero)))
+                $0.archive?.writer.isEncrypted = isEncrypted
+            }
+            let warns = found.warnings.contains { $0.code == "archive_lacks_indexes" }
+            #expect(warns == (hasIndexes && isEncrypted == nil))
+        }
+    }
 }

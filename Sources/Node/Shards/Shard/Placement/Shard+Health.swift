@@ -13,6 +13,10 @@ extension Shard {
         guard !placement.isDiskHung, state.failure == nil else { return nil }
         var copies = CopyCount()
         copies.leaderZone = state.store.demands.leaderZone
+        if let seat = placement.seat, let members = groupStatus?.membership.voters.ids.count {
+            copies.protection.goal = seat.director.copyGoal(members: members)
+            copies.protection.hasIndexes = !state.catalog.table.indexes.isEmpty
+        }
         let broken = rules.countsBrokenLinks ? question.brokenLinks : []
         for slot in table.regions.indices where table.regions[slot].status.isServing {
             guard let raft = table.regions[slot].replica?.raft else { continue }

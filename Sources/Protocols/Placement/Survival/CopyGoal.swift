@@ -1,0 +1,55 @@
+/// How many voters the leader of region 1 wants for a region, and what keeps that below `replicas`.
+
+package struct CopyGoal: Hashable, Sendable {
+    /// The setting.
+    package var replicas: Int
+    /// What the number of stores allows of it.
+    package var possible: Int
+    /// What remains of that if no zone may have half of the voters.
+    package var voters: Int
+
+    package init(replicas: Int, possible: Int, voters: Int) {
+        (self.replicas, self.possible, self.voters) = (replicas, possible, voters)
+    }
+
+    /// Why a region has only so many good copies; nil if they are as many as `replicas`.
+    func explanation(ofCopies count: Int) -> String? {
+        guard count < replicas else { return nil }
+        let cause =
+            if count < voters {
+                "the others are on absent stores, or have not caught up"
+            } else if count < possible {
+                "with more, one zone would have half of the votes"
+            } else {
+                "the cluster has no further store"
+            }
+        return "a region has \(count == 1 ? "1 copy" : "\(count) copies"), although replicas is "
+            + "\(replicas): \(cause)"
+    }
+
+    /// Set if the zones cost a tolerated failure. Three of four copies tolerate as much as all, and
+    /// a cluster with fewer stores than the default of `replicas` is as its operator has built it.
+    var warning: Survival.Warning? {
+        guard (voters - 1) / 2 < (possible - 1) / 2, let fact = explanation(ofCopies: voters) else {
+            return nil
+        }
+        return Survival.Warning(
+            code: "fewer_copies", fact: fact,
+            advice: "add stores to the smaller zones; or accept it with martlet settings "
+                + "--replicas \(voters), or prefer copies to zones with --spread-by rack,host")
+    }
+}
+
+/// Reports once that the zones cost copies. A new leader of region 1 repeats it.
+package struct CopyGoalEvents: Sendable {
+    private var last: Survival.Warning?
+
+    package init() {}
+
+    package mutating func follow(_ protection: Protection) -> [PlacementNote] {
+        guard protection.goal != nil, protection.fewerCopies != last else { return [] }
+        last = protection.fewerCopies
+        return last.map { [PlacementNote($0.code, "\($0.fact); \($0.advice)", isWarning: true)] }
+            ?? []
+    }
+}
