@@ -13,13 +13,18 @@ final class TLSAuthorities: @unchecked Sendable {
     let store: OpaquePointer
     private let certificates: [OpaquePointer]
 
-    init(_ file: (path: String, bytes: Bytes)) throws(TLSFileError) {
+    /// - Parameter needsRoot: false lets a chain end at an intermediate authority of the file.
+    init(_ file: (path: String, bytes: Bytes), needsRoot: Bool = true) throws(TLSFileError) {
         let found = try TLSFiles.certificates(file.bytes, file.path)
         guard let made = X509_STORE_new() else {
             fatalError("OpenSSL cannot make a store: \(takeOpenSSLError())")
         }
         store = made
         certificates = found
+        if !needsRoot {
+            let isSet = X509_STORE_set_flags(made, UInt(X509_V_FLAG_PARTIAL_CHAIN))
+            invariant(isSet == 1, "a store takes a flag")
+        }
         for certificate in found {
             guard X509_STORE_add_cert(made, certificate) == 1 else {
                 throw .refused(path: file.path, reason: takeOpenSSLError())

@@ -110,7 +110,8 @@ package final class TLSContext: @unchecked Sendable {
         case system
         /// Servers with a certificate from an authority in this PEM file.
         case authorities(path: String)
-        /// The same for the contents of such a file. Errors call them by this name.
+        /// The same for the contents of such a file, which errors call by this name. As with curl,
+        /// an intermediate authority is enough.
         case pem(Bytes, name: String)
         /// All servers. The traffic is encrypted, but a false server is not detected.
         case anyone
@@ -126,7 +127,8 @@ package final class TLSContext: @unchecked Sendable {
             SSL_CTX_set_verify(context.handle, SSL_VERIFY_PEER, noteRejection)
             SSL_CTX_set_default_verify_paths(context.handle)
         case .authorities(let path): context.trust(try TLSAuthorities(TLSFiles.file(path)))
-        case .pem(let bytes, let name): context.trust(try TLSAuthorities((name, bytes)))
+        case .pem(let bytes, let name):
+            context.trust(try TLSAuthorities((name, bytes), needsRoot: false))
         }
         context.offer(protocols)
         return context
