@@ -21,7 +21,7 @@ package enum JWTVerifier {
             } catch {
                 // History: (1) a client is idle while its JWT expires and the key is withdrawn,
                 // (2) it gets 503 because no fetch is possible, (3) it renews only after a 401.
-                if case .unknownKey = error { try jwt.claims.checkPeriod(at: wall) }
+                if error.issuerToAsk != nil { try jwt.claims.checkPeriod(at: wall) }
                 throw error
             }
         }
@@ -48,7 +48,8 @@ package enum JWTVerifier {
         for key in (named + others).prefix(attemptsMax) where key.verifies(jwt) {
             return VerifiedJWT(claims: jwt.claims, key: key, owner: owner(of: jwt.claims))
         }
-        throw isKnown ? .signature : .unknownKey(issuer: jwt.claims.issuer, id: jwt.keyID)
+        let issuer = jwt.claims.issuer
+        throw isKnown ? .signature(issuer: issuer) : .unknownKey(issuer: issuer, id: jwt.keyID)
     }
 
     private static func owner(of claims: JWTClaims) -> SecretDigest {

@@ -1,7 +1,7 @@
 /// A JWT in the compact form of RFC 7515 §7.1, whose signature is not checked yet.
 ///
-/// Of the header only `alg`, `kid` and `crit` are read. So a JWT cannot bring its own key, or the
-/// address of one (RFC 8725 §3.10).
+/// Of the header only `alg`, `kid`, `typ` and `crit` are read. So a JWT cannot bring its own key,
+/// or the address of one (RFC 8725 §3.10).
 internal import API
 package import Base
 package import TokenRules
@@ -17,13 +17,20 @@ package struct SignedJWT: Sendable {
 
     /// The end of the year 9999. Later times become this one, so that no sum overflows.
     private static let millisecondsMax = 253_402_300_799_000.0
+    /// A time from this one on is meant as milliseconds, as `Date.now()` of JavaScript returns
+    /// them. It is in the year 2001 then, and in 33658 as seconds.
+    private static let millisecondsMin = 1e12
+    private static let logoutEvent = "http://schemas.openid.net/event/backchannel-logout"
 
     package init(_ text: Bytes) throws(JWTFault) {
         guard text.count <= Limits.jwtBytes else {
             throw .malformed("it has more than \(Limits.jwtBytes) bytes")
         }
         let parts = text.split(
-            separator: UInt8(ascii: "."), maxSplits: 3, omittingEmptySubsequences: false)
+            separator: UInt8(ascii: "."), maxSplits: 5, omittingEmptySubsequences: false)
+        guard parts.count != 5 else {
+            throw .malformed("it has five parts like an encrypted one, which no node can read")
+        }
         guard parts.count == 3 else { throw .malformed("it must have three parts between dots") }
         let header = try Self.read(parts[0], called: "header") { value throws(Problem) in
             try JWTClaim(value)
@@ -38,6 +45,17 @@ package struct SignedJWT: Sendable {
         claims = try Self.read(parts[1], called: "payload", Self.claims(in:))
         message = Bytes(text[..<parts[1].endIndex])
         signature = try Self.decode(parts[2], called: "signature")
+        // An issuer signs these with the keys, the audience and the subject of an ID token. The
+        // type is optional in a logout token, but the event is not.
+        guard !Self.isEventType(header["typ"]?.text ?? []),
+            claims.members[Bytes("events".utf8)]?[Self.logoutEvent] == nil
+        else { throw .purpose }
+    }
+
+    /// A media type ignores case, and may lack `application/` (RFC 7515 §4.1.9).
+    private static func isEventType(_ type: Bytes) -> Bool {
+        let name = String(decoding: type, as: UTF8.self).lowercased().trimmingPrefix("application/")
+        return name == "logout+jwt" || name == "secevent+jwt"
     }
 
     private static func decode(
@@ -59,13 +77,11 @@ package struct SignedJWT: Sendable {
     ) throws(JWTFault) -> Value {
         let json = try decode(part, called: name)
         do throws(Problem) {
-            return try JSONValue.read(json, body)
+            return try JSONValue.read(ofIssuer: json, body)
         } catch {
             if error.code == .invalidArgument { throw .malformed(error.detail) }
             // The parser's own message may quote the text, which could be a mistyped secret.
-            throw .malformed(
-                "its \(name) is not JSON with at most \(Limits.jsonDepth) levels and numbers of "
-                    + "64 bits")
+            throw .malformed("its \(name) is not JSON with at most \(Limits.jsonDepth) levels")
         }
     }
 
@@ -99,10 +115,11 @@ package struct SignedJWT: Sendable {
     /// A time may have a fraction (RFC 7519 §2).
     private static func time(_ value: JSONValue?, _ name: String) throws(Problem) -> WallTime {
         let whole = value?.signed.map { Double($0) } ?? value?.unsigned.map { Double($0) }
-        guard let seconds = value?.fraction ?? whole else {
+        guard let number = value?.fraction ?? whole else {
             throw needs(name, "a number of seconds")
         }
-        return WallTime(milliseconds: UInt64(min(max(1_000 * seconds, 0), millisecondsMax)))
+        let milliseconds = number < millisecondsMin ? 1_000 * number : number
+        return WallTime(milliseconds: UInt64(min(max(milliseconds, 0), millisecondsMax)))
     }
 
     private static func needs(_ claim: String, _ type: String) -> Problem {

@@ -61,6 +61,9 @@ package struct KeyFetch: Hashable, Sendable {
 package enum FetchedKeys: Hashable, Sendable {
     /// They are sorted, and there is at least one.
     case keys([JWTKey])
+    /// The issuer has published a set without a usable key, which ends all stored ones. The
+    /// reason is as below.
+    case empty(String)
     /// The reason is a clause without a full stop. It never quotes the issuer's response.
     case failed(String)
 }

@@ -109,6 +109,7 @@ extension TokenRequest {
         bytes.appendMessage(10, peerSecret.appendFields)
         bytes.appendField(12, optionalVarint: signedInAs)
         bytes.appendField(13, bool: change.isRestored && change.needsSignIn)
+        bytes.appendField(14, bool: change.isForSignature)
     }
 
     fileprivate init(reading reader: WireReader) throws(DecodeError) {
@@ -133,6 +134,7 @@ extension TokenRequest {
             case 11: if try reader.bool(field) { action = .refreshKeys }
             case 12: signedInAs = try reader.varint(field)
             case 13: change.isRestored = try reader.bool(field)
+            case 14: change.isForSignature = try reader.bool(field)
             default: try reader.skip(field)
             }
         }

@@ -21,6 +21,8 @@ package struct TokenChange: Hashable, Sendable {
     package var replacesSecret: Bool
     /// Whether it adds a token with `jwt` from a backup, which must not depend on the issuer.
     package var isRestored = false
+    /// Whether a refresh is for a wrong signature. An earlier leader takes it for any other.
+    package var isForSignature = false
 
     package init(
         _ action: Action, of name: String, digest: SecretDigest? = nil, replacesSecret: Bool = false

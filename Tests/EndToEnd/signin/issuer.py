@@ -47,24 +47,29 @@ def private_pem(key):
 
 
 def new_tls_context():
-    """The context of a server at 127.0.0.1, and its certificate, which is its own authority."""
-    key = ec.generate_private_key(ec.SECP256R1())
-    name = x509.Name.from_rfc4514_string("CN=issuer")
+    """The context of a server at 127.0.0.1, its root authority, and the intermediate one."""
     now, day = datetime.datetime.now(datetime.timezone.utc), datetime.timedelta(days=1)
     address = x509.IPAddress(ipaddress.ip_address("127.0.0.1"))
-    certificate = (
-        x509.CertificateBuilder(name, name, key.public_key(), 1, now - day, now + day)
-        .add_extension(x509.SubjectAlternativeName([address]), critical=False)
-        .add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
-        .sign(key, hashes.SHA256())
-        .public_bytes(PEM)
-    )
+    chain, signer = [], None
+    for role in ("root", "intermediate", "issuer"):
+        key = ec.generate_private_key(ec.SECP256R1())
+        name = x509.Name.from_rfc4514_string(f"CN={role}")
+        signer = signer or (name, key)
+        chain.append(
+            x509.CertificateBuilder(signer[0], name, key.public_key(), 1, now - day, now + day)
+            .add_extension(x509.SubjectAlternativeName([address]), critical=False)
+            .add_extension(x509.BasicConstraints(role != "issuer", None), critical=True)
+            .sign(signer[1], hashes.SHA256())
+            .public_bytes(PEM)
+        )
+        signer = (name, key)
+    root, intermediate, own = chain
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     with tempfile.NamedTemporaryFile() as file:
-        file.write(private_pem(key) + certificate)
+        file.write(private_pem(key) + own + intermediate)
         file.flush()
         context.load_cert_chain(file.name)
-    return context, certificate.decode()
+    return context, root.decode(), intermediate.decode()
 
 
 def without_none(members):
@@ -80,7 +85,7 @@ class Issuer(http.server.ThreadingHTTPServer):
         self.jwks_url = self.url + "/jwks"
         self.ca_pem = None
         if tls:
-            context, self.ca_pem = new_tls_context()
+            context, self.ca_pem, self.intermediate_pem = new_tls_context()
             self.socket = context.wrap_socket(self.socket, server_side=True)
         # Tests may change the document.
         self.discovery = {"issuer": self.url, "jwks_uri": self.jwks_url}

@@ -46,13 +46,45 @@ def test_a_failed_first_fetch_refuses_the_token_and_quotes_nothing(admin, issuer
 
 def test_a_private_issuer_needs_its_authority(node, admin):
     with Issuer(tls=True) as issuer:
-        for authority in (None, new_tls_context()[1]):
+        for authority in (None, *new_tls_context()[1:]):
             assert "is not accepted" in refusal(admin, issuer.rule(ca_pem=authority))
         damaged = issuer.ca_pem.replace("\n", "\nAAAA", 1)
         assert "ca_pem" in refusal(admin, issuer.rule(ca_pem=damaged))
         admin.create("users", jwt=issuer.rule(jwks_url=issuer.jwks_url))
         assert send(node, issuer.sign("u"), OWN).status == 200
         assert issuer.requests == ["/jwks"]
+        assert put(admin, issuer.rule(ca_pem=issuer.intermediate_pem)).status == 200
+
+
+def test_keys_of_another_tenant_are_skipped_also_in_a_given_set(node, admin, issuer):
+    issuer.published[0]["issuer"] = "https://login.example/other/v2.0"
+    for rule in issuer.rule(jwks=issuer.jwks()), issuer.rule():
+        admin.create("users", jwt=rule)
+        assert send(node, issuer.sign("u", alg="ES256"), OWN).status == 200
+        assert send(node, issuer.sign("u", alg="RS256"), OWN).status == 401
+
+
+def test_a_key_may_be_replaced_under_its_kid(node, admin, issuer):
+    admin.create("users", jwt=issuer.rule())
+    old = issuer.sign("u")
+    issuer.generation -= 1
+    issuer.rotate(keep_old=False)
+    assert send(node, issuer.sign("u"), OWN).status == 200
+    assert send(node, old, OWN).status == 401
+    assert issuer.fetches == 2
+
+
+def test_an_empty_set_ends_the_last_key(node, admin, issuer):
+    admin.create("users", jwt=issuer.rule())
+    known = issuer.sign("u")
+    assert send(node, known, OWN).status == 200
+    issuer.published = []
+    assert send(node, issuer.sign("u", headers={"kid": "unknown"}), OWN).status == 401
+    assert send(node, known, OWN).status == 401
+    assert send(node, issuer.sign("new"), OWN).status in (401, 503)
+    node.secret = admin.secret
+    events = until(lambda: node.get("/v1/events?event=key_fetch_failed")["events"], "its event")
+    assert "it is empty" in events[0]["reason"]
 
 
 def test_one_fetch_brings_a_new_key_to_all_nodes(cluster, issuer):

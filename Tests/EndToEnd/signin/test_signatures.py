@@ -91,3 +91,14 @@ def test_a_right_signature_does_not_excuse_a_wrong_form(node, issuer, refusal):
     assert "needs exp" in refusal(issuer.sign("u", exp=None))
     for subject in (None, 7, "", "u" * 1025):
         assert "needs sub" in refusal(issuer.sign(subject))
+
+
+def test_eddsa_has_two_names(node, issuer, refusal):
+    text = resigned(issuer.sign("u"), issuer.key("EdDSA").sign, '{"alg":"Ed25519"}')
+    assert send(node, text, "GET /v1/token").status == 200
+
+
+def test_a_jwt_of_another_kind_is_told_so(issuer, refusal):
+    assert "logout" in refusal(issuer.sign("u", headers={"typ": "logout+jwt"}))
+    assert "encrypted" in refusal(".".join(["A" * 80] * 5))
+    assert "expired" in refusal(issuer.sign("u", exp=round(1000 * (time.time() - 60))))

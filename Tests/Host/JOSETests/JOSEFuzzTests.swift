@@ -57,7 +57,7 @@ private struct Mutator {
             let text = mutator.changed(original)
             let found = fault(text, [key])
             #expect((found == nil) == (text == original), "\(string(text))")
-            if found == .signature { wrongSignatures += 1 }
+            if found == wrongSignature { wrongSignatures += 1 }
         }
         #expect(wrongSignatures > 5)
     }

@@ -13,11 +13,11 @@ import TokenRules
         let text = try Samples.jwt(algorithm)
         for kind in JWTKey.Kind.allCases {
             var key = try Samples.key(kind)
-            #expect(fault(text, [key]) == (kind == algorithm.keyKind ? nil : .signature))
+            #expect(fault(text, [key]) == (kind == algorithm.keyKind ? nil : wrongSignature))
             key.material[9] ^= 1
-            #expect(fault(text, [key]) == .signature)
+            #expect(fault(text, [key]) == wrongSignature)
             key.material = []
-            #expect(fault(text, [key]) == .signature)
+            #expect(fault(text, [key]) == wrongSignature)
         }
     }
 
@@ -25,7 +25,7 @@ import TokenRules
         var key = try Samples.key(.rsa)
         key.algorithm = .rs256
         #expect(fault(try Samples.jwt(.rs256), [key]) == nil)
-        #expect(fault(try Samples.jwt(.ps256), [key]) == .signature)
+        #expect(fault(try Samples.jwt(.ps256), [key]) == wrongSignature)
     }
 
     @Test func fewKeysAreTriedAndThoseWithTheKidFirst() throws {

@@ -104,6 +104,8 @@ enum Samples {
     }
 }
 
+let wrongSignature = JWTFault.signature(issuer: bytes("i"))
+
 func bytes(_ text: String) -> Bytes { Bytes(text.utf8) }
 
 func string(_ bytes: Bytes) -> String { String(decoding: bytes, as: UTF8.self) }

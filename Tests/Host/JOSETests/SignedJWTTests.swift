@@ -63,4 +63,35 @@ import TokenRules
             #expect(read.texts(of: bytes(name)) == expected)
         }
     }
+
+    @Test func aTimeInMillisecondsEndsWhenItIsMeantTo() throws {
+        let read = try claims(#""exp":1800000000123,"nbf":99999999999"#)
+        #expect(read.expiresAt.milliseconds == 1_800_000_000_123)
+        #expect(read.notBefore?.milliseconds == 99_999_999_999_000)
+    }
+
+    @Test func anIntegerBeyond64BitsMatchesNothing() throws {
+        let long = "18446744073709551616"
+        let list = #"[\#(long),-\#(long),0.\#(long),\#(UInt64.max),"\"\#(long)",\#(Int64.min)]"#
+        let read = try claims(#""exp":1,"l":\#(list)"#)
+        let expected = ["\(UInt64.max)", "\"\(long)", "\(Int64.min)"]
+        #expect(read.texts(of: bytes("l")) == expected.map(bytes))
+        let numbered = unsigned(bytes(Samples.payload.replacing(#""u""#, with: long)))
+        #expect(fault(numbered)?.reason.contains("needs sub") == true)
+    }
+
+    @Test func anEventSignsNoUserIn() throws {
+        func isEvent(_ type: String, _ claim: String = #""cnf":{"jkt":"x"}"#) -> Bool {
+            let payload = bytes(Samples.payload.replacing("}", with: ",\(claim)}"))
+            let text = unsigned(payload, header: bytes(#"{"alg":"Ed25519","typ":"\#(type)"}"#))
+            let found = fault(text)
+            #expect(found == .purpose || found == .unknownKey(issuer: bytes("i"), id: []))
+            return found == .purpose
+        }
+        #expect(
+            isEvent("logout+jwt") && isEvent("application/Logout+JWT") && isEvent("secevent+jwt"))
+        #expect(
+            isEvent("JWT", #""events":{"http://schemas.openid.net/event/backchannel-logout":{}}"#))
+        #expect(!isEvent("JWT") && !isEvent("at+jwt") && !isEvent("JWT", #""events":{"fair":1}"#))
+    }
 }

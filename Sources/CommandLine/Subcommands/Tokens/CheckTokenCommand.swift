@@ -120,9 +120,8 @@ private struct JWTCheck {
         do throws(JWTFault) {
             _ = try JWTVerifier.verify(jwt, by: token.keys)
         } catch {
-            let mayFetch = error != .signature && rule.source != nil
             return "has no key that verifies the signature"
-                + (mayFetch ? "; a request with the JWT would fetch the keys again" : "")
+                + (rule.source == nil ? "" : "; a request with the JWT would fetch the keys again")
         }
         let audiences = rule.audiences(of: claims)
         guard audiences.contains(rule.audience) else {

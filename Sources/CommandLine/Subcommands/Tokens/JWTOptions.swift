@@ -90,7 +90,7 @@ struct JWTOptions: ParsableArguments {
         if let jwksUrl { rule.add("jwks_url", jwksUrl) }
         if let caPem { rule.add("ca_pem", try Self.authorities(in: caPem)) }
         var keys = try publicKey.map(Self.key(in:))
-        if let jwks { keys = try Self.keySet(in: jwks) }
+        if let jwks { keys = try Self.keySet(in: jwks, of: issuer) }
         if !keys.isEmpty {
             var json = JSONWriter()
             JWTKey.write(keys, to: &json)
@@ -106,12 +106,14 @@ struct JWTOptions: ParsableArguments {
 
     // The files are checked here, so that a private key never leaves this machine.
 
-    private static func keySet(in path: String) throws(CommandFailure) -> [JWTKey] {
+    private static func keySet(in path: String, of issuer: String) throws(CommandFailure)
+        -> [JWTKey]
+    {
         let advice = "--jwks FILE   # with the document at the issuer's jwks_uri"
         let json = try read(path, limit: Limits.keySetBytes, advice: advice)
         do throws(Problem) {
             return try JSONValue.read(json) { set throws(Problem) in
-                try JWTKey.all(in: set, isGiven: true)
+                try JWTKey.all(in: set, of: Bytes(issuer.utf8), isGiven: true)
             }
         } catch {
             let reason = error.code == .malformedJSON ? "it is not JSON" : error.detail

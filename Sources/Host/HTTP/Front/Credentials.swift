@@ -71,9 +71,10 @@ package struct CredentialReader: Sendable {
         return difference == 0
     }
 
-    /// Three parts may be a JWT. Its verification checks the rest of the form, and the size.
+    /// Three parts may be a JWT, and five an encrypted one. The verification checks the rest.
     private static func classify(_ text: Bytes) -> (credential: Credential, jwt: Bytes?) {
-        if text.count(where: { $0 == UInt8(ascii: ".") }) == 2 {
+        let dots = text.count { $0 == UInt8(ascii: ".") }
+        if dots == 2 || dots == 4 {
             return (.jwt(Secrets.digest(of: text)), text)
         }
         guard (1...Limits.secretBytes).contains(text.count) else { return (.malformed, nil) }

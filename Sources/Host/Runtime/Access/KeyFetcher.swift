@@ -21,19 +21,15 @@ final class KeyFetcher: Sendable {
 
     /// Calls `done` exactly once, within `Limits.keyFetchTimeout`.
     func fetch(_ source: KeySource, done: @escaping @Sendable (FetchedKeys) -> Void) {
-        let work = Task { [logger] in
+        let work = Task {
+            let result: FetchedKeys
             do throws(KeyDiscovery.Failure) {
-                done(.keys(try await Self.keys(of: source)))
+                result = try await Self.keys(of: source)
             } catch {
-                logger.warning(
-                    "the keys of an issuer could not be fetched; the stored ones stay valid",
-                    metadata: [
-                        "event": "key_fetch_failed", "reason": "\(error.reason)",
-                        "issuer": "\(String(decoding: source.issuer, as: UTF8.self))",
-                        "try": "check the issuer from this machine, or give its tokens jwks",
-                    ])
-                done(.failed(error.reason))
+                result = .failed(error.reason)
             }
+            log(result, of: source)
+            done(result)
         }
         Task {
             // The only failure of a sleep is its cancellation, and nothing cancels this task.
@@ -42,14 +38,34 @@ final class KeyFetcher: Sendable {
         }
     }
 
-    private static func keys(of source: KeySource) async throws(KeyDiscovery.Failure) -> [JWTKey] {
+    private func log(_ result: FetchedKeys, of source: KeySource) {
+        func warn(_ fact: Logger.Message, _ reason: String) {
+            logger.warning(
+                fact,
+                metadata: [
+                    "event": "key_fetch_failed", "reason": "\(reason)",
+                    "issuer": "\(String(decoding: source.issuer, as: UTF8.self))",
+                    "try": "check the issuer from this machine, or give its tokens jwks",
+                ])
+        }
+        switch result {
+        case .keys: break
+        case .empty(let reason):
+            warn("an issuer publishes no usable key, so its JWTs are refused", reason)
+        case .failed(let reason):
+            warn("the keys of an issuer could not be fetched; the stored ones stay valid", reason)
+        }
+    }
+
+    private static func keys(of source: KeySource) async throws(KeyDiscovery.Failure) -> FetchedKeys
+    {
         let discovery = try KeyDiscovery(source)
         var address = discovery.firstAddress
         if source.url == nil {
             let document = try await get("the discovery document", at: address, of: source)
             address = try discovery.keyAddress(in: document)
         }
-        return try KeyDiscovery.keys(in: await get("the key set", at: address, of: source))
+        return try discovery.keys(in: await get("the key set", at: address, of: source))
     }
 
     private static func get(

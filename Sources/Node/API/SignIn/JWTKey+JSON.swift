@@ -1,32 +1,24 @@
 /// The JSON forms of keys (RFC 7517, RFC 7518 §6, RFC 8037) and of claims.
-internal import Base
+package import Base
 package import JSONBytes
 package import TokenRules
 
 extension JWTKey {
-    /// The usable keys of a set: sorted, distinct, and at least one. Others are skipped (RFC 7517
-    /// §5), but a private key that an admin has given is refused. No error quotes the set.
-    package static func all(in set: JSONValue, isGiven: Bool) throws(Problem) -> [JWTKey] {
-        // The error about a repeated member would quote it.
-        guard case .list(let entries)? = (try? JWTClaim(set))?["keys"] else {
-            throw Problem(
-                .invalidArgument,
-                "A key set must be an object with the list \"keys\", and must not repeat a member.")
+    /// The usable keys of a set, of which there is at least one. A private key that an admin has
+    /// given is refused.
+    package static func all(
+        in set: JSONValue, of issuer: Bytes? = nil, isGiven: Bool
+    ) throws(Problem) -> [JWTKey] {
+        guard let set = JWKSet(set, of: issuer) else {
+            throw Problem(.invalidArgument, "The key set \(JWKSet.demand).")
         }
-        let publicEntries = entries.filter { $0["d"] == nil && $0["k"] == nil }
-        guard !isGiven || publicEntries.count == entries.count else {
+        guard !isGiven || !set.hasPrivateKey else {
             throw Problem(
                 .invalidArgument,
                 "The key set contains a private or secret key. Give only public keys.")
         }
-        let keys = Set(publicEntries.compactMap { JWTKey(entry: $0) }).sorted()
-        guard !keys.isEmpty else {
-            throw Problem(
-                .invalidArgument,
-                "The key set has no usable key. It needs a public key for signatures: "
-                    + "\(usableKinds).")
-        }
-        return keys
+        if let lack = set.lack { throw Problem(.invalidArgument, "The key set \(lack).") }
+        return set.keys
     }
 
     /// Writes `{"keys":[…]}`.
@@ -56,31 +48,35 @@ extension JWTKey {
         json.endObject()
     }
 
-    private init?(entry: JWTClaim) {
+    init(entry: JWTClaim) throws(JWKSet.Flaw) {
+        guard entry.given("d") == nil, entry.given("k") == nil else { throw .secret }
         let kind = Kind.allCases.first { kind in
             entry["kty"] == JWTClaim(text: kind.type)
                 && kind.curve.map { entry["crv"] == JWTClaim(text: $0.name) } ?? true
         }
-        guard let kind, entry["use"] == nil || entry["use"] == JWTClaim(text: "sig"),
-            entry["key_ops"]?.texts.contains(Bytes("verify".utf8)) ?? true
-        else { return nil }
+        guard let kind else { throw .kind }
+        guard entry.given("use").map({ $0 == JWTClaim(text: "sig") }) ?? true,
+            entry.given("key_ops")?.texts.contains(Bytes("verify".utf8)) ?? true
+        else { throw .use }
         self.init(id: entry["kid"]?.text ?? [], kind: kind, material: [])
-        if let name = entry["alg"] {
+        if let name = entry.given("alg") {
             algorithm = name.text.flatMap { JWTAlgorithm(name: $0) }
-            guard algorithm?.keyKind == kind else { return nil }
+            guard algorithm?.keyKind == kind else { throw .algorithm }
         }
         guard let size = kind.curve?.byteCount else {
             (material, exponent) = (entry.number("n") ?? [], entry.number("e") ?? [])
-            guard hasUsableNumbers else { return nil }
+            guard hasUsableNumbers else { throw .numbers }
             return
         }
         if kind == .ed25519 {
-            guard let x = entry.decoded("x"), x.count == size else { return nil }
+            guard let x = entry.decoded("x"), x.count == size else { throw .coordinates }
             material = x
             return
         }
         for name in ["x", "y"] {
-            guard let number = entry.number(name), 1...size ~= number.count else { return nil }
+            guard let number = entry.number(name), 1...size ~= number.count else {
+                throw .coordinates
+            }
             material += Bytes(repeating: 0, count: size - number.count) + number
         }
     }
@@ -132,6 +128,9 @@ extension JWTClaim {
         }
     }
 
+    /// Some libraries write null for each member that a key lacks.
+    fileprivate func given(_ name: String) -> JWTClaim? { self[name] == .other ? nil : self[name] }
+
     fileprivate func decoded(_ name: String) -> Bytes? {
         // A key with invalid base64 is skipped.
         self[name]?.text.flatMap { try? Base64.decode($0) }
@@ -140,5 +139,32 @@ extension JWTClaim {
     /// A big-endian number without leading zeros, which some issuers add and others leave out.
     fileprivate func number(_ name: String) -> Bytes? {
         decoded(name).map { Bytes($0.drop { $0 == 0 }) }
+    }
+}
+
+extension JSONValue {
+    /// Like `read`, but an integer beyond 64 bits becomes a fraction, which no rule matches. An
+    /// issuer may have one in a member that nothing uses.
+    package static func read<Result>(
+        ofIssuer document: Bytes, _ body: (JSONValue) throws(Problem) -> Result
+    ) throws(Problem) -> Result {
+        var (copy, copied, offset) = (Bytes(), 0, 0)
+        while offset < document.count {
+            let start = offset
+            offset = document.withUnsafeBytes {
+                "\"-0123456789".utf8.contains($0[start])
+                    ? JSONScanner.token(at: start, of: $0).end : start + 1
+            }
+            guard isLongInteger(document[start..<offset]) else { continue }
+            copy += document[copied..<offset] + ".0".utf8
+            copied = offset
+        }
+        return try read(copy + document[copied...], body)
+    }
+
+    private static func isLongInteger(_ token: ArraySlice<UInt8>) -> Bool {
+        guard token.count > 1, token.allSatisfy("-0123456789".utf8.contains) else { return false }
+        let text = String(decoding: token, as: UTF8.self)
+        return Int64(text) == nil && UInt64(text) == nil
     }
 }

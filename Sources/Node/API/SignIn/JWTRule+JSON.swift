@@ -87,7 +87,7 @@ extension JWTRule {
             throw fields.mistake(
                 .invalidArgument, name, "With jwks, nothing is fetched. Leave one of the two out.")
         }
-        let keys = try JWTKey.all(in: set, isGiven: true)
+        let keys = try JWTKey.all(in: set, of: issuer, isGiven: true)
         var json = JSONWriter()
         JWTKey.write(keys, to: &json)
         guard json.bytes.count <= Limits.keySetBytes else {

@@ -51,21 +51,20 @@ package struct KeyDiscovery: Sendable {
         return address
     }
 
-    package static func keys(in set: Bytes) throws(Failure) -> [JWTKey] {
-        // A malformed set has no usable key either, so one reason covers its errors.
-        let keys = try read(set, "the key set") { try? JWTKey.all(in: $0, isGiven: false) }
-        guard let keys else {
-            throw Failure(
-                "the key set has no usable key: a public one for signatures, of RSA with at least "
-                    + "2048 bits, P-256, P-384 or Ed25519")
+    /// Every well-formed set ends the keys that it lacks. An error page ends none.
+    package func keys(in text: Bytes) throws(Failure) -> FetchedKeys {
+        guard let set = try Self.read(text, "the key set", { JWKSet($0, of: issuer) }) else {
+            throw Failure("the key set has no usable key: it \(JWKSet.demand)")
         }
-        return keys
+        return set.lack.map { .empty("the key set \($0)") } ?? .keys(set.keys)
     }
 
     /// Replaces the error of the parser, which quotes the text.
     private static func read<Result>(
         _ text: Bytes, _ what: String, _ body: (JSONValue) throws(Problem) -> Result
     ) throws(Failure) -> Result {
-        do { return try JSONValue.read(text, body) } catch { throw Failure("\(what) is not JSON") }
+        do { return try JSONValue.read(ofIssuer: text, body) } catch {
+            throw Failure("\(what) is not JSON")
+        }
     }
 }

@@ -100,22 +100,26 @@ extension Gateway {
         of digest: SecretDigest, _ fault: JWTFault, by copy: AccessCopy, at now: Instant,
         into effects: inout Effects
     ) -> Problem? {
-        guard case .unknownKey(let issuer, _) = fault, copy.isCurrent(at: now) else {
+        guard let issuer = fault.issuerToAsk, copy.isCurrent(at: now) else {
             return copy.refusal(of: fault, at: now)
         }
         guard knownJWTs[digest] == nil else { return JWTFault.withdrawnKey.problem }
         let tokens = copy.table.tokens(ofIssuer: issuer)
-        switch keyRefreshes.decide(on: digest, of: issuer, among: tokens, at: now) {
+        let isForSignature = fault == .signature(issuer: issuer)
+        let decision = keyRefreshes.decide(
+            on: digest, of: issuer, among: tokens, isForSignature: isForSignature, at: now)
+        switch decision {
         case .invalid: return fault.problem
-        case .tryLater: return .keysUnfetched(fault)
+        case .tryLater: return .withoutFetch(fault)
         case .wait(let refresh, let names):
             for name in names {
+                var change = TokenChange(.refreshKeys, of: name)
+                change.isForSignature = isForSignature
                 let request = TokenRequest(
-                    TokenChange(.refreshKeys, of: name), caller: nil,
-                    peerSecret: copy.table.head.peerSecret)
+                    change, caller: nil, peerSecret: copy.table.head.peerSecret)
                 tellAccess(.tokenRequest(refresh, request), into: &effects)
             }
-            return waitingJWTs.hold(digest, for: refresh) ? nil : .keysUnfetched(fault)
+            return waitingJWTs.hold(digest, for: refresh) ? nil : .withoutFetch(fault)
         }
     }
 
@@ -169,8 +173,11 @@ extension Problem {
         "This node has not verified the JWT in time, because many others wait or its issuer is "
             + "slow. Nothing was done; repeat the request after Retry-After.")
 
-    fileprivate static func keysUnfetched(_ fault: JWTFault) -> Problem {
-        Problem(
+    /// A wrong signature is far more often a damaged JWT than a replaced key, and its client must
+    /// not repeat it.
+    fileprivate static func withoutFetch(_ fault: JWTFault) -> Problem {
+        if case .signature = fault { return fault.problem }
+        return Problem(
             .notReady,
             "\(fault.reason) The key may be new, but the last fetch of the issuer's keys has "
                 + "failed or was too recent. Nothing was done; repeat the request after "

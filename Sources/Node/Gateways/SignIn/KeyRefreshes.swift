@@ -21,6 +21,8 @@ struct KeyRefreshes: Sendable {
         let issuer: Bytes
         let ticket: ScrapeToken
         let cause: SecretDigest
+        /// Such a refresh delays none for an unknown key. See `KeySchedule.refresh`.
+        let isForSignature: Bool
         let startedAt: Instant
         /// The leader is asked once for each source, and each call ends exactly once.
         var callCount: Int
@@ -38,10 +40,12 @@ struct KeyRefreshes: Sendable {
 
     /// - Parameter tokens: those of the issuer.
     mutating func decide(
-        on digest: SecretDigest, of issuer: Bytes, among tokens: [Token], at now: Instant
+        on digest: SecretDigest, of issuer: Bytes, among tokens: [Token], isForSignature: Bool,
+        at now: Instant
     ) -> Decision {
         refreshes.removeAll { $0.pausesUntil <= now }
-        if let last = refreshes.first(where: { $0.issuer == issuer }) {
+        let last = refreshes.last { $0.issuer == issuer }
+        if let last, last.callCount > 0 || isForSignature || !last.isForSignature {
             guard last.callCount == 0 else { return .wait(for: last.ticket, asking: []) }
             return last.hasFetchedAll && last.cause == digest ? .invalid : .tryLater
         }
@@ -56,7 +60,8 @@ struct KeyRefreshes: Sendable {
         let ticket = ScrapeToken(lastNumber) << 32 | ScrapeToken(UInt32.max)
         refreshes.append(
             Refresh(
-                issuer: issuer, ticket: ticket, cause: digest, startedAt: now,
+                issuer: issuer, ticket: ticket, cause: digest, isForSignature: isForSignature,
+                startedAt: now,
                 callCount: asked.count))
         return .wait(for: ticket, asking: asked.map(\.name))
     }

@@ -12,6 +12,8 @@ struct KeySchedule: Sendable {
         var rank = 0
         /// Unknown keys cause no fetch until then.
         var pausedUntil = Instant.origin
+        /// The same for wrong signatures, which obey both pauses.
+        var signaturesPausedUntil = Instant.origin
         var isFailing = false
     }
 
@@ -74,11 +76,16 @@ struct KeySchedule: Sendable {
     }
 
     /// Begins a fetch that obeys and renews the pause. Returns whether it has begun.
-    mutating func refresh(_ source: KeySource, at now: Instant) -> Bool {
-        guard let state = sources[source], state.pausedUntil <= now, fetch(source, at: now) else {
-            return false
-        }
-        sources[source]?.pausedUntil = now + Limits.keyFetchPause
+    ///
+    /// History with one pause: (1) a client repeats a damaged JWT, (2) the issuer signs with a new
+    /// `kid`, (3) its users get 503 for up to ten seconds.
+    mutating func refresh(_ source: KeySource, isForSignature: Bool, at now: Instant) -> Bool {
+        guard let state = sources[source], state.pausedUntil <= now,
+            !isForSignature || state.signaturesPausedUntil <= now, fetch(source, at: now)
+        else { return false }
+        let end = now + Limits.keyFetchPause
+        sources[source]?.signaturesPausedUntil = end
+        if !isForSignature { sources[source]?.pausedUntil = end }
         return true
     }
 
@@ -112,9 +119,13 @@ struct KeySchedule: Sendable {
         var results: [KeySource: FetchedKeys] = [:]
         for (source, fetched) in ended {
             var (result, isFailing) = (fetched, true)
-            if case .keys(let keys) = fetched {
+            switch fetched {
+            case .keys(let keys):
                 isFailing = !draft.adopt(keys, from: source)
                 if isFailing { result = .failed("the tokens have no room for so many keys") }
+            // Earlier programs know a token without keys from restores. It needs no room.
+            case .empty: _ = draft.adopt([], from: source)
+            case .failed: break
             }
             results[source] = result
             running[source] = nil

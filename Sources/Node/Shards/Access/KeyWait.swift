@@ -12,18 +12,19 @@ struct KeyWait: Sendable {
 
     /// Only `done` lets a gateway conclude that a key does not exist.
     mutating func refresh(
-        _ token: Token?, _ results: [KeySource: FetchedKeys], _ schedule: inout KeySchedule,
-        at now: Instant
+        _ change: TokenChange, in table: TokenTable, _ results: [KeySource: FetchedKeys],
+        _ schedule: inout KeySchedule, at now: Instant
     ) -> TokenAnswer? {
-        guard let source = token?.terms.jwt?.source else { return .refused(.notFound) }
+        guard let source = table[change.name]?.terms.jwt?.source else { return .refused(.notFound) }
         guard let awaited else {
-            self.awaited = (source, schedule.refresh(source, at: now))
+            let isOwn = schedule.refresh(source, isForSignature: change.isForSignature, at: now)
+            self.awaited = (source, isOwn)
             return schedule.isRunning(source) ? nil : .refused(.busy)
         }
         switch results[awaited.source] {
         case nil: return nil
         case .failed(let reason)?: return .fetchFailed(reason)
-        case .keys?:
+        case .keys?, .empty?:
             let isConclusive = awaited.isOwn && awaited.source == source
             return isConclusive ? .done(nil, isNew: false, pending: []) : .refused(.busy)
         }
@@ -39,7 +40,7 @@ struct KeyWait: Sendable {
         if let awaited {
             switch results[awaited.source] {
             case nil: return nil
-            case .failed(let reason)?: return .fetchFailed(reason)
+            case .failed(let reason)?, .empty(let reason)?: return .fetchFailed(reason)
             case .keys(let fetched)?: keys = fetched
             }
         }

@@ -171,7 +171,8 @@ package struct TokenKeeper: Sendable {
             } else if let obstacle = draft.obstacle(to: request, among: members) {
                 answer = obstacle
             } else if call.isRefresh {
-                answer = call.keys.refresh(draft.table[name], fetched, &schedule, at: now.instant)
+                answer = call.keys.refresh(
+                    request.change, in: draft.table, fetched, &schedule, at: now.instant)
             } else if request.change.needsSignIn {
                 answer = call.keys.put(request, on: &draft, fetched, &schedule, at: now.instant)
             } else if !isEarly || !Self.enforces(request, on: draft) {

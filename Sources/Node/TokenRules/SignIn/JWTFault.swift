@@ -6,9 +6,12 @@ package enum JWTFault: Error, Hashable, Sendable {
     /// With a clause such as "it has no exp".
     case malformed(String)
     case algorithm(Bytes)
-    case signature
+    /// It only announces an event, such as a logout (RFC 8725 §3.12).
+    case purpose
+    /// The issuer has a key with the JWT's `kid`, but may have replaced it.
+    case signature(issuer: Bytes)
     case unknownIssuer(Bytes)
-    /// A fetch of the issuer's keys may help. The id is empty if the JWT has no `kid`.
+    /// The id is empty if the JWT has no `kid`.
     case unknownKey(issuer: Bytes, id: Bytes)
     case withdrawnKey
     case expired(WallTime)
@@ -24,10 +27,18 @@ package enum JWTFault: Error, Hashable, Sendable {
     /// Whether a newer table of tokens might accept the JWT.
     package var dependsOnTable: Bool {
         switch self {
-        case .malformed, .algorithm, .expired, .early: false
+        case .malformed, .algorithm, .purpose, .expired, .early: false
         case .signature, .unknownIssuer, .unknownKey, .withdrawnKey, .audience, .claims,
             .tooManyRights:
             true
+        }
+    }
+
+    /// The issuer whose current keys might verify the JWT.
+    package var issuerToAsk: Bytes? {
+        switch self {
+        case .signature(let issuer), .unknownKey(let issuer, _): issuer
+        default: nil
         }
     }
 
@@ -36,6 +47,7 @@ package enum JWTFault: Error, Hashable, Sendable {
         switch self {
         case .malformed(let clause): "The JWT is malformed: \(clause)."
         case .algorithm(let name): "The JWT's algorithm \(name.cited) is not accepted."
+        case .purpose: "The JWT announces a logout or another event, and signs no user in."
         case .signature: "The JWT's signature is wrong."
         case .unknownIssuer(let issuer): "The JWT's issuer \(Self.cite(issuer)) is not accepted."
         case .unknownKey(_, []): "No key of the issuer verifies the JWT's signature."
@@ -57,8 +69,8 @@ package enum JWTFault: Error, Hashable, Sendable {
         case .malformed, .signature: "Send a signed JWT exactly as its issuer has made it."
         case .algorithm(let name):
             (name.starts(with: "HS".utf8) ? "The cluster would have to store its secret. " : "")
-                + "Sign with a private key and one of "
-                + JWTAlgorithm.allCases.map(\.rawValue).joined(separator: ", ") + "."
+                + "Sign with a private key and \(JWTAlgorithm.names)."
+        case .purpose: "Send an access token or an ID token."
         case .unknownKey, .withdrawnKey, .expired: "Get a new JWT from the issuer."
         case .early: "Wait until then, or correct the clock of the issuer or of the node."
         case .unknownIssuer, .audience, .claims:

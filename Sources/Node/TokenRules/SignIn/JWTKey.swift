@@ -10,7 +10,14 @@ package enum JWTAlgorithm: String, CaseIterable, Sendable {
     case es384 = "ES384"
     case edDSA = "EdDSA"
 
-    package init?(name: Bytes) { self.init(rawValue: String(decoding: name, as: UTF8.self)) }
+    /// RFC 9864 calls EdDSA with this curve `Ed25519`. A key is stored with the older name, because
+    /// earlier programs cannot read another.
+    package init?(name: Bytes) {
+        let text = String(decoding: name, as: UTF8.self)
+        self.init(rawValue: text == "Ed25519" ? Self.edDSA.rawValue : text)
+    }
+
+    package static let names = allCases.map(\.rawValue).joined(separator: ", ") + " or Ed25519"
 
     package var keyKind: JWTKey.Kind {
         switch self {
@@ -33,9 +40,9 @@ package struct JWTKey: Hashable, Comparable, Sendable {
     static let modulusBits = 2_048...8_192
     /// A verification takes longer with each bit of the exponent, which is nearly always 65,537.
     static let exponentBits = 2...32
-    package static let usableKinds =
-        "RSA with \(modulusBits.lowerBound) to \(modulusBits.upperBound) bits, P-256, P-384 or "
-        + "Ed25519"
+    package static let usableRSA =
+        "RSA with \(modulusBits.lowerBound) to \(modulusBits.upperBound) bits"
+    package static let usableKinds = "\(usableRSA), P-256, P-384 or Ed25519"
 
     /// The `kid`; empty if the key has none.
     package var id: Bytes

@@ -104,11 +104,12 @@ struct SimIssuer {
                 Bytes("sub".utf8): JWTClaim(text: jwt.subject),
                 Bytes("groups".utf8): .list(jwt.groups.map { JWTClaim(text: $0) }),
             ])
-        guard tokens.contains(where: { $0.keys.contains(key) }) else {
+        let isKnown = tokens.contains { $0.keys.contains(key) }
+        guard isKnown, jwt.forgery == nil else {
             do { try claims.checkPeriod(at: wall) } catch { return .failure(error) }
-            return .failure(.unknownKey(issuer: issuer, id: key.id))
+            return .failure(
+                isKnown ? .signature(issuer: issuer) : .unknownKey(issuer: issuer, id: key.id))
         }
-        guard jwt.forgery == nil else { return .failure(.signature) }
         let owner = TokenClients.digest(jwt.subject)
         return .success(VerifiedJWT(claims: claims, key: key, owner: owner))
     }

@@ -43,10 +43,11 @@ import TokenRules
         #expect(host.pending(1) == [] && host.pending(2) == [] && host.fetches.isEmpty)
     }
 
-    @Test func aFailedFirstFetchLeavesNothing() {
+    @Test(arguments: [FetchedKeys.failed("down"), .empty("down")])
+    func aFailedFirstFetchLeavesNothing(result: FetchedKeys) {
         var host = KeeperHost(.of())
         host.ask(1, .put("a", terms()))
-        host.finishFetch(.failed("down"))
+        host.finishFetch(result)
         #expect(host.answers == [1: .fetchFailed("down")] && host.writes == 0)
         #expect(host.keeper.nextDeadline == .distantFuture && host.keeper.failingSourceCount == 0)
     }
@@ -114,6 +115,31 @@ import TokenRules
             #expect(host.writes == writes && host.keeper.failingSourceCount == failing)
         }
         #expect(host.storedKeys() == ["a": keys(2)])
+    }
+
+    @Test func anEmptySetEndsAllKeysAndCausesNoLoopOfFetches() {
+        var host = running()
+        host.ask(1, .refresh("a"))
+        host.finishFetch(.empty("none"))
+        #expect(host.answers == [1: refreshed] && host.storedKeys() == ["a": []])
+        // A token without keys is fetched at once, as after a restore.
+        host.finishFetch(.empty("none"))
+        #expect(host.fetches.isEmpty && host.writes == 1 && host.keeper.failingSourceCount == 1)
+        host.pass(300_000)
+        host.finishFetch(.keys(keys(2)))
+        #expect(host.storedKeys() == ["a": keys(2)] && host.keeper.failingSourceCount == 0)
+    }
+
+    @Test func aWrongSignatureDelaysOnlyOthersOfItsKind() {
+        var host = running()
+        var signature = TokenRequest.refresh("a")
+        signature.change.isForSignature = true
+        host.ask(1, signature)
+        host.finishFetch(.keys(keys(1)))
+        host.ask(2, signature)
+        host.ask(3, .refresh("a"))
+        host.finishFetch(.keys(keys(1)))
+        #expect(host.answers == [1: refreshed, 2: .refused(.busy), 3: refreshed])
     }
 
     @Test func onlyTheRefreshThatBeganAFetchIsDoneAndAPauseFollows() {
@@ -217,6 +243,7 @@ import TokenRules
         let whole = TokenTable.of(token, .named("b", given)).whole
         var (restored, signed) = (TokenRequest.put("a", terms()), TokenRequest.revoke("a"))
         (restored.change.isRestored, signed.signedInAs) = (true, 7)
+        signed.change.isForSignature = true
         let messages: [AccessMessage] = [
             .offer(whole), .reply(sentAt: .origin, revision: 10, [whole]),
             .ask(number: 1, restored), .ask(number: 1, signed), .ask(number: 1, .refresh("a")),

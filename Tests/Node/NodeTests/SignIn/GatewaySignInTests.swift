@@ -29,10 +29,10 @@ import TokenRules
     @Test func eachRefusalCostsItsOwnTurn() {
         let (first, other) = (node.get(with: "eve"), node.get(with: "ann"))
         let second = node.get(with: "eve")
-        node.judge(.failure(.signature))
+        node.judge(.failure(.purpose))
         node.judge(.success(ann))
         #expect(statuses(first, other, second) == [401, 200, nil])
-        node.judge(.failure(.signature))
+        node.judge(.failure(.purpose))
         #expect(statuses(second) == [401] && node.verifications.isEmpty)
     }
 
@@ -82,6 +82,21 @@ import TokenRules
         #expect(statuses(invented, new) == [401, 503] && node.refreshes.isEmpty)
     }
 
+    @Test func aWrongSignatureWaitsForAFetchButIsNeverToldToRepeat() {
+        let signature = JWTFault.signature(issuer: SignInGateway.issuer)
+        let replaced = node.get(with: "ann")
+        node.judge(.failure(signature))
+        node.adopt(SignInGateway.table(keys: [2], revision: 2))
+        node.answerRefresh(fetched)
+        node.judge(.success(SignInGateway.jwt("ann", key: 2)))
+        let damaged = node.get(with: "eve")
+        node.judge(.failure(signature))
+        #expect(statuses(replaced, damaged) == [200, 401] && node.refreshes.isEmpty)
+        let new = node.get(with: "bob")
+        node.judge(.failure(unknownKey))
+        #expect(statuses(new) == [nil] && node.refreshes.count == 1)
+    }
+
     @Test func aFailedRefreshIsRepeatedAfterAPause() {
         let first = node.get(with: "ann")
         node.judge(.failure(unknownKey))
@@ -100,7 +115,7 @@ import TokenRules
     func theAnswerToARefreshEndsNoRequest(earlierRequests: Int) {
         for _ in 0..<earlierRequests {
             _ = node.get(with: "eve")
-            node.judge(.failure(.signature))
+            node.judge(.failure(.purpose))
         }
         let request = node.get(with: "ann")
         node.judge(.failure(unknownKey))
