@@ -102,6 +102,7 @@ enum Samples {
             .diskFull(SpaceShortage(free: 1, needed: 2, refusesDeletes: true)),
             .quotaExceeded("shop"), .outcomesExceeded("shop"),
             .allowanceExceeded(AllowanceShortage(needed: 1)), .allowanceExceeded(shortage),
+            .limitsUsedUp, .tooMuchWork,
             .diskFull(SpaceShortage(.files, free: 1, needed: 2, refusesDeletes: false)),
             .diskFull(SpaceShortage(.stores, free: 1, needed: 2, refusesDeletes: false)),
             .noLeader, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .replicaTooStale("old"),
@@ -145,7 +146,7 @@ enum Samples {
             }
             + grants.map { (grant) -> PeerEnvelope in
                 var request = RegionRequest(number: 1, deadline: deadline, commands: writes)
-                request.grant = grant
+                (request.grant, request.workMax) = (grant, .max)
                 return PeerEnvelope(core: 1, body: .request(request))
             }
             + stamps.map {

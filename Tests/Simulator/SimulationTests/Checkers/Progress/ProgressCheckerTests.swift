@@ -150,7 +150,7 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         ]
         let ofTokens = [
             "role", "rights", "read", "write", "requests_per_second", "bytes_per_second",
-            "work_per_second", "streams",
+            "work_per_second", "write_bytes_per_day", "streams", "audience_claim",
             "audit", "secret_sha256", "rotate",
             "jwt", "issuer", "audience", "claims", "any_subject", "jwks_url", "jwks", "ca_pem",
         ]
