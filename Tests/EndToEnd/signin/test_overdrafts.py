@@ -6,8 +6,10 @@ from harness import MIB, SMALL, Cluster
 from open_txns import ok, problem, put
 
 LARGE = bytes(4 * MIB)
-#: Each reads the large value, and together they need more than the least bound of 250,000 units.
-COMPARISONS = [{"key": "a/large", "exists": True}] * 1100
+ROWS = 4_000
+#: Each costs 250 units, and together they need more than the least bound of 250,000.
+COUNTS = [{"op": "count", "prefix": "a/rows/"}] * 1100
+PATIENT = {"Request-Timeout": "300"}
 
 
 @pytest.fixture(scope="module")
@@ -22,6 +24,7 @@ def admin(nodes):
     admin = Admin(nodes[0])
     for base in ("/v1", "/v1/raw"):
         admin.send(f"PUT {base}/kv/a/large", LARGE)
+    admin.send("POST /v1/batch", {"ops": [put(f"a/rows/{number}") for number in range(ROWS)]})
     return admin
 
 
@@ -58,7 +61,7 @@ def test_a_batch_ends_if_its_debt_outlasts_its_timeout(caller, admin, base, requ
 @pytest.mark.parametrize("limit", [{"bytes_per_second": 16 * MIB}, {"work_per_second": 16_000}])
 def test_a_batch_pauses_and_keeps_its_order(caller, request, limit):
     key = f"a/{request.node.name}"
-    timed = {"Martlet-Timing": "true", "Request-Timeout": "300"}
+    timed = {"Martlet-Timing": "true", **PATIENT}
     response = ok(caller(**limit)("POST /v1/batch", rewrites(20, key), timed))
     assert response.json()["failed"] == 0
     assert [int(each["value"]) for each in response.json()["results"][1::2]] == [*range(1, 21)]
@@ -73,13 +76,15 @@ def test_a_batch_that_stores_only_its_body_never_pauses(caller):
 
 @pytest.mark.parametrize("keys", [[], ["a/written"], ["a/written", "z/written"]])
 def test_a_transaction_is_refused_beyond_ten_seconds_of_work(caller, admin, keys):
-    body = {"compare": COMPARISONS, "then": [put(key) for key in keys]}
-    refusal = problem(caller(work_per_second=100)("POST /v1/txn", body), 413, "request_too_large")
+    body = {"then": [*COUNTS, *map(put, keys)]}
+    response = caller(work_per_second=100)("POST /v1/txn", body, PATIENT)
+    refusal = problem(response, 413, "request_too_large")
     assert "work_per_second" in refusal["detail"]
     for key in keys:
         assert send(admin.node, admin.secret, f"GET /v1/kv/{key}").status == 404
 
 
 def test_a_higher_limit_allows_a_longer_transaction(caller):
-    body = {"compare": COMPARISONS, "then": [put("a/allowed")]}
-    assert ok(caller(work_per_second=100_000)("POST /v1/txn", body)).json()["succeeded"]
+    body = {"then": [*COUNTS, put("a/allowed")]}
+    response = ok(caller(work_per_second=100_000)("POST /v1/txn", body, PATIENT))
+    assert response.json()["results"][-2]["count"] == ROWS
