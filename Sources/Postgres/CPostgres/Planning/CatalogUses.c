@@ -22,10 +22,19 @@ typedef struct {
     List *inputs;
     // The arguments and results of the walkers below.
     bool has_exact_name;
+    const char *word, *usual;
     List *conditions;
 } Trace;
 
 static Node *expand(Node *node, Trace *trace);
+
+Const *constant_like(const Node *column, const char *text) {
+    Oid type = exprType(column);
+    Datum value = getBaseType(type) == NAMEOID ? DirectFunctionCall1(namein, CStringGetDatum(text))
+                                               : CStringGetTextDatum(text);
+    return makeConst(type, exprTypmod(column), exprCollation(column), get_typlen(type), value,
+                     false, false);
+}
 
 static Node *expand_in(List *queries, void *node, Trace *trace) {
     List *outer = trace->queries;
@@ -56,8 +65,7 @@ static Node *expand_column(const Var *column, Trace *trace) {
         if (!bms_is_member(column->varattno, trace->columns)) return NULL;
         trace->is_found = true;
         if (!trace->value) return NULL;
-        return (Node *)makeConst(column->vartype, column->vartypmod, column->varcollid, -1,
-                                 CStringGetTextDatum(trace->value), false, false);
+        return (Node *)constant_like((Node *)column, trace->value);
     }
     ListCell *cell;
     switch (entry->rtekind) {
@@ -169,6 +177,7 @@ bool has_constant(Node *node, char *word) {
     const Const *value = (Const *)node;
     if (value->constisnull) return false;
     if (value->consttype == CHAROID) return DatumGetChar(value->constvalue) == word[0] && !word[1];
+    if (value->consttype == NAMEOID) return strcmp(DatumGetCString(value->constvalue), word) == 0;
     return (value->consttype == TEXTOID || value->consttype == VARCHAROID) &&
            strcmp(TextDatumGetCString(value->constvalue), word) == 0;
 }
@@ -196,8 +205,8 @@ static bool needs_its_place(Node *node, void *context) {
     }
 }
 
-static Node *with_type(Node *comparison, const char *type, Trace *trace) {
-    trace->value = type, trace->inputs = NIL;
+static Node *with_value(Node *comparison, const char *value, Trace *trace) {
+    trace->value = value, trace->inputs = NIL;
     return expand(comparison, trace);
 }
 
@@ -225,21 +234,21 @@ static Expr *mentions(List *inputs, const char *word) {
     return (Expr *)test;
 }
 
-// A comparison asks for FOREIGN if it treats that type unlike BASE TABLE and unlike an unknown one.
+// A comparison asks for the word if it treats it unlike the usual value and unlike an unknown one.
 // One with the rows of a join cannot be tried in advance, so the inputs of those rows decide.
 static void add_condition(Node *comparison, Trace *trace) {
-    Node *foreign = with_type(comparison, "FOREIGN", trace);
-    if (needs_its_place(foreign, NULL) || contain_volatile_functions(foreign) ||
-        expression_returns_set(foreign)) {
-        if (has_constant(linitial(trace->queries), "FOREIGN"))
+    Node *asked = with_value(comparison, trace->word, trace);
+    if (needs_its_place(asked, NULL) || contain_volatile_functions(asked) ||
+        expression_returns_set(asked)) {
+        if (has_constant(linitial(trace->queries), (char *)trace->word))
             trace->conditions = lappend(trace->conditions, makeBoolConst(true, false));
-        List *only = list_make2(mentions(trace->inputs, "FOREIGN"),
-                                make_notclause(mentions(trace->inputs, "BASE TABLE")));
+        List *only = list_make2(mentions(trace->inputs, trace->word),
+                                make_notclause(mentions(trace->inputs, trace->usual)));
         trace->conditions = lappend(trace->conditions, make_andclause(only));
         return;
     }
-    List *both = list_make2(differs(foreign, with_type(comparison, "BASE TABLE", trace)),
-                            differs(foreign, with_type(comparison, "", trace)));
+    List *both = list_make2(differs(asked, with_value(comparison, trace->usual, trace)),
+                            differs(asked, with_value(comparison, "", trace)));
     trace->conditions = lappend(trace->conditions, make_andclause(both));
 }
 
@@ -256,8 +265,9 @@ static bool find_comparisons(Node *node, Trace *trace) {
     return expression_tree_walker(node, find_comparisons, trace);
 }
 
-List *requests_for_foreign(Node *statement, const RangeTblEntry *catalog, AttrNumber column) {
-    Trace trace = {.catalog = catalog, .columns = bms_make_singleton(column)};
+List *requests_for(const char *word, const char *usual, Node *statement,
+                   const RangeTblEntry *catalog, AttrNumber column) {
+    Trace trace = {catalog, bms_make_singleton(column), .word = word, .usual = usual};
     find_comparisons(statement, &trace);
     return trace.conditions;
 }

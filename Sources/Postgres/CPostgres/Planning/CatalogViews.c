@@ -1,11 +1,14 @@
 // Completes the catalogs that omit foreign tables, or their keys and indexes. The planner replaces
-// each by its union with the view of the same name in the schema martlet.
+// each by its union with the view of the same name in the schema martlet. It also hides
+// these views, which an application would take for its own tables.
 #include "plans.h"
 
 #include "access/sysattr.h"
+#include "catalog/pg_collation.h"
 #include "catalog/pg_proc.h"
 #include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
+#include "rewrite/rewriteManip.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
 
@@ -13,19 +16,24 @@ typedef struct {
     const char *name;
     // If PostgreSQL's own row has to make way, KEY_schema and KEY_name identify it.
     const char *key;
+    // The column with the schema, if the catalog lists the extension's views.
+    const char *schema;
 } Catalog;
 
 static const Catalog catalogs[] = {
-    {"pg_tables", NULL},
-    {"pg_indexes", NULL},
-    {"pg_class", NULL},
-    {"tables", "table"},
-    {"table_constraints", NULL},
-    {"check_constraints", NULL},
-    {"key_column_usage", NULL},
-    {"constraint_table_usage", NULL},
-    {"constraint_column_usage", NULL},
-    {"referential_constraints", "constraint"},
+    {"pg_tables", NULL, NULL},
+    {"pg_indexes", NULL, NULL},
+    {"pg_class", NULL, NULL},
+    {"pg_views", NULL, "schemaname"},
+    {"tables", "table", "table_schema"},
+    {"views", NULL, "table_schema"},
+    {"columns", NULL, "table_schema"},
+    {"table_constraints", NULL, NULL},
+    {"check_constraints", NULL, NULL},
+    {"key_column_usage", NULL, NULL},
+    {"constraint_table_usage", NULL, NULL},
+    {"constraint_column_usage", NULL, NULL},
+    {"referential_constraints", "constraint", NULL},
 };
 
 // InvalidOid before the update of the extension.
@@ -69,7 +77,7 @@ static const Catalog *catalog_with(Oid relation) {
     const char *name = get_rel_name(relation);
     for (size_t i = 0; name && i < lengthof(catalogs); i++)
         if (strcmp(name, catalogs[i].name) == 0)
-            return OidIsValid(own_view(name)) ? &catalogs[i] : NULL;
+            return catalogs[i].schema || OidIsValid(own_view(name)) ? &catalogs[i] : NULL;
     return NULL;
 }
 
@@ -193,10 +201,18 @@ static void choose_table_type(Query *both, AttrNumber column, List *requests) {
     if (requests == NIL) return;
     Query *own = llast_node(RangeTblEntry, both->rtable)->subquery;
     TargetEntry *target = get_tle_by_resno(own->targetList, column);
-    Node *type = (Node *)target->expr;
-    Const *foreign = makeConst(exprType(type), -1, exprCollation(type), -1,
-                               CStringGetTextDatum("FOREIGN"), false, false);
+    Const *foreign = constant_like((Node *)target->expr, "FOREIGN");
     target->expr = choice(make_orclause(requests), (Expr *)foreign, target->expr);
+}
+
+static void hide_own_schema(Query *rows, AttrNumber column, List *requests) {
+    Expr *schema = get_tle_by_resno(rows->targetList, column)->expr;
+    Oid differs = OpernameGetOprid(list_make2(makeString("pg_catalog"), makeString("<>")), NAMEOID,
+                                   NAMEOID);
+    Expr *is_other = make_opclause(differs, BOOLOID, false, schema,
+                                   (Expr *)constant_like((Node *)schema, "martlet"), InvalidOid,
+                                   C_COLLATION_OID);
+    AddQual(rows, (Node *)(requests ? make_orclause(lcons(is_other, requests)) : is_other));
 }
 
 typedef struct {
@@ -213,12 +229,20 @@ static void complete_entry(Query *query, Index number, Completion *completion) {
     if (relation == RelationRelationId ? !needs_indexes(completion->statement, query, number)
                                        : entry->rtekind != RTE_SUBQUERY)
         return;
-    if (has_types && has_constant((Node *)query, "FOREIGN")) return;
-    Query *both = union_for(catalog, relation);
+    bool wants_foreign = has_types && has_constant((Node *)query, "FOREIGN");
+    Query *both = wants_foreign ? NULL : union_for(catalog, relation);
+    if (catalog->schema) {
+        AttrNumber column = get_attnum(relation, catalog->schema);
+        hide_own_schema((both ? linitial_node(RangeTblEntry, both->rtable) : entry)->subquery,
+                        column,
+                        requests_for("martlet", "pg_toast", completion->statement, entry, column));
+    }
     if (!both) return;
     if (has_types) {
         AttrNumber column = get_attnum(relation, "table_type");
-        choose_table_type(both, column, requests_for_foreign(completion->statement, entry, column));
+        choose_table_type(
+            both, column,
+            requests_for("FOREIGN", "BASE TABLE", completion->statement, entry, column));
     }
     if (relation == RelationRelationId) {
         Alias *names = entry->eref;

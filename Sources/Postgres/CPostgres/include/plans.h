@@ -137,8 +137,11 @@ bool has_constant(Node *node, char *word);
 bool is_size_function(Oid function);
 // Whether the statement needs a relation in PostgreSQL for each row of this entry of pg_class.
 bool opens_relations(Node *statement, const RangeTblEntry *catalog, bool has_exact_name);
-// Conditions without columns. One is true if the statement looks for FOREIGN in this column.
-List *requests_for_foreign(Node *statement, const RangeTblEntry *catalog, AttrNumber column);
+// A constant with the type of a column, which is a name or a text.
+Const *constant_like(const Node *column, const char *text);
+// Conditions without columns. One is true if the statement looks for the word in this column.
+List *requests_for(const char *word, const char *usual, Node *statement,
+                   const RangeTblEntry *catalog, AttrNumber column);
 
 // Aggregates.c
 void add_aggregate_path(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
