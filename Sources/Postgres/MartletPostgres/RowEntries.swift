@@ -151,16 +151,37 @@ func prepareChange(
     }
 }
 
-@_cdecl("martlet_writer_find_conflict")
-func findConflict(
-    _ reference: MartletRef, _ arbiters: UnsafePointer<Int32>, _ count: Int32, _ updates: Bool,
-    _ handle: UnsafeMutablePointer<Int64>
+@_cdecl("martlet_writer_expect_conflicts")
+func expectConflicts(
+    _ reference: MartletRef, _ arbiters: UnsafePointer<Int32>, _ count: Int32, _ updates: Bool
 ) -> Bool {
+    succeeds { backend throws(SQLError) in
+        try backend.writer(reference).1.expectConflicts(
+            in: positions(arbiters, count: count), updates: updates)
+    }
+}
+
+@_cdecl("martlet_writer_foresee_conflicts")
+func foreseeConflicts(
+    _ reference: MartletRef, _ rows: UnsafePointer<UnsafePointer<MartletCell>>, _ count: Int32,
+    _ covered: UnsafeMutablePointer<Int32>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let writer = try backend.writer(reference).1
+        let width = writer.table.description.columns.count
+        let cells = UnsafeBufferPointer(start: rows, count: Int(count)).map {
+            UnsafeBufferPointer(start: $0, count: width).map(SQLCell.init)
+        }
+        covered.pointee = Int32(try writer.conflicts?.foresee(cells) ?? 0)
+    }
+}
+
+@_cdecl("martlet_writer_find_conflict")
+func findConflict(_ reference: MartletRef, _ handle: UnsafeMutablePointer<Int64>) -> Bool {
     succeeds { backend throws(SQLError) in
         let (statement, writer) = try backend.writer(reference)
         handle.pointee = Int64(NO_HANDLE)
-        let paths = positions(arbiters, count: count)
-        guard let row = try writer.findConflict(in: paths, updates: updates) else { return }
+        guard let row = try writer.findConflict() else { return }
         handle.pointee = Int64(try statement.handles.add(row))
     }
 }

@@ -37,6 +37,7 @@ package final class TableWriter {
     package let table: Table
     /// Whether the commit follows the command at once, and can report its duplicates.
     package var postponesChecks = false
+    package private(set) var conflicts: ConflictFinder?
     private let transaction: SQLTransaction
     private let command: UInt32
     private var prepared: Change?
@@ -94,44 +95,19 @@ package final class TableWriter {
         (prepared, free) = (change, [])
     }
 
-    /// The existing row with which the prepared insertion conflicts in one of the given paths.
-    /// Its unique keys stay locked only if there is none.
-    /// - Parameter updates: the caller locks that row, and so waits for its writer anyway.
-    package func findConflict(in arbiters: [Int], updates: Bool) throws(SQLError) -> StoredRow? {
-        let moves = (prepared?.moves ?? []).filter { $0.path.isUnique && $0.to != nil }
-        if updates, let row = try findConflict(of: moves, in: arbiters, stored: nil) { return row }
-        let keys = moves.compactMap(\.to).filter { transaction.buffer.change(of: $0) == nil }
-        let start = transaction.locks?.mark()
-        let stored = try transaction.lock(keys: keys, of: table)
-        let row = try findConflict(
-            of: moves, in: arbiters, stored: keys.count == moves.count ? stored : nil)
-        if row != nil, let start { try transaction.locks?.release(since: start) }
-        return row
+    /// Makes the command an upsert, for which a duplicate in one of these paths is a conflict.
+    package func expectConflicts(in arbiters: [Int], updates: Bool) {
+        conflicts = ConflictFinder(table, in: transaction, arbiters: arbiters, updates: updates)
     }
 
-    private func findConflict(
-        of moves: [Move], in arbiters: [Int], stored: [StoredRow?]?
-    ) throws(SQLError) -> StoredRow? {
-        let prefixes = table.paths.indices.filter(arbiters.contains).map { table.paths[$0].prefix }
-        let keys = moves.compactMap(\.to)
-        let found = if let stored { stored } else { try transaction.newest(keys, of: table) }
-        free = Set(zip(keys, found).filter { $1 == nil }.map(\.0))
-        for case (let move, let entry?) in zip(moves, found)
-        where prefixes.contains(move.path.prefix) {
-            var row = entry
-            if move.path.prefix != table.rowPrefix {
-                guard entry.value.starts(with: table.rowPrefix.bytes),
-                    let owner = try transaction.newest([Key(entry.value)], of: table)[0],
-                    try table.entry(in: move.path, of: owner) == entry.key
-                else { continue }
-                row = owner
-            }
-            guard !transaction.isHidden(row) else { throw .conflict(on: row.key) }
-            transaction.noteRead(.get(row.key), of: table)
-            transaction.lockedReads(of: table)?.note(row, at: row.key)
-            return row
+    /// The existing row with which the prepared insertion conflicts.
+    package func findConflict() throws(SQLError) -> StoredRow? {
+        let keys = (prepared?.moves ?? []).filter(\.path.isUnique).compactMap { move in
+            move.to.map { (move.path, $0) }
         }
-        return nil
+        guard let result = try conflicts?.conflict(of: keys) else { return nil }
+        free = result.free
+        return result.row
     }
 
     /// Writes the prepared change into the buffer.
@@ -251,6 +227,7 @@ package final class TableWriter {
         case .locked: newest = try transaction.newest([row.key], of: table)[0]
         }
         if newest == row { return .unchanged }
+        conflicts?.forget()
         if mode == .forKeyShare, let newest, try uniqueKeys(of: newest) == uniqueKeys(of: row) {
             return .unchanged
         }

@@ -91,3 +91,9 @@ class Relay(BaseHTTPRequestHandler):
     def stay_silent(self):
         self.connection.settimeout(PATIENCE)
         self.rfile.read()
+
+
+def count_requests(proxy, session, statement):
+    proxy.faults[:], proxy.disturbed[:] = [Relay.forward] * 1000, []
+    session.run(statement)
+    return len(proxy.disturbed)

@@ -2,11 +2,10 @@
 //
 // PostgreSQL waits for a table lock before the statement runs. Here that would cost a request, so
 // the check is left to a later one wherever neither the statement nor its client can tell.
-#include "extension.h"
+#include "writes.h"
 
 #include "catalog/pg_foreign_data_wrapper.h"
 #include "catalog/pg_proc.h"
-#include "catalog/pg_trigger.h"
 #include "storage/sinval.h"
 #include "tcop/pquery.h"
 #include "utils/fmgroids.h"
@@ -27,7 +26,7 @@ static bool depends_on_moment(Oid function, void *context UNUSED) {
            function != own_function("next_identity", (Oid[]){REGCLASSOID, INTERNALOID}, 2);
 }
 
-static bool has_dependent_call(Node *node, void *context) {
+bool has_dependent_call(Node *node, void *context) {
     if (!node) return false;
     if (IsA(node, Query)) return query_tree_walker((Query *)node, has_dependent_call, context, 0);
     return check_functions_in_node(node, depends_on_moment, context) ||
@@ -44,14 +43,13 @@ bool may_notice_late_wait(PlannerInfo *root) {
 }
 
 // The row triggers of UPDATE and DELETE run only after the request that has read their row.
-bool has_early_trigger(Relation relation, CmdType command) {
-    int event = command == CMD_INSERT   ? TRIGGER_TYPE_INSERT
-                : command == CMD_UPDATE ? TRIGGER_TYPE_UPDATE
-                                        : TRIGGER_TYPE_DELETE;
-    for (int i = 0; relation->trigdesc && i < relation->trigdesc->numtriggers; i++) {
-        const Trigger *trigger = &relation->trigdesc->triggers[i];
-        if (!trigger->tgisinternal && trigger->tgtype & event &&
-            (command == CMD_INSERT || !TRIGGER_FOR_ROW(trigger->tgtype)))
+bool has_early_trigger(const ModifyTableState *node) {
+    const TriggerDesc *triggers = node->resultRelInfo->ri_TrigDesc;
+    for (int i = 0; triggers && i < triggers->numtriggers; i++) {
+        const Trigger *trigger = &triggers->triggers[i];
+        int events = trigger->tgtype & events_of(node);
+        if (!trigger->tgisinternal && events &&
+            (TRIGGER_FOR_INSERT(events) || !TRIGGER_FOR_ROW(trigger->tgtype)))
             return true;
     }
     return false;

@@ -1,8 +1,8 @@
-// The rows that an UPDATE or DELETE is about to change.
+// The rows that an UPDATE, a DELETE or an upsert is about to write.
 //
-// Where no statement can tell, the plan runs ahead of the changes, so that one request locks many
-// rows. Writes.c still locks each row, and then usually has that lock already.
-#include "extension.h"
+// Where no statement can tell, the plan runs ahead of the writes, so that one request locks many
+// rows. The writer still locks each row, and then usually has that lock already.
+#include "writes.h"
 
 #include "optimizer/optimizer.h"
 
@@ -12,23 +12,36 @@
 #define BYTES_AHEAD (1 << 20)
 
 struct Candidates {
+    Writer *writer;
+    LockAhead *lock_ahead;
     PlanState *source;
     ExecProcNodeMtd produce;
-    AttrNumber handle_column;
-    MartletRef writer;
-    bool deletes, runs_ahead, has_begun, has_ended;
-    // The slots of the batch, their memory, and the next one.
-    List *batch;
+    bool runs_ahead, has_begun, has_ended;
+    // The slots of the batch, and their memory.
+    TupleTableSlot **batch;
     MemoryContext memory;
-    int next;
+    // The size of the batch, its next slot, and the first one that has not been locked ahead.
+    int count, next, unlocked;
+    // How many rows the next request tries to lock.
+    int window;
 };
 
-// Such a function may read the rows that were changed so far, or take a lock between two rows.
-bool has_volatile_function(PlannerInfo *root) {
+// A volatile function may read the rows that were written so far, or take a lock between two rows.
+// The new keys of an insertion may be drawn early, unless its other clauses draw numbers too.
+bool may_run_ahead(PlannerInfo *root) {
+    const Query *query = root->parse;
+    bool inserts = query->commandType == CMD_INSERT;
+    if (contain_volatile_functions((Node *)query->onConflict) ||
+        contain_volatile_functions((Node *)query->returningList))
+        return false;
     ListCell *cell;
-    foreach (cell, lcons(root, list_copy(root->glob->subroots)))
-        if (contain_volatile_functions((Node *)lfirst_node(PlannerInfo, cell)->parse)) return true;
-    return false;
+    foreach (cell, lcons(root, list_copy(root->glob->subroots))) {
+        Node *part = (Node *)lfirst_node(PlannerInfo, cell)->parse;
+        bool is_own = inserts && part == (Node *)query;
+        if (is_own ? has_dependent_call(part, NULL) : contain_volatile_functions(part))
+            return false;
+    }
+    return true;
 }
 
 static bool may_lock_between_rows(const ModifyTableState *node) {
@@ -36,67 +49,61 @@ static bool may_lock_between_rows(const ModifyTableState *node) {
     ListCell *cell;
     foreach (cell, whole->rowMarks)
         if (lfirst_node(PlanRowMark, cell)->strength != LCS_NONE) return true;
-    const TriggerDesc *triggers = node->resultRelInfo->ri_TrigDesc;
-    return whole->hasModifyingCTE ||
-           (triggers && (node->operation == CMD_UPDATE ? triggers->trig_update_before_row
-                                                       : triggers->trig_delete_before_row));
+    return whole->hasModifyingCTE;
 }
 
-Candidates *open_candidates(ModifyTableState *node, MartletRef writer, bool is_volatile) {
-    PlanState *source = outerPlanState(node);
+Candidates *open_candidates(Writer *writer, LockAhead *lock_ahead, bool runs_ahead) {
+    PlanState *source = outerPlanState(writer->node);
     Candidates *rows = palloc(sizeof(Candidates));
-    *rows = (Candidates){
-        .source = source,
-        .produce = source->ExecProcNodeReal,
-        .handle_column = ExecFindJunkAttributeInTlist(source->plan->targetlist, "ctid"),
-        .writer = writer,
-        .deletes = node->operation == CMD_DELETE,
-        .runs_ahead = !is_volatile && !may_lock_between_rows(node)};
+    *rows = (Candidates){.writer = writer,
+                         .lock_ahead = lock_ahead,
+                         .source = source,
+                         .produce = source->ExecProcNodeReal,
+                         .runs_ahead = runs_ahead && !may_lock_between_rows(writer->node),
+                         .window = ROWS_AHEAD};
     return rows;
 }
 
-int64 candidate_handle(const Candidates *rows, TupleTableSlot *slot) {
-    bool is_null;
-    Datum ctid = ExecGetJunkAttribute(slot, rows->handle_column, &is_null);
-    if (is_null) elog(ERROR, "the row has no handle");
-    return handle_of(ctid);
-}
-
-// The expressions above the plan were compiled for its kind of slot.
-static void add_to_batch(Candidates *rows, TupleTableSlot *slot) {
-    if (!rows->memory)
-        rows->memory = AllocSetContextCreate(rows->source->state->es_query_cxt,
-                                             "Martlet candidates", ALLOCSET_DEFAULT_SIZES);
-    MemoryContext outer = MemoryContextSwitchTo(rows->memory);
-    TupleTableSlot *copy = MakeSingleTupleTableSlot(slot->tts_tupleDescriptor, slot->tts_ops);
-    rows->batch = lappend(rows->batch, ExecCopySlot(copy, slot));
-    MemoryContextSwitchTo(outer);
-}
-
 static void read_batch(Candidates *rows) {
-    ListCell *cell;
-    foreach (cell, rows->batch) ExecDropSingleTupleTableSlot(lfirst(cell));
+    for (int i = 0; i < rows->count; i++) ExecDropSingleTupleTableSlot(rows->batch[i]);
     if (rows->memory) MemoryContextReset(rows->memory);
-    rows->batch = NIL;
-    rows->next = 0;
-    int64_t handles[ROWS_AHEAD];
-    int count = 0;
-    while (!rows->has_ended && count < ROWS_AHEAD) {
+    rows->count = rows->next = 0;
+    while (rows->runs_ahead && !rows->has_ended && rows->count < ROWS_AHEAD) {
         TupleTableSlot *slot = rows->produce(rows->source);
         if ((rows->has_ended = TupIsNull(slot))) break;
-        handles[count++] = candidate_handle(rows, slot);
-        add_to_batch(rows, slot);
+        if (!rows->memory) {
+            rows->memory = AllocSetContextCreate(rows->source->state->es_query_cxt,
+                                                 "Martlet candidates", ALLOCSET_DEFAULT_SIZES);
+            rows->runs_ahead = has_only_plain_triggers(rows->writer->node);
+        }
+        MemoryContext outer = MemoryContextSwitchTo(rows->memory);
+        if (rows->count == 0) rows->batch = palloc(sizeof(TupleTableSlot *) * ROWS_AHEAD);
+        // The expressions above the plan were compiled for its kind of slot.
+        TupleTableSlot *copy = MakeSingleTupleTableSlot(slot->tts_tupleDescriptor, slot->tts_ops);
+        rows->batch[rows->count++] = ExecCopySlot(copy, slot);
+        MemoryContextSwitchTo(outer);
         if (MemoryContextMemAllocated(rows->memory, false) >= BYTES_AHEAD) break;
     }
-    if (count > 1) require(martlet_rows_lock_ahead(rows->writer, handles, count, rows->deletes));
+}
+
+// The row at which the locks have stopped takes its own. The next request then asks for fewer, so
+// that many busy rows cost no more than a few requests each.
+static void lock_next_rows(Candidates *rows) {
+    int count = Min(rows->window, rows->count - rows->next);
+    int locked = rows->lock_ahead(rows->writer, count ? rows->batch + rows->next : NULL, count);
+    rows->unlocked = rows->next + Min(locked + 1, count);
+    rows->window = Min(2 * (locked < count ? locked + 1 : rows->window), ROWS_AHEAD);
 }
 
 TupleTableSlot *next_candidate(Candidates *rows) {
-    // Most statements have one row, which is not worth a copy.
+    // Most statements have one row, which is worth neither a copy nor a look at the triggers.
     if (!rows->runs_ahead || !rows->has_begun) {
         rows->has_begun = true;
         return rows->produce(rows->source);
     }
-    if (rows->next == list_length(rows->batch)) read_batch(rows);
-    return rows->batch ? list_nth(rows->batch, rows->next++) : NULL;
+    if (rows->next == rows->unlocked) {
+        if (rows->next == rows->count) read_batch(rows);
+        if (rows->runs_ahead) lock_next_rows(rows);
+    }
+    return rows->next < rows->count ? rows->batch[rows->next++] : NULL;
 }

@@ -3,35 +3,11 @@
 // A row is locked and then read again, so transactions wait for each other as with a local table.
 // If it has changed, PostgreSQL's own recheck (EvalPlanQual) evaluates the statement on the new
 // row. The ctid of a row is its handle in the statement.
-#include "references.h"
+#include "writes.h"
 
 #include "access/sysattr.h"
-#include "commands/trigger.h"
-#include "executor/nodeModifyTable.h"
 #include "optimizer/appendinfo.h"
 #include "tcop/pquery.h"
-
-// How often ON CONFLICT starts again because other transactions have changed the conflicting row.
-#define UPSERT_ATTEMPTS 1000
-
-typedef struct {
-    Table *table;
-    MartletRef ref;
-    ModifyTableState *node;
-    // What produces the rows of an UPDATE or DELETE, and the last of them that was locked.
-    Candidates *candidates;
-    int64_t claimed;
-    // The paths in which ON CONFLICT looks for a conflict.
-    int *arbiters, arbiter_count;
-    // The rows after which COPY commits, and how many it has written.
-    int64 batch_size, copied;
-    // Whether a COPY checks references in place of their trigger, and its first pending check.
-    bool checks_references;
-    int first_check;
-    ExpectedChecks *expected;
-    // Whether the insert trigger was turned off for a row that ON CONFLICT has updated.
-    bool has_hidden_trigger;
-} Writer;
 
 // The offset of a ctid must not be 0, so it has room for 15 bits.
 void set_handle(TupleTableSlot *slot, int64 handle) {
@@ -53,8 +29,7 @@ static Writer *open_writer(Relation relation, EState *estate, CommandId command)
     return writer;
 }
 
-// The slot owns its values afterwards.
-static void read_row(Writer *writer, int64 handle, TupleTableSlot *slot) {
+void read_row(Writer *writer, int64 handle, TupleTableSlot *slot) {
     MartletRow row;
     require(martlet_row_read(writer->ref, handle, &row));
     fill_slot(writer->table, &row, slot);
@@ -62,9 +37,8 @@ static void read_row(Writer *writer, int64 handle, TupleTableSlot *slot) {
     set_handle(slot, handle);
 }
 
-// A row that is skipped because it is locked counts as deleted.
-static MartletFreshness lock_row(Writer *writer, int64_t *handle, MartletRowLock lock,
-                                 LockWaitPolicy policy) {
+MartletFreshness lock_row(Writer *writer, int64_t *handle, MartletRowLock lock,
+                          LockWaitPolicy policy) {
     MartletFreshness freshness;
     require(martlet_row_refresh(writer->ref, handle, lock, policy == LockWaitBlock, &freshness));
     if (freshness == ROW_BUSY && policy == LockWaitError)
@@ -83,22 +57,15 @@ static bool is_writable(MartletFreshness freshness) {
     return freshness == ROW_UNCHANGED || freshness == ROW_CHANGED;
 }
 
-// A trigger or an expression may have changed the row since it was locked.
-static bool is_still_writable(Writer *writer, int64_t handle) {
+bool is_still_writable(Writer *writer, int64_t handle) {
     MartletFreshness freshness;
     require(martlet_row_refresh(writer->ref, &handle, TAKE_NO_LOCK, false, &freshness));
     return is_writable(freshness);
 }
 
-static void prepare(Writer *writer, TupleTableSlot *slot, int64 handle) {
+void write_row(Writer *writer, TupleTableSlot *slot, int64 handle) {
     const MartletCell *cells = slot ? cells_of(writer->table, slot) : NULL;
     require(martlet_writer_prepare(writer->ref, cells, handle));
-}
-
-// Inserts without a handle, and deletes without a slot.
-static void write_row(ResultRelInfo *target, TupleTableSlot *slot, int64 handle) {
-    Writer *writer = target->ri_FdwState;
-    prepare(writer, slot, handle);
     require(martlet_writer_apply(writer->ref));
 }
 
@@ -106,77 +73,6 @@ static void write_row(ResultRelInfo *target, TupleTableSlot *slot, int64 handle)
 void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate) {
     slot->tts_tableOid = RelationGetRelid(target->ri_RelationDesc);
     if (RelationGetDescr(target->ri_RelationDesc)->constr) ExecConstraints(target, slot, estate);
-}
-
-static void compute_generated(ResultRelInfo *target, TupleTableSlot *slot, EState *estate,
-                              CmdType command) {
-    TupleConstr *constraints = RelationGetDescr(target->ri_RelationDesc)->constr;
-    if (constraints && constraints->has_generated_stored)
-        ExecComputeStoredGenerated(target, estate, slot, command);
-}
-
-static TupleTableSlot *update_conflict(Writer *writer, ResultRelInfo *target, EState *estate,
-                                       TupleTableSlot *excluded, int64 handle) {
-    OnConflictSetState *action = target->ri_onConflict;
-    ExprContext *context = writer->node->ps.ps_ExprContext;
-    read_row(writer, handle, action->oc_Existing);
-    context->ecxt_scantuple = action->oc_Existing;
-    context->ecxt_innertuple = excluded;
-    context->ecxt_outertuple = NULL;
-    if (!ExecQual(action->oc_WhereClause, context)) {
-        require(martlet_row_hold(writer->ref, handle, TAKE_FOR_WRITE));
-        return NULL;
-    }
-    TupleTableSlot *slot = ExecProject(action->oc_ProjInfo);
-    ExecMaterializeSlot(slot);
-    compute_generated(target, slot, estate, CMD_INSERT);
-    check_row(target, slot, estate);
-    if (!is_still_writable(writer, handle)) return NULL;
-    write_row(target, slot, handle);
-    expect_row(writer->expected, action->oc_Existing, slot);
-    // The only row triggers here are those of foreign keys.
-    TriggerDesc *triggers = target->ri_TrigDesc;
-    if (triggers && triggers->trig_update_after_row) {
-        ExecARUpdateTriggers(estate, target, NULL, NULL, NULL,
-                             ExecCopySlotHeapTuple(action->oc_Existing), slot, NIL, NULL, false);
-        writer->has_hidden_trigger |= triggers->trig_insert_after_row;
-        triggers->trig_insert_after_row = false;
-    }
-    return slot;
-}
-
-static TupleTableSlot *upsert(Writer *writer, ResultRelInfo *target, EState *estate,
-                              TupleTableSlot *slot) {
-#if PG_MAJORVERSION_NUM >= 18
-    // PostgreSQL takes each row for an inserted one, whose old values are NULL.
-    if (target->ri_onConflict && target->ri_projectReturning &&
-        target->ri_projectReturning->pi_state.flags & EEO_FLAG_HAS_OLD)
-        refuse("RETURNING OLD with ON CONFLICT DO UPDATE", "Select the row FOR UPDATE first.");
-#endif
-    if (writer->has_hidden_trigger) target->ri_TrigDesc->trig_insert_after_row = true;
-    for (int attempt = 0; attempt < UPSERT_ATTEMPTS; attempt++) {
-        int64_t handle;
-        prepare(writer, slot, NO_HANDLE);
-        require(martlet_writer_find_conflict(writer->ref, writer->arbiters, writer->arbiter_count,
-                                             target->ri_onConflict != NULL, &handle));
-        if (handle == NO_HANDLE) {
-            require(martlet_writer_apply(writer->ref));
-            expect_row(writer->expected, NULL, slot);
-            return slot;
-        }
-        if (!target->ri_onConflict) return NULL;
-        MartletFreshness freshness = lock_row(writer, &handle, TAKE_FOR_WRITE, LockWaitBlock);
-        if (freshness == ROW_UNCHANGED)
-            return update_conflict(writer, target, estate, slot, handle);
-        if (freshness != ROW_CHANGED && freshness != ROW_DELETED)
-            ereport(ERROR, errcode(ERRCODE_CARDINALITY_VIOLATION),
-                    errmsg("ON CONFLICT DO UPDATE command cannot affect row a second time"),
-                    errhint("Ensure that no rows proposed for insertion within the same command "
-                            "have duplicate constrained values."));
-    }
-    ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-            errmsg("could not serialize access due to concurrent update"),
-            errhint("Repeat the transaction."));
 }
 
 static void commit_part(Writer *writer) {
@@ -191,12 +87,12 @@ static TupleTableSlot *insert_row(EState *estate, ResultRelInfo *target, TupleTa
     Writer *writer = target->ri_FdwState;
     MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
     check_row(target, slot, estate);
-    if (writer->arbiter_count > 0) {
-        slot = upsert(writer, target, estate, slot);
+    if (writer->is_upsert) {
+        slot = upsert(writer, slot);
         // The next row must not conflict with a row that turns out to be a duplicate.
         require(martlet_writer_finish(writer->ref, false));
     } else {
-        write_row(target, slot, NO_HANDLE);
+        write_row(writer, slot, NO_HANDLE);
         expect_row(writer->expected, NULL, slot);
     }
     if (writer->checks_references) postpone_references(writer->table, slot);
@@ -214,14 +110,21 @@ static TupleTableSlot *change_row(EState *estate, ResultRelInfo *target, TupleTa
     bool is_written = is_still_writable(writer, writer->claimed);
     if (is_written) {
         if (!is_update && target->ri_projectReturning) read_row(writer, writer->claimed, slot);
-        write_row(target, is_update ? slot : NULL, writer->claimed);
+        write_row(writer, is_update ? slot : NULL, writer->claimed);
         expect_row(writer->expected, target->ri_oldTupleSlot, slot);
     }
     MemoryContextSwitchTo(outer);
     return is_written ? slot : NULL;
 }
 
-static Writer *writer_above(PlanState *source) {
+int events_of(const ModifyTableState *node) {
+    if (node->operation == CMD_UPDATE) return TRIGGER_TYPE_UPDATE;
+    if (node->operation == CMD_DELETE) return TRIGGER_TYPE_DELETE;
+    bool updates = ((ModifyTable *)node->ps.plan)->onConflictAction == ONCONFLICT_UPDATE;
+    return TRIGGER_TYPE_INSERT | (updates ? TRIGGER_TYPE_UPDATE : 0);
+}
+
+Writer *writer_above(PlanState *source) {
     ListCell *cell;
     foreach (cell, source->state->es_opened_result_relations) {
         ResultRelInfo *target = lfirst(cell);
@@ -246,6 +149,23 @@ static TupleTableSlot *recheck_claimed(Writer *writer, TupleTableSlot *candidate
     return EvalPlanQual(recheck, relation, index, newest);
 }
 
+static int64 candidate_handle(const Writer *writer, TupleTableSlot *slot) {
+    bool is_null;
+    Datum ctid = ExecGetJunkAttribute(slot, writer->handle_column, &is_null);
+    if (is_null) elog(ERROR, "the row has no handle");
+    return handle_of(ctid);
+}
+
+static int lock_candidates(Writer *writer, TupleTableSlot **slots, int count) {
+    if (count < 2) return count;
+    int64_t *handles = palloc(sizeof(int64_t) * count);
+    for (int i = 0; i < count; i++) handles[i] = candidate_handle(writer, slots[i]);
+    require(martlet_rows_lock_ahead(writer->ref, handles, count,
+                                    writer->node->operation == CMD_DELETE));
+    pfree(handles);
+    return count;
+}
+
 // Replaces the plan below an UPDATE or DELETE, and returns only rows that are locked and current.
 // PostgreSQL has no callback between that plan and the BEFORE triggers.
 static TupleTableSlot *claim_next_row(PlanState *source) {
@@ -254,7 +174,7 @@ static TupleTableSlot *claim_next_row(PlanState *source) {
     for (;;) {
         TupleTableSlot *slot = next_candidate(writer->candidates);
         if (TupIsNull(slot)) return slot;
-        writer->claimed = candidate_handle(writer->candidates, slot);
+        writer->claimed = candidate_handle(writer, slot);
         MartletFreshness freshness = lock_row(writer, &writer->claimed, lock, LockWaitBlock);
         if (freshness == ROW_CHANGED) slot = recheck_claimed(writer, slot);
         if (is_writable(freshness) && !TupIsNull(slot)) return slot;
@@ -267,13 +187,12 @@ static void add_handle_column(PlannerInfo *root, Index index, RangeTblEntry *ent
     add_row_identity_var(root, ctid, index, "ctid");
 }
 
-// The first number says whether the statement waits for table locks before it runs. For an INSERT
-// the arbiters of ON CONFLICT follow, which Queries.c has left in the query. Other commands get
-// whether they are volatile.
-static List *plan_modify(PlannerInfo *root, ModifyTable *plan, Index index UNUSED,
+// The first number says whether the statement waits for table locks before it runs, and the second
+// whether its plan may run ahead. The arbiters of ON CONFLICT follow, which Queries.c has left in
+// the query.
+static List *plan_modify(PlannerInfo *root, ModifyTable *plan UNUSED, Index index UNUSED,
                          int subplan UNUSED) {
-    List *numbers = list_make1_int(may_notice_late_wait(root));
-    if (plan->operation != CMD_INSERT) return lappend_int(numbers, has_volatile_function(root));
+    List *numbers = list_make2_int(may_notice_late_wait(root), may_run_ahead(root));
     const OnConflictExpr *clause = root->parse->onConflict;
     ListCell *cell;
     foreach (cell, clause ? (List *)clause->arbiterWhere : NIL)
@@ -286,31 +205,22 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *nu
     if (flags & EXEC_FLAG_EXPLAIN_ONLY) return;
     refuse_after_local_write();
     EState *estate = node->ps.state;
-    Relation relation = target->ri_RelationDesc;
-    Writer *writer = open_writer(relation, estate, estate->es_output_cid);
+    Writer *writer = open_writer(target->ri_RelationDesc, estate, estate->es_output_cid);
     target->ri_FdwState = writer;
-    begin_writing(writer->table,
-                  linitial_int(numbers) || has_early_trigger(relation, node->operation));
+    begin_writing(writer->table, linitial_int(numbers) || has_early_trigger(node));
     writer->node = node;
     if (node->operation != CMD_DELETE) {
         martlet_note_storing_statement();
-        int event = node->operation == CMD_INSERT ? TRIGGER_TYPE_INSERT : TRIGGER_TYPE_UPDATE;
-        writer->expected = expect_checks(target, writer->table, event);
+        writer->expected = expect_checks(target, writer->table, events_of(node));
     }
     if (node->operation != CMD_INSERT) {
-        writer->candidates = open_candidates(node, writer->ref, lsecond_int(numbers));
-        ExecSetExecProcNode(outerPlanState(node), claim_next_row);
-        return;
+        PlanState *source = outerPlanState(node);
+        writer->handle_column = ExecFindJunkAttributeInTlist(source->plan->targetlist, "ctid");
+        writer->candidates = open_candidates(writer, lock_candidates, lsecond_int(numbers));
+        ExecSetExecProcNode(source, claim_next_row);
+    } else if (list_length(numbers) > 2) {
+        begin_upsert(writer, list_copy_tail(numbers, 2), lsecond_int(numbers));
     }
-    writer->arbiters = palloc(sizeof(int) * list_length(numbers));
-    ListCell *cell;
-    for_each_from (cell, numbers, 1) writer->arbiters[writer->arbiter_count++] = lfirst_int(cell);
-    if (((ModifyTable *)node->ps.plan)->onConflictAction == ONCONFLICT_UPDATE &&
-        (has_user_trigger(relation, TRIGGER_TYPE_AFTER, TRIGGER_TYPE_INSERT) ||
-         has_user_trigger(relation, TRIGGER_TYPE_BEFORE, TRIGGER_TYPE_UPDATE) ||
-         has_user_trigger(relation, TRIGGER_TYPE_AFTER, TRIGGER_TYPE_UPDATE)))
-        refuse("ON CONFLICT DO UPDATE on a table with row triggers",
-               "Use UPDATE, and INSERT if it has changed no row.");
 }
 
 // Whether the commit follows at once, so that nothing can tell which of both finds a duplicate.

@@ -20,10 +20,10 @@ struct ExpectedChecks {
     int64 written_rows, checked_rows;
 };
 
-ExpectedChecks *expect_checks(ResultRelInfo *target, const Table *table, int event) {
+ExpectedChecks *expect_checks(ResultRelInfo *target, const Table *table, int events) {
     const Trigger *trigger = child_trigger(target->ri_TrigDesc);
     // A user's trigger runs between two checks, and must not wait with the parents of later rows.
-    if (!trigger || has_user_trigger(target->ri_RelationDesc, TRIGGER_TYPE_AFTER, event))
+    if (!trigger || has_user_trigger(target->ri_RelationDesc, TRIGGER_TYPE_AFTER, events))
         return NULL;
     MemoryContext memory = GetMemoryChunkContext(target->ri_TrigFunctions);
     ExpectedChecks *expected = MemoryContextAlloc(memory, sizeof(ExpectedChecks));

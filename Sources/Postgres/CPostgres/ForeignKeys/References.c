@@ -204,11 +204,11 @@ static void run_action(const Link *link, char action, const MartletCell *old,
     SetUserIdAndSecContext(user, context);
 }
 
-bool has_user_trigger(Relation relation, int timing, int event) {
+bool has_user_trigger(Relation relation, int timing, int events) {
     for (int i = 0; relation->trigdesc && i < relation->trigdesc->numtriggers; i++) {
         const Trigger *trigger = &relation->trigdesc->triggers[i];
-        if (!trigger->tgisinternal &&
-            TRIGGER_TYPE_MATCHES(trigger->tgtype, TRIGGER_TYPE_ROW, timing, event))
+        if (!trigger->tgisinternal && TRIGGER_FOR_ROW(trigger->tgtype) &&
+            (trigger->tgtype & TRIGGER_TYPE_TIMING_MASK) == timing && trigger->tgtype & events)
             return true;
     }
     return false;

@@ -136,8 +136,13 @@ bool martlet_loader_finish(MartletRef loader, uint32_t command, const char *NULL
 bool martlet_writer_open(int64_t statement, int64_t table, uint32_t command, MartletRef *writer);
 void martlet_note_storing_statement(void);
 bool martlet_writer_prepare(MartletRef writer, const MartletCell *NULLABLE cells, int64_t handle);
-bool martlet_writer_find_conflict(MartletRef writer, const int *arbiters, int count, bool updates,
-                                  int64_t *handle);
+// See ConflictFinder.
+bool martlet_writer_expect_conflicts(MartletRef writer, const int *arbiters, int count,
+                                     bool updates);
+bool martlet_writer_foresee_conflicts(MartletRef writer,
+                                      const MartletCell *NONNULL const *NONNULL rows, int count,
+                                      int *covered);
+bool martlet_writer_find_conflict(MartletRef writer, int64_t *handle);
 bool martlet_writer_apply(MartletRef writer);
 bool martlet_writer_finish(MartletRef writer, bool commits);
 // A newer row gets a new handle, because a join may offer the old one again.

@@ -144,22 +144,8 @@ void add_planner_callbacks(FdwRoutine *routine);
 void add_scan_callbacks(FdwRoutine *routine);
 MartletRef scan_all_rows(const Table *table, EState *estate, const int *columns, int count);
 
-// Candidates.c
-typedef struct Candidates Candidates;
-bool has_volatile_function(PlannerInfo *root);
-Candidates *open_candidates(ModifyTableState *node, MartletRef writer, bool is_volatile);
-TupleTableSlot *next_candidate(Candidates *rows);
-int64 candidate_handle(const Candidates *rows, TupleTableSlot *slot);
-
-// Arrivals.c
-// Whether a write could tell that it waits for a table lock only at its first request.
-bool may_notice_late_wait(PlannerInfo *root);
-bool has_early_trigger(Relation relation, CmdType command);
-void begin_writing(const Table *table, bool waits_first);
-void end_writing(const EState *estate);
+// Arrivals.c and Writes.c; see also writes.h.
 void install_lease_hooks(void);
-
-// Writes.c
 void add_write_callbacks(FdwRoutine *routine);
 void set_handle(TupleTableSlot *slot, int64 handle);
 int64 handle_of(Datum ctid);

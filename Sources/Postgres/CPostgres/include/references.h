@@ -77,7 +77,7 @@ void update_reference_triggers(Oid relation);
 // References.c
 void check_reference(const Link *link, const MartletCell *values, MartletReferenceCheck check);
 pg_attribute_noreturn() void report_orphan(const Link *link, const MartletCell *values);
-bool has_user_trigger(Relation relation, int timing, int event);
+bool has_user_trigger(Relation relation, int timing, int events);
 // The values that a written row has to find in the parent, or NULL. An insertion has no old row.
 const MartletCell *new_reference(const Table *table, const MartletForeignKey *key,
                                  TupleTableSlot *old, TupleTableSlot *new);
@@ -93,7 +93,7 @@ void postpone_references(const Table *table, TupleTableSlot *row);
 
 // ExpectedChecks.c. NULL stands for a statement that locks no parents ahead.
 typedef struct ExpectedChecks ExpectedChecks;
-ExpectedChecks *expect_checks(ResultRelInfo *target, const Table *table, int event);
+ExpectedChecks *expect_checks(ResultRelInfo *target, const Table *table, int events);
 void expect_row(ExpectedChecks *expected, TupleTableSlot *old, TupleTableSlot *new);
 // Precedes the checks of each row.
 void prepare_next_row(ExpectedChecks *expected);

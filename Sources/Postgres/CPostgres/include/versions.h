@@ -51,6 +51,14 @@
 #endif
 
 #if PG_MAJORVERSION_NUM >= 18
+#define run_before_update_triggers(...) ExecBRUpdateTriggers(__VA_ARGS__, NULL, NULL, false)
+#elif PG_MAJORVERSION_NUM == 17
+#define run_before_update_triggers(...) ExecBRUpdateTriggers(__VA_ARGS__, NULL, NULL)
+#else
+#define run_before_update_triggers(...) ExecBRUpdateTriggers(__VA_ARGS__, NULL)
+#endif
+
+#if PG_MAJORVERSION_NUM >= 18
 #include "commands/explain_format.h"
 #include "commands/explain_state.h"
 

@@ -62,6 +62,12 @@ final class MirrorLocks {
         }
     }
 
+    func release(_ keys: Set<Key>, afterFirst count: Int) {
+        for (name, _) in log.dropFirst(count) where keys.contains(name.key) {
+            if held.remove(name) != nil { table.release(name) }
+        }
+    }
+
     /// Releases all. The log stays, because savepoints count its entries.
     func giveUp() { for name in exchange(&held, with: []) { table.release(name) } }
 }

@@ -210,6 +210,12 @@ package final class RowLocks {
         try remote.unlock(after: mark.remote)
     }
 
+    /// Releases only the locks on these keys.
+    func release(_ keys: Set<Key>, since mark: Mark) throws(SQLError) {
+        mirrors.release(keys, afterFirst: mark.mirrors)
+        try remote.unlock(after: mark.remote, among: keys)
+    }
+
     func release(parents keys: [Key], since mark: Mark) throws(SQLError) {
         for key in keys { (parentRows[key], surplusRows[key]) = (nil, nil) }
         try release(since: mark)

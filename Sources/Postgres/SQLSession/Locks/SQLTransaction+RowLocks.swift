@@ -7,7 +7,7 @@ extension SQLTransaction {
     func locks(of table: Table) -> RowLocks? { original(of: table) == nil ? nil : locks }
 
     /// nil if the cluster does not have its description yet.
-    private func stored(_ table: Table) -> Table? { hasDefined(table) ? nil : table }
+    func stored(_ table: Table) -> Table? { hasDefined(table) ? nil : table }
 
     func lock(
         row key: Key, of table: Table, _ mode: RowLocks.Mode, waits: Bool

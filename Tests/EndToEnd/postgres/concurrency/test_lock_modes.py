@@ -1,7 +1,7 @@
 """Lost locks of FOR clauses and parents, the number of requests, and nodes without lock modes."""
 
 import pytest
-from relay import Relay
+from relay import count_requests
 from sessions import LEVELS, REFRESH, holders, request
 
 TABLES = """
@@ -42,12 +42,6 @@ def lose_locks(proxy):
     (holder,) = holders()
     assert request("POST", f"/v1/txns/{holder['txn_id']}/rollback").status == 200
     proxy.faults.append(expire)
-
-
-def count_requests(proxy, session, statement):
-    proxy.faults[:], proxy.disturbed[:] = [Relay.forward] * 1000, []
-    session.run(statement)
-    return len(proxy.disturbed)
 
 
 @pytest.mark.parametrize("rest", [DELETE, "SELECT"])
