@@ -113,7 +113,9 @@ func exported(_ table: Table, number: Int64) throws(SQLError) -> MartletDescript
         identity: try exported(description.id ?? []),
         column_count: Int32(description.columns.count), path_count: Int32(table.paths.count),
         foreign_key_count: Int32(description.foreignKeys.count), columns: columns, paths: paths,
-        unenforced_keys: try exported(description.unenforcedKeys), is_plain: description.isPlain)
+        unenforced_keys: try exported(description.unenforcedKeys),
+        unvalidated_checks: try exported(description.unvalidatedChecks),
+        is_plain: description.isPlain)
 }
 
 func positions(_ values: UnsafePointer<Int32>, count: Int32) -> [Int] {

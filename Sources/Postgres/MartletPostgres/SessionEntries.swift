@@ -244,6 +244,7 @@ extension SchemaChange {
         case CHANGE_TYPES: return try noteChangedType(in: table)
         case CHANGE_SWEEP: try sweepSchema(of: table)
         case CHANGE_WATCH_ROWS: try watchRows(of: table)
+        case CHANGE_WATCH_CHECKS: try watchChecks(of: table)
         case CHANGE_DROP: try drop(table)
         default: throw SQLError(.internalError, "unknown change of a table")
         }
@@ -303,6 +304,10 @@ func useSequence(
         case SEQUENCE_CHANGE: try Sequences.change(local, to: state, in: transaction, at: stamp)
         case SEQUENCE_CHANGE_OWNER:
             try backend.sequences.changeOwner(of: local, in: transaction, at: stamp)
+        case SEQUENCE_RENAME:
+            try Sequences.rename(
+                local, to: given.new_name.map(Bytes.init(c:)) ?? [], keeping: state,
+                in: transaction, at: stamp)
         case SEQUENCE_DROP: try Sequences.define(local, as: nil, in: transaction, at: stamp)
         default: throw SQLError(.internalError, "unknown use of a sequence")
         }
@@ -326,7 +331,7 @@ func listSequences(
         result.pointee = try exported(found) { each throws(SQLError) in
             MartletSequence(
                 cluster: cluster, schema: schema, name: try exported(each.name),
-                table: try exported(each.table), id: try exported(each.id ?? []),
+                table: try exported(each.table), id: try exported(each.id ?? []), new_name: nil,
                 width: each.width, start: each.start,
                 increment: each.increment, min: each.min, max: each.max, cache: each.cache ?? 0,
                 epoch: 0, statement: 0, value: 0, is_called: false)

@@ -6,7 +6,7 @@ package import Base
 
 package struct SequenceDefinition: Equatable, Sendable {
     package let schema: Bytes
-    package let name: Bytes
+    package internal(set) var name: Bytes
     /// The table that owns the sequence, or no bytes.
     package var table: Bytes
     /// The bytes of its integer type.

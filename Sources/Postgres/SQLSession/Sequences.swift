@@ -214,6 +214,24 @@ package struct Sequences {
         }
     }
 
+    /// Moves a sequence to the keys of another name.
+    package static func rename(
+        _ local: SequenceDefinition, to name: Bytes, keeping state: State,
+        in transaction: SQLTransaction, at stamp: Stamp
+    ) throws(SQLError) {
+        var new = try Stored(local, in: transaction).definition
+        guard new.id != nil else {
+            throw SQLError(
+                .featureNotSupported,
+                "sequence \(quoted(local.name)) of an earlier release cannot be renamed",
+                hint: "Create a new one, and use setval.")
+        }
+        (new.name, new.table) = (name, local.table)
+        try transaction.reserve(new.key, for: name, at: stamp)
+        try define(local, as: nil, in: transaction, at: stamp)
+        try define(new, as: state, in: transaction, at: stamp)
+    }
+
     /// `OWNED BY` without other clauses. A rollback undoes it, but no later `nextval` or `setval`.
     /// As `setval` writes the definition too, the owner stays apart from that until the commit.
     package mutating func changeOwner(

@@ -22,7 +22,8 @@ List *sequences_in_schema(Oid schema) {
 
 bool describes(const char *text, Oid relation) {
     const char *catalog = catalog_of(relation);
-    return strstr(text, pnstrdup(catalog + 1, strlen(catalog) - 2)) != NULL;
+    const char *members = pnstrdup(catalog + 1, strlen(catalog) - 2);
+    return strstr(text, psprintf("%s,\"key\":", members)) != NULL;
 }
 
 // JSON and SQL escape some characters.

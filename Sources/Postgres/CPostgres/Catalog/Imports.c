@@ -124,6 +124,7 @@ static void import_table(const SharedObject *object, List *objects) {
                                 quote_literal_cstr(get_namespace_name(object->schema)),
                                 quote_literal_cstr(object->name), text));
     Oid relation = holder_of_name(object);
+    mark_unvalidated(relation, object->table->unvalidated_checks);
     store_description(relation, object->text);
     List *owned = getOwnedSequences(relation);
     ListCell *cell;

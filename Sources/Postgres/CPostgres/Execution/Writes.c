@@ -5,7 +5,9 @@
 // row. The ctid of a row is its handle in the statement.
 #include "writes.h"
 
+#include "access/htup_details.h"
 #include "access/sysattr.h"
+#include "access/transam.h"
 #include "optimizer/appendinfo.h"
 #include "tcop/pquery.h"
 
@@ -82,10 +84,27 @@ static void commit_part(Writer *writer) {
     require(martlet_writer_finish(writer->ref, true));
 }
 
+// As in a local table, xmax is 0 in an inserted row, and an id in one that an upsert has updated.
+static TupleTableSlot *with_xmax(Writer *writer, TupleTableSlot *slot, bool is_update) {
+    EState *estate = writer->node->ps.state;
+    MemoryContext outer = MemoryContextSwitchTo(estate->es_query_cxt);
+    if (!writer->returned)
+        writer->returned =
+            ExecInitExtraTupleSlot(estate, slot->tts_tupleDescriptor, &TTSOpsHeapTuple);
+    HeapTuple row = ExecCopySlotHeapTuple(slot);
+    MemoryContextSwitchTo(outer);
+    // As in postgres_fdw, all three fields are set, because they overlay the header of a datum.
+    HeapTupleHeaderSetXmin(row->t_data, InvalidTransactionId);
+    HeapTupleHeaderSetCmin(row->t_data, FirstCommandId);
+    HeapTupleHeaderSetXmax(row->t_data, is_update ? ReadNextTransactionId() : InvalidTransactionId);
+    return ExecStoreHeapTuple(row, writer->returned, true);
+}
+
 static TupleTableSlot *insert_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot,
                                   TupleTableSlot *plan_slot UNUSED) {
     Writer *writer = target->ri_FdwState;
     MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
+    const TupleTableSlot *proposed = slot;
     check_row(target, slot, estate);
     if (writer->is_upsert) {
         slot = upsert(writer, slot);
@@ -98,7 +117,7 @@ static TupleTableSlot *insert_row(EState *estate, ResultRelInfo *target, TupleTa
     if (writer->checks_references) postpone_references(writer->table, slot);
     if (writer->batch_size > 0 && ++writer->copied % writer->batch_size == 0) commit_part(writer);
     MemoryContextSwitchTo(outer);
-    return slot;
+    return slot && target->ri_projectReturning ? with_xmax(writer, slot, slot != proposed) : slot;
 }
 
 static TupleTableSlot *change_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot,

@@ -12,17 +12,30 @@
 static planner_hook_type next_planner;
 static create_upper_paths_hook_type next_upper_paths;
 
+static bool refuse_system_columns(Node *node, List *queries);
+
+// Only the RETURNING clause gets to see which relation its query writes.
+static bool refuse_in_query(Query *query, List *outer) {
+    Query rest = *query;
+    rest.returningList = NIL;
+    rest.resultRelation = 0;
+    return refuse_system_columns((Node *)query->returningList, lcons(query, list_copy(outer))) ||
+           query_tree_walker(&rest, refuse_system_columns, lcons(&rest, list_copy(outer)), 0);
+}
+
 // `queries` contains the enclosing queries, the innermost first.
 static bool refuse_system_columns(Node *node, List *queries) {
     if (!node) return false;
-    if (IsA(node, Query))
-        return query_tree_walker((Query *)node, refuse_system_columns,
-                                 lcons(node, list_copy(queries)), 0);
+    if (IsA(node, Query)) return refuse_in_query((Query *)node, queries);
     if (!IsA(node, Var)) return expression_tree_walker(node, refuse_system_columns, queries);
     Var *var = (Var *)node;
     if (var->varattno >= 0) return false;
-    RangeTblEntry *entry =
-        rt_fetch(var->varno, ((Query *)list_nth(queries, var->varlevelsup))->rtable);
+    const Query *query = list_nth(queries, var->varlevelsup);
+    // Writes.c supplies this column, by which applications tell insertions from updates.
+    if (var->varattno == MaxTransactionIdAttributeNumber && query->commandType == CMD_INSERT &&
+        var->varno == query->resultRelation)
+        return false;
+    RangeTblEntry *entry = rt_fetch(var->varno, query->rtable);
     if (is_martlet_sequence(entry->relid) ||
         (is_martlet_table(entry->relid) && var->varattno != TableOidAttributeNumber))
         refuse("system columns such as ctid and xmax", "Identify a row by its primary key.");

@@ -86,10 +86,10 @@ static void add_table_constraint(Alteration *alteration, AlterTableCmd *action) 
     Constraint *constraint = castNode(Constraint, action->def);
     refuse_newer_clauses(constraint);
     if (constraint->contype == CONSTR_CHECK || constraint->contype == CONSTR_NOTNULL) {
-        if (constraint->skip_validation)
-            refuse("NOT VALID", "Correct the rows first, then add the constraint.");
+        if (constraint->skip_validation && constraint->contype == CONSTR_NOTNULL)
+            refuse("NOT NULL with NOT VALID", "Add CHECK (column IS NOT NULL) NOT VALID instead.");
         change_columns(alteration, action);
-        validate_rows(alteration->relation);
+        if (!constraint->skip_validation) validate_rows(alteration->relation);
         return;
     }
     if (constraint->indexname)
@@ -205,30 +205,9 @@ static void change_together(Alteration *alteration, List *actions) {
         validate_rows(relation);
 }
 
-// These actions leave the description as it is, so readers may go on.
-static bool is_local_setting(const AlterTableCmd *action) {
-    switch (action->subtype) {
-    case AT_SetStatistics:
-    case AT_SetOptions:
-    case AT_ResetOptions:
-    case AT_SetRelOptions:
-    case AT_ResetRelOptions:
-    case AT_EnableTrig:
-    case AT_EnableTrigAll:
-    case AT_EnableTrigUser:
-    case AT_DisableTrig:
-    case AT_DisableTrigAll:
-    case AT_DisableTrigUser: return true;
-    default: return false;
-    }
-}
-
 static void perform(Alteration *alteration, AlterTableCmd *action) {
     if (is_local_setting(action)) {
-        if (action->subtype == AT_SetRelOptions || action->subtype == AT_ResetRelOptions)
-            ignore_clause("the storage parameters of a table");
-        else
-            run_action(alteration, action);
+        if (!warn_of_ignored_setting(action)) run_action(alteration, action);
         return;
     }
     switch (action->subtype) {
@@ -307,7 +286,17 @@ static void run_pass(Alteration *alteration, Pass pass) {
         foreach (cell, actions) perform(alteration, lfirst(cell));
 }
 
-static void finish_foreign_keys(const Alteration *alteration) {
+static void validate_constraint(const Alteration *alteration, AlterTableCmd *action) {
+    if (is_unvalidated_check(alteration->relation, action->name)) {
+        validate_check(alteration->relation, action->name);
+        lock_when_idle(alteration->relation);
+        change_columns(alteration, action);
+    } else if (!validate_foreign_key(alteration->relation, action->name)) {
+        run_action(alteration, action);
+    }
+}
+
+static void finish_constraints(const Alteration *alteration) {
     Oid relation = alteration->relation;
     if (alteration->retyped) follow_new_types(relation, alteration->retyped, alteration->rewritten);
     ListCell *cell;
@@ -315,41 +304,8 @@ static void finish_foreign_keys(const Alteration *alteration) {
     foreach (cell, alteration->statement->cmds) {
         AlterTableCmd *action = lfirst(cell);
         if (action->subtype == AT_AlterConstraint) alter_foreign_key(relation, action->def);
-        if (action->subtype == AT_ValidateConstraint &&
-            !validate_foreign_key(relation, action->name))
-            run_action(alteration, action);
+        if (action->subtype == AT_ValidateConstraint) validate_constraint(alteration, action);
     }
-}
-
-// A local table must not become the parent or the child of one in Martlet.
-static void refuse_inheritance(AlterTableStmt *statement) {
-    ListCell *cell;
-    foreach (cell, statement->cmds) {
-        AlterTableCmd *action = lfirst(cell);
-        RangeVar *other = action->subtype == AT_AddInherit        ? (RangeVar *)action->def
-                          : action->subtype == AT_AttachPartition ?
-                              ((PartitionCmd *)action->def)->name
-                                                                  : NULL;
-        if (other && is_martlet_table(RangeVarGetRelid(other, NoLock, true)))
-            refuse("inheritance and partitions", "Use a view with UNION ALL.");
-    }
-}
-
-// Each server has its own owners.
-static bool excludes_writers(AlterTableCmd *action) {
-    return action->subtype != AT_ChangeOwner &&
-           AlterTableGetLockLevel(list_make1(action)) >= ShareLock;
-}
-
-// VALIDATE CONSTRAINT takes the exclusive lock only after it has read the rows.
-static LOCKMODE lock_for(List *actions) {
-    ListCell *cell;
-    foreach (cell, actions) {
-        AlterTableCmd *action = lfirst(cell);
-        if (!is_local_setting(action) && action->subtype != AT_ValidateConstraint)
-            return AccessExclusiveLock;
-    }
-    return AlterTableGetLockLevel(actions);
 }
 
 bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
@@ -367,13 +323,14 @@ bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
     foreach (cell, statement->cmds)
         if (excludes_writers(lfirst(cell))) lock_on_all_servers(alteration.relation);
     for (Pass pass = DROPS; pass <= OTHER_ACTIONS; pass++) run_pass(&alteration, pass);
-    finish_foreign_keys(&alteration);
+    finish_constraints(&alteration);
     return true;
 }
 
 bool handle_rename(const Command *command, RenameStmt *statement) {
     ObjectType kind = statement->renameType;
     if (!statement->relation || kind == OBJECT_TRIGGER) return false;
+    if (handle_rename_sequence(command, statement)) return true;
     Oid relation = lock_martlet_table(statement->relation, AccessExclusiveLock);
     if (!OidIsValid(relation))
         return (kind == OBJECT_INDEX || kind == OBJECT_TABLE) &&

@@ -55,10 +55,6 @@ const char *query_catalog(const char *query, Oid object) {
     return text;
 }
 
-const char *catalog_of(Oid relation) {
-    return query_catalog("SELECT martlet.catalog($1)", relation);
-}
-
 void adopt_columns(Oid relation, const char *old_name, const char *new_name) {
     change_table(relation, (MartletChange){.kind = CHANGE_COLUMNS,
                                            .catalog = catalog_of(relation),
@@ -152,11 +148,14 @@ static List *take_constraints(CreateStmt *statement) {
     ListCell *cell, *other;
     foreach (cell, statement->tableElts) {
         Node *element = lfirst(cell);
-        if (IsA(element, TableLikeClause)) refuse("CREATE TABLE LIKE", "List the columns.");
         if (IsA(element, ColumnDef))
             taken = list_concat(taken, take_column_constraints((ColumnDef *)element));
-        if (IsA(element, Constraint)) refuse_newer_clauses((Constraint *)element);
-        if (IsA(element, Constraint) && is_kept_by_martlet((Constraint *)element)) {
+        if (!IsA(element, Constraint)) continue;
+        Constraint *constraint = (Constraint *)element;
+        refuse_newer_clauses(constraint);
+        // A new table has no rows, so NOT VALID has no effect.
+        constraint->initially_valid = constraint->skip_validation = true;
+        if (is_kept_by_martlet(constraint)) {
             taken = lappend(taken, element);
             statement->tableElts = foreach_delete_current(statement->tableElts, cell);
         }
@@ -180,6 +179,18 @@ static List *take_constraints(CreateStmt *statement) {
     return list_concat(sorted, foreign);
 }
 
+// A local table also gets the keys and indexes of a table in Martlet after which it is modelled.
+static bool create_local_table(const Command *command, CreateStmt *statement) {
+    List *likes = expand_likes(statement, false);
+    if (!likes) return false;
+    const char *name = statement->relation->relname;
+    Oid schema = RangeVarGetCreationNamespace(statement->relation);
+    if (OidIsValid(get_relname_relid(name, schema))) return false;
+    run_locally(command, statement);
+    complete_likes(command, likes, get_relname_relid(name, schema));
+    return true;
+}
+
 bool handle_create_table(const Command *command, CreateStmt *statement) {
     ListCell *cell;
     RangeVar *name = statement->relation;
@@ -189,12 +200,14 @@ bool handle_create_table(const Command *command, CreateStmt *statement) {
     foreach (cell, statement->inhRelations)
         if (cluster || is_martlet_table(RangeVarGetRelid(lfirst(cell), NoLock, true)))
             refuse("inheritance and partitions", "Use one table. Martlet splits it into regions.");
+    if (!cluster) return create_local_table(command, statement);
     // PostgreSQL reports an existing table, or skips it.
-    if (!cluster || OidIsValid(get_relname_relid(name->relname, schema))) return false;
+    if (OidIsValid(get_relname_relid(name->relname, schema))) return false;
     if (statement->partspec)
         refuse("inheritance and partitions", "Use one table. Martlet splits it into regions.");
     if (statement->ofTypename) refuse("typed tables", "List the columns.");
     refuse_after_local_write();
+    List *likes = expand_likes(statement, true);
     List *constraints = take_constraints(statement);
     CreateForeignTableStmt *foreign = makeNode(CreateForeignTableStmt);
     name->schemaname = foreign->servername = get_namespace_name(schema);
@@ -215,6 +228,7 @@ bool handle_create_table(const Command *command, CreateStmt *statement) {
     use_types_in(get_rel_type_id(relation));
     report_layout(relation);
     foreach (cell, constraints) add_constraint(relation, lfirst(cell));
+    complete_likes(command, likes, relation);
     return true;
 }
 

@@ -45,12 +45,14 @@ static bool load_row(TupleTableSlot *slot, DestReceiver *receiver) {
     return true;
 }
 
-static Loader open_loader(Oid oid, bool replaces_rows) {
+// Of the checks that are not valid, it applies only the named one.
+static Loader open_loader(Oid oid, bool replaces_rows, const char *check) {
     Relation relation = table_open(oid, NoLock);
     Loader loader = {*None_Receiver, CreateExecutorState(), makeNode(ResultRelInfo),
                      open_table(relation), .replaces_rows = replaces_rows};
     loader.receiver.receiveSlot = load_row;
     InitResultRelInfo(loader.target, relation, 0, NULL, 0);
+    skip_unvalidated_checks(loader.target, loader.estate, check);
     if (replaces_rows)
         require(martlet_loader_open(statement_of(loader.estate)->id, loader.table->description.id,
                                     &loader.ref));
@@ -68,9 +70,9 @@ static void close_loader(Loader *loader) {
 }
 
 // Checks all rows. With a value, it first computes the last column of each row, which is new.
-static void revisit_rows(Oid oid, Node *value) {
-    change_table(oid, (MartletChange){.kind = CHANGE_WATCH_ROWS});
-    Loader loader = open_loader(oid, value != NULL);
+static void revisit_rows(Oid oid, Node *value, const char *check) {
+    change_table(oid, (MartletChange){.kind = check ? CHANGE_WATCH_CHECKS : CHANGE_WATCH_ROWS});
+    Loader loader = open_loader(oid, value != NULL, check);
     EState *estate = loader.estate;
     TupleDesc tuple = RelationGetDescr(loader.target->ri_RelationDesc);
     void **domains = palloc0(sizeof(void *) * tuple->natts);
@@ -97,7 +99,9 @@ static void revisit_rows(Oid oid, Node *value) {
     close_loader(&loader);
 }
 
-void validate_rows(Oid relation) { revisit_rows(relation, NULL); }
+void validate_rows(Oid relation) { revisit_rows(relation, NULL, NULL); }
+
+void validate_check(Oid relation, const char *name) { revisit_rows(relation, NULL, name); }
 
 bool has_rows(Oid relation) {
     change_table(relation, (MartletChange){.kind = CHANGE_WATCH_ROWS});
@@ -119,7 +123,7 @@ void fill_column(Oid oid, AttrNumber number, bool has_check) {
     // As in PostgreSQL, the default of a domain fails only if there is a row.
     if (value && (is_domain || get_attgenerated(oid, number) ||
                   contain_volatile_functions((Node *)expression_planner((Expr *)value)))) {
-        revisit_rows(oid, value);
+        revisit_rows(oid, value, NULL);
         return;
     }
     bool is_null = true;
@@ -174,7 +178,7 @@ Tuplestorestate *take_rows(Oid oid, List *columns, List *values) {
 }
 
 void put_rows(Oid relation, Tuplestorestate *rows) {
-    Loader loader = open_loader(relation, true);
+    Loader loader = open_loader(relation, true, NULL);
     TupleTableSlot *slot = MakeSingleTupleTableSlot(
         RelationGetDescr(loader.target->ri_RelationDesc), &TTSOpsMinimalTuple);
     while (tuplestore_gettupleslot(rows, true, false, slot)) load_row(slot, &loader.receiver);
@@ -239,7 +243,7 @@ bool handle_create_table_as(const Command *command, CreateTableAsStmt *statement
     if (into->skipData) return true;
     PushCopiedSnapshot(GetActiveSnapshot());
     UpdateActiveSnapshotCommandId();
-    Loader loader = open_loader(RangeVarGetRelid(into->rel, NoLock, false), true);
+    Loader loader = open_loader(RangeVarGetRelid(into->rel, NoLock, false), true, NULL);
     run_query(command, query, &loader.receiver);
     close_loader(&loader);
     PopActiveSnapshot();

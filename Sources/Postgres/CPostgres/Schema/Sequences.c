@@ -299,6 +299,31 @@ bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement) {
     return true;
 }
 
+// Other servers recognize the sequence by its id. The tables that use it follow as an effect.
+bool handle_rename_sequence(const Command *command, RenameStmt *statement) {
+    if (statement->subname ||
+        !is_martlet_sequence(RangeVarGetRelid(statement->relation, NoLock, true)))
+        return false;
+    PreventCommandIfReadOnly("a change of a sequence");
+    Oid oid = RangeVarGetRelidExtended(statement->relation, AccessExclusiveLock, 0,
+                                       RangeVarCallbackOwnsRelation, NULL);
+    MartletSequence *sequence = open_sequence(oid, 0);
+    if (!sequence) return false;
+    if (is_name_in_use(get_rel_namespace(oid), statement->newname))
+        ereport(ERROR, errcode(ERRCODE_DUPLICATE_TABLE),
+                errmsg("relation \"%s\" already exists", statement->newname),
+                errhint("Choose another name."));
+    refuse_after_local_write();
+    Oid table = table_of_sequence(oid);
+    if (OidIsValid(table)) sequence->table = get_rel_name(table);
+    use_sequence(sequence, SEQUENCE_READ_FOR_CHANGE);
+    sequence->new_name = statement->newname;
+    use_sequence(sequence, SEQUENCE_RENAME);
+    run_locally(command, statement);
+    share_owner(table);
+    return true;
+}
+
 // pg_dump reads sequences with this function since PostgreSQL 18.
 PG_FUNCTION_INFO_V1(martlet_sequence_data);
 Datum martlet_sequence_data(PG_FUNCTION_ARGS UNUSED) {

@@ -153,9 +153,6 @@ static void refuse_unsupported(Node *statement) {
             (rename->renameType == OBJECT_FOREIGN_SERVER &&
                 is_martlet_server(strVal(rename->object))))
             refuse("renaming an attached schema", "Its name is the prefix of its keys.");
-        if (rename->relation &&
-            is_martlet_sequence(RangeVarGetRelid(rename->relation, NoLock, true)))
-            refuse("renaming a sequence", "Create a new one, and use setval.");
         break;
     }
     case T_VariableSetStmt: {

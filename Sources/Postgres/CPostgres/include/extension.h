@@ -154,6 +154,8 @@ void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate);
 // Rewrites.c
 // Checks all rows against the constraints of their table.
 void validate_rows(Oid relation);
+// The same with a check that is not valid yet. Other transactions may write the table meanwhile.
+void validate_check(Oid relation, const char *name);
 // The commit fails if another transaction changes the result.
 bool has_rows(Oid relation);
 // Gives the rows the default of a new column, and validates them.
@@ -161,6 +163,13 @@ void fill_column(Oid relation, AttrNumber column, bool has_check);
 // Returns the rows of a table with new values in some columns. `put_rows` replaces the old ones.
 Tuplestorestate *take_rows(Oid relation, List *columns, List *values);
 void put_rows(Oid relation, Tuplestorestate *rows);
+
+// Checks.c
+// The columns and checks of a local table, as its description has them.
+const char *catalog_of(Oid relation);
+void mark_unvalidated(Oid relation, MartletTexts checks);
+bool is_unvalidated_check(Oid relation, const char *name);
+void skip_unvalidated_checks(ResultRelInfo *target, EState *estate, const char *except);
 
 // Constraints.c
 void copy_key_constraints(Oid relation);
@@ -210,7 +219,6 @@ void change_table(Oid relation, MartletChange change);
 void accept_description(const Table *old, const char *text);
 // Runs a query that describes an object with one text.
 const char *query_catalog(const char *query, Oid object);
-const char *catalog_of(Oid relation);
 void adopt_columns(Oid relation, const char *old_name, const char *new_name);
 // Refuses the clauses that a description cannot store, because PostgreSQL 15 lacks them.
 void refuse_newer_clauses(const Constraint *constraint);
@@ -296,6 +304,7 @@ void require_no_sequence(Oid table, const char *column);
 void restart_sequences(Oid table);
 bool handle_discard(const Command *command, DiscardStmt *statement);
 bool handle_create_sequence(const Command *command, CreateSeqStmt *statement);
+bool handle_rename_sequence(const Command *command, RenameStmt *statement);
 bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement);
 
 // Dependencies.c

@@ -86,7 +86,7 @@ typedef struct {
     int column_count, path_count, foreign_key_count;
     const MartletColumn *columns;
     MartletPath *paths;
-    MartletTexts unenforced_keys;
+    MartletTexts unenforced_keys, unvalidated_checks;
     // Whether the keys and members have the names of the table and its columns.
     bool is_plain;
 } MartletDescription;
@@ -203,6 +203,7 @@ typedef enum {
     CHANGE_TYPES,
     CHANGE_SWEEP,
     CHANGE_WATCH_ROWS,
+    CHANGE_WATCH_CHECKS,
     CHANGE_TRUNCATE,
     CHANGE_TRUNCATE_AND_RESTART,
     CHANGE_DROP,
@@ -223,7 +224,7 @@ typedef struct {
 // See SequenceDefinition and Sequences. The last two members are the state that is read or written.
 typedef struct {
     const MartletCluster *cluster;
-    const char *schema, *name, *table, *id;
+    const char *schema, *name, *table, *id, *NULLABLE new_name;
     int64_t width, start, increment, min, max;
     // The cache and the statement are 0 if there is none.
     int64_t cache;
@@ -241,6 +242,7 @@ typedef enum {
     SEQUENCE_READ_FOR_CHANGE,
     SEQUENCE_CHANGE,
     SEQUENCE_CHANGE_OWNER,
+    SEQUENCE_RENAME,
     SEQUENCE_DROP,
 } MartletSequenceUse;
 

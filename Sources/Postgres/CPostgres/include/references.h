@@ -53,6 +53,20 @@ bool has_name(List *names, const char *name);
 // Like change_table, but changes no other table.
 void change_description(const Table *table, MartletChange change);
 
+// Actions.c
+// Whether an action leaves the description as it is.
+bool is_local_setting(const AlterTableCmd *action);
+// Returns false if the action has an effect.
+bool warn_of_ignored_setting(const AlterTableCmd *action);
+// A local table must not become the parent or the child of one in Martlet.
+void refuse_inheritance(AlterTableStmt *statement);
+bool excludes_writers(AlterTableCmd *action);
+LOCKMODE lock_for(List *actions);
+
+// Likes.c. The first function returns the clauses that the second one completes in the new table.
+List *expand_likes(CreateStmt *statement, bool is_in_martlet);
+void complete_likes(const Command *command, List *likes, Oid relation);
+
 // ForeignKeys.c. A Boolean result is false if the table has no such foreign key.
 void add_foreign_key(Oid relation, Constraint *constraint);
 void alter_foreign_key(Oid relation, Node *definition);

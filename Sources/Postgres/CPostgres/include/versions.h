@@ -66,6 +66,7 @@
 #define pg_attribute_noreturn() pg_noreturn
 #define ExecutorRun(query, direction, count, once) ExecutorRun(query, direction, count)
 #define EXECUTE_ONCE(argument)
+#define compiled_checks(target) ((target)->ri_CheckConstraintExprs)
 // A path also has a number of disabled nodes.
 #define PATH_ROWS(rows) rows, 0
 // A constraint is also enforced, and has no period.
@@ -76,6 +77,7 @@
 // The last argument of the hook for ExecutorRun.
 #define EXECUTE_ONCE(argument) , argument
 #define PATH_ROWS(rows) rows
+#define compiled_checks(target) ((target)->ri_ConstraintExprs)
 #define create_internal_constraint(...) \
     CreateConstraintEntry(__VA_ARGS__, NULL, NULL, NULL, true, 0, true, true)
 #endif

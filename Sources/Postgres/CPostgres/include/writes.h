@@ -20,6 +20,8 @@ typedef struct {
     bool is_upsert;
     // Whether the table has an AFTER INSERT row trigger. An upsert hides it from an updated row.
     bool has_insert_trigger;
+    // The row that an INSERT returns.
+    TupleTableSlot *returned;
     // The rows after which COPY commits, and how many it has written.
     int64 batch_size, copied;
     // Whether a COPY checks references in place of their trigger, and its first pending check.
@@ -45,7 +47,7 @@ void write_row(Writer *writer, TupleTableSlot *slot, int64 handle);
 
 // Upserts.c
 void begin_upsert(Writer *writer, List *arbiters, bool runs_ahead);
-// Returns the inserted or updated row, or NULL.
+// Returns the given slot after an insertion, another one after an update, and otherwise NULL.
 TupleTableSlot *upsert(Writer *writer, TupleTableSlot *slot);
 
 // Candidates.c

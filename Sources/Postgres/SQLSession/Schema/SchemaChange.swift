@@ -153,6 +153,19 @@ package struct SchemaChange {
         try append(.watch(table.rowPrefix, since: version))
     }
 
+    /// Precedes the validation of a check. Other servers already obey a committed one, so they may
+    /// write the table meanwhile.
+    ///
+    /// History: (1) A scans the rows; (2) B drops the check, breaks it, and adds it again; (3) A
+    /// finds an equal description, and commits. So A requires the same version.
+    package func watchChecks(of table: Table) throws(SQLError) {
+        guard !transaction.hasDefined(table) else { return try watchRows(of: table) }
+        guard let stored = try transaction.newest([table.descriptionKey], of: table)[0],
+            let version = stored.version, !transaction.isHidden(stored)
+        else { throw .stale(table) }
+        try append(.expect(table.descriptionKey, .version(version)))
+    }
+
     // MARK: Steps
 
     /// Returns false if the writes of other transactions cannot matter.

@@ -99,6 +99,8 @@ package struct TableDescription: Sendable {
     var isClearing = false
     package private(set) var columns: [Column] = []
     private var checks = JSON(array: [])
+    /// The names of the checks that are `NOT VALID`.
+    package private(set) var unvalidatedChecks: [Bytes] = []
     /// The columns of the row key. Without any, rows get generated keys.
     var key: [Bytes] = []
     package var keyName: Bytes?
@@ -114,8 +116,12 @@ package struct TableDescription: Sendable {
 
     /// Whether the keys and members have the names of the table and its columns.
     package var isPlain: Bool { layout.isPlain }
-    /// A reader that knows no layouts refuses the format 2. Later ones stand for kinds of indexes.
-    private var format: Int64 { indexes.map(\.clauses.format).reduce(isPlain ? 1 : 2, max) }
+    /// A reader that knows no layouts refuses the format 2. The next two stand for kinds of
+    /// indexes. One that does not know the format 5 would take every check for valid.
+    private var format: Int64 {
+        guard unvalidatedChecks.isEmpty else { return 5 }
+        return indexes.map(\.clauses.format).reduce(isPlain ? 1 : 2, max)
+    }
 
     init(name: Bytes, generation: Bytes) {
         self.name = name
@@ -147,14 +153,15 @@ package struct TableDescription: Sendable {
         else { return nil }
     }
 
-    /// Takes the members `columns` and `checks` of a JSON object. Returns false if they
-    /// are invalid.
+    /// Takes the members `columns`, `checks` and `unvalidated` of a JSON object. Returns false if
+    /// they are invalid.
     mutating func adopt(catalog: Bytes) -> Bool {
         guard let object = JSON(catalog).object, let columns = object["columns"]?.array,
             let checks = object["checks"], checks.array != nil
         else { return false }
         self.columns = columns.compactMap(Column.init)
         self.checks = checks
+        unvalidatedChecks = object["unvalidated"]?.strings ?? []
         return Set(self.columns.map(\.name)).count == columns.count
     }
 
@@ -169,6 +176,9 @@ package struct TableDescription: Sendable {
         object.add("state", JSON(string: isClearing ? "clearing" : "ready"))
         object.add("columns", JSON(array: columns.map(\.json)))
         object.add("checks", checks)
+        if !unvalidatedChecks.isEmpty {
+            object.add("unvalidated", JSON(strings: unvalidatedChecks))
+        }
         object.add("key", JSON(strings: key))
         if let keyName { object.add("key_name", JSON(string: keyName)) }
         object.add("indexes", JSON(array: indexes.map(\.json)))

@@ -31,6 +31,7 @@ COMMENT ON TABLE users IS 'no FOREIGN TABLE here';
 GRANT SELECT ON users TO PUBLIC;
 INSERT INTO users (mood) VALUES ('good');
 INSERT INTO notes VALUES ('-- Name: t; Type: FOREIGN TABLE; Schema: app'), (E'a\n\\.\n');
+ALTER TABLE users ADD CHECK (mood = 'bad' OR id > 1) NOT VALID;
 """
 MORE = "INSERT INTO app.users VALUES (DEFAULT, 'b'); INSERT INTO app.notes DEFAULT VALUES"
 

@@ -2,6 +2,7 @@
 
 import os
 
+import pytest
 from harness import until
 from migrating import expire_leases
 from sessions import request
@@ -146,3 +147,20 @@ def test_serial_column_becomes_an_identity(sql):
     change = "ALTER TABLE t ALTER id ADD GENERATED ALWAYS AS IDENTITY"
     assert 'Drop sequence "t_id_seq"' in sql.error(change).hint
     assert sql.value(f"DROP SEQUENCE t_id_seq; {change}; {INSERT}") == "1"
+
+
+@pytest.mark.parametrize("column", ["serial", "int GENERATED ALWAYS AS IDENTITY"])
+@pytest.mark.parametrize("refreshes", [False, True])
+def test_other_server_follows_a_renamed_sequence(sql, other, column, refreshes):
+    insert = "INSERT INTO t DEFAULT VALUES RETURNING id"
+    sql.run(f"CREATE TABLE t (id {column} PRIMARY KEY)")
+    other.run(REFRESH)
+    assert other.value(insert) == "1"
+    sql.run("ALTER SEQUENCE t_id_seq RENAME TO numbers")
+    assert sql.value(insert) == "2"
+    if refreshes:
+        other.run(REFRESH)
+    else:
+        assert other.outcome(insert) == "40001"
+    assert other.value(insert) == "3"
+    assert other.run("SELECT to_regclass('t_id_seq'), nextval('numbers')") == [(None, "4")]

@@ -164,3 +164,26 @@ DISCARD SEQUENCES;
 SELECT nextval('cached');
 DISCARD ALL;
 SELECT nextval('cached');
+
+-- A renamed sequence keeps its numbers, its owner and its users.
+CREATE TABLE old (id serial, n int GENERATED ALWAYS AS IDENTITY (START 10 INCREMENT 5), UNIQUE (n));
+CREATE TABLE guest (id int DEFAULT nextval('old_id_seq'));
+INSERT INTO old DEFAULT VALUES;
+BEGIN;
+ALTER TABLE old RENAME TO new;
+ALTER TABLE old_id_seq RENAME TO new_id_seq;
+ALTER SEQUENCE old_n_seq RENAME TO counter;
+INSERT INTO new DEFAULT VALUES RETURNING *, currval('new_id_seq');
+COMMIT;
+BEGIN;
+ALTER SEQUENCE counter RENAME TO lost;
+ROLLBACK;
+ALTER SEQUENCE counter RENAME TO guest;
+ALTER SEQUENCE counter RENAME TO old_n_key;
+INSERT INTO guest DEFAULT VALUES RETURNING *;
+INSERT INTO new DEFAULT VALUES RETURNING *;
+CREATE TABLE old (id serial);
+INSERT INTO old DEFAULT VALUES RETURNING *;
+DROP TABLE new CASCADE;
+CREATE SEQUENCE counter;
+SELECT nextval('counter');

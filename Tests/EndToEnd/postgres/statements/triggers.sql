@@ -49,3 +49,10 @@ UPDATE pair SET u = v.u FROM (VALUES (1, 8), (2, 9)) v (id, u)
     WHERE (to_jsonb(pair) ->> 'id')::int = v.id RETURNING pair;
 INSERT INTO stock VALUES (1, 1);
 DELETE FROM stock USING pair WHERE (to_jsonb(stock) ->> 'id')::int = pair.id RETURNING stock;
+-- A trigger may be meant for replication.
+ALTER TABLE stock ENABLE REPLICA TRIGGER adjust, ENABLE ALWAYS TRIGGER record, SET WITHOUT OIDS;
+INSERT INTO stock VALUES (7, 13) RETURNING *;
+SET session_replication_role = replica;
+INSERT INTO stock VALUES (8, 2) RETURNING *;
+RESET session_replication_role;
+SELECT what FROM log ORDER BY number DESC LIMIT 2;

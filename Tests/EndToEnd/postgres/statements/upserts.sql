@@ -93,3 +93,10 @@ CREATE TABLE files (id int PRIMARY KEY, content text, copies int);
 INSERT INTO files SELECT n, repeat('x', 2000000), 1 FROM generate_series(1, 12) n;
 INSERT INTO files SELECT generate_series(1, 13)
 ON CONFLICT (id) DO UPDATE SET content = '', copies = 2 RETURNING *;
+
+-- xmax tells insertions from updates.
+INSERT INTO files VALUES (1), (20), (2), (21) ON CONFLICT (id) DO UPDATE SET copies = 3
+RETURNING *, xmax = 0, (SELECT files.xmax::text::bigint > 0), tableoid::regclass;
+WITH put AS (INSERT INTO files VALUES (1), (22) ON CONFLICT DO NOTHING RETURNING id, xmax)
+SELECT * FROM put;
+INSERT INTO files VALUES (23) RETURNING xmax;
