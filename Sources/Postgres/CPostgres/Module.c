@@ -43,6 +43,7 @@ void _PG_init(void) {
     install_lease_hooks();
     install_query_hooks();
     install_statistics_hook();
+    install_lookahead_hook();
     install_inlining_hook();
     install_utility_hook();
     install_dependency_hook();

@@ -16,7 +16,8 @@ func openScan(
             table, path: Int(options.path), in: transaction, view: statement.view,
             before: options.command, isReverse: options.is_reverse,
             limit: options.limit > 0 ? Int(options.limit) : nil)
-        rows.sortsText = options.sorts_text
+        rows.order = KeyOrder(options.order)
+        if let leader = statement.scans[options.leader] { rows.follow(leader.rows) }
         if options.is_only_read {
             rows.company =
                 options.is_written
@@ -30,19 +31,16 @@ func openScan(
 }
 
 @_cdecl("martlet_scan_select")
-func select(
-    _ reference: MartletRef, _ values: UnsafePointer<MartletCell>, _ count: Int32,
-    _ lower: MartletBound, _ upper: MartletBound
-) -> Bool {
-    func bound(_ bound: MartletBound) -> RowScan.Bound? {
-        bound.is_present
-            ? RowScan.Bound(SQLCell(bound.value), isInclusive: bound.is_inclusive) : nil
-    }
-    return succeeds { backend throws(SQLError) in
+func select(_ reference: MartletRef, _ selection: UnsafePointer<MartletSelection>) -> Bool {
+    succeeds { backend throws(SQLError) in
         try backend.scan(reference).1.rows.select(
-            UnsafeBufferPointer(start: values, count: Int(count)).map(SQLCell.init),
-            lower: bound(lower), upper: bound(upper))
+            where: selection.pointee.keyConditions, unordered: selection.pointee.unordered)
     }
+}
+
+@_cdecl("martlet_scan_read_ahead")
+func readAhead(_ reference: MartletRef) -> Bool {
+    succeeds { backend throws(SQLError) in try backend.scan(reference).1.rows.readAhead() }
 }
 
 @_cdecl("martlet_scan_filter")

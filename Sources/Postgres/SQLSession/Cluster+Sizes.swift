@@ -1,6 +1,7 @@
-/// The size of a table for the planner. A count would read all rows, so the bytes that the cluster
-/// estimates are divided by the length of the first rows.
+/// Sizes for the planner. A count would read all rows, so only the first ones are read, and the
+/// bytes that the cluster estimates stand for the rest.
 internal import Base
+internal import JSONBytes
 
 extension Cluster {
     /// 0 if the table is empty, or if a node refuses the question.
@@ -8,14 +9,11 @@ extension Cluster {
         if let known = sizes[table.rowPrefix], transport.milliseconds < known.expiry {
             return known.rows
         }
-        let prefix = ("prefix", table.rowPrefix.bytes)
-        var size = HTTPCall.get("/v1/ranges", [prefix, ("count", [ascii("1")])])
-        size.isOptional = true
         let first = HTTPCall.get(
-            "/v1/scan", [prefix, ("limit", Bytes("\(Limits.sqlSampledRows)".utf8))])
-        let replies = try exchange([size, first])
-        let range = JSON(replies[0].body).object?["ranges"]?.array?.first?.object
-        let bytes = range?["bytes"].flatMap { $0.integer } ?? 0
+            "/v1/scan",
+            [("prefix", table.rowPrefix.bytes), ("limit", Bytes("\(Limits.sqlSampledRows)".utf8))])
+        let replies = try exchange([Self.size(of: KeyRange(prefix: table.rowPrefix)), first])
+        let bytes = Self.bytes(in: replies[0])
         let entries = try Self.body(of: replies[1])["entries"]?.array ?? []
         var sampled = 0
         for entry in entries {
@@ -29,6 +27,61 @@ extension Cluster {
         return rows
     }
 
+    /// The entries of a path that conditions select: those that were counted, and the share of the
+    /// path in the ranges that are too long for that. nil if a node refuses the question.
+    /// - Parameter weighsRest: otherwise that share is 0. A node reads megabytes to estimate it.
+    package func measure(
+        _ conditions: [KeyCondition], unordered: UInt32, path number: Int, of table: Table,
+        upTo total: Int, weighsRest: Bool
+    ) throws(SQLError) -> (counted: Double, share: Double?)? {
+        let path = table.paths[number]
+        let selection = KeySelection(conditions, on: path, of: table, unordered: unordered)
+        let sample = selection.ranges.sample(of: Limits.sqlLookupsAtOnce)
+        guard !sample.isEmpty else { return (Double(selection.keys.count), nil) }
+        let limit = max(total / sample.count, Limits.sqlSharedPageEntries)
+        var call = HTTPCall.post("/v1/batch") { json in
+            json.objects("ops", sample) { range, json in
+                Read.scan(range, limit: limit, isReverse: false).write(to: &json)
+                json.member("keys_only", true)
+            }
+        }
+        call.isOptional = true
+        let results = JSON(try exchange([call])[0].body).object?["results"]?.array ?? []
+        let pages = results.compactMap(\.object).filter { $0["ok"]?.bool == true }
+        guard pages.count == sample.count else { return nil }
+        let weight = Double(selection.ranges.count) / Double(sample.count)
+        let counted = weight * Double(pages.reduce(0) { $0 + ($1["entries"]?.array?.count ?? 0) })
+        let long = zip(sample, pages).filter { $1["next_cursor"] != nil }.map(\.0)
+        guard !long.isEmpty else { return (counted, nil) }
+        guard weighsRest else { return (counted, 0) }
+        let measured = long.sample(of: Limits.sqlMeasuredRanges)
+        let sizes = try exchange(([KeyRange(prefix: path.prefix)] + measured).map(Self.size))
+            .map { Double(Self.bytes(in: $0)) }
+        guard sizes[0] > 0 else { return (counted, 0) }
+        let bytes = sizes.dropFirst().reduce(0, +) * Double(long.count) / Double(measured.count)
+        return (counted, weight * bytes / sizes[0])
+    }
+
+    private static func size(of range: KeyRange) -> HTTPCall {
+        var call = HTTPCall.get("/v1/ranges", range.parameters + [("count", [ascii("1")])])
+        call.isOptional = true
+        return call
+    }
+
+    /// The reply has a part for each region.
+    private static func bytes(in reply: Reply) -> Int64 {
+        (JSON(reply.body).object?["ranges"]?.array ?? []).reduce(0) {
+            $0 &+ ($1.object?["bytes"].flatMap { $0.integer } ?? 0)
+        }
+    }
+
     /// About what a store adds to each key and value.
     private static let bytesPerVersion = 20
+}
+
+extension Array {
+    /// At most this many elements, at equal distances.
+    fileprivate func sample(of size: Int) -> [Element] {
+        count <= size ? self : (0..<size).map { self[$0 * count / size] }
+    }
 }

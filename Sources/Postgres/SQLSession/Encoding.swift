@@ -116,6 +116,11 @@ package enum Encoding: String, CaseIterable, Sendable {
         return segment(name: name) == text ? name : nil
     }
 
+    static func escaped(_ byte: UInt8) -> Bytes {
+        func digit(_ half: UInt8) -> UInt8 { half + (half < 10 ? 48 : 55) }
+        return [ascii("~"), digit(byte >> 4), digit(byte & 15)]
+    }
+
     private static func escape(_ text: Bytes, also: (UInt8) -> Bool = { _ in false }) -> Bytes {
         var segment = Bytes()
         segment.reserveCapacity(text.count)
@@ -125,8 +130,7 @@ package enum Encoding: String, CaseIterable, Sendable {
             if isPlain, !also(byte) {
                 segment.append(byte)
             } else {
-                segment.append(ascii("~"))
-                for half in [byte >> 4, byte & 15] { segment.append(half + (half < 10 ? 48 : 55)) }
+                segment += escaped(byte)
             }
         }
         return segment

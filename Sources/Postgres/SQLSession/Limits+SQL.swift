@@ -66,12 +66,24 @@ extension Limits {
     /// Entries of the first page of a scan. Each further page is four times as large, so a query
     /// that stops early reads little and a full scan needs few requests.
     static let sqlFirstPageEntries = 256
+    /// Entries of a page that is sorted locally. Its last group of equal values is read twice.
+    static let sqlSortedEntries = 2_048
+    /// The least for a text, whose range costs two more requests if it does not fit.
+    static let sqlSortedEntriesMin = 64
     /// Results of scans that are kept for a repetition: more than the subqueries of a statement.
     static let sqlKeptResults = 16
     /// Bytes of such a result: a first page of short rows.
     static let sqlKeptResultBytes = 64 << 10
-    /// Lookups that are sent before the first response is awaited.
+    /// Keys or ranges that one request reads. Their results usually fit into its response.
     static let sqlLookupsAtOnce = 64
+    /// Entries that such a request first asks of each range: they cost a node as much as its seek.
+    static let sqlSharedPageEntries = 16
+    /// Bytes after which a nested loop stops reading ahead: 16 KiB for each of its outer rows.
+    static let sqlReadAheadBytes = 4 << 20
+    /// Bytes of a text that bound a scan. Each adds about two ranges, and the rest is ignored.
+    static let sqlBoundBytes = 256
+    /// The same for all bounds of a scan with lists together.
+    static let sqlBoundBytesPerScan = 16 << 10
     /// Expectations that are confirmed with one request.
     static let sqlComparisonsAtOnce = 1_000
     /// New keys whose uniqueness is checked with one request.
@@ -162,6 +174,8 @@ extension Limits {
     static let sqlReportedDifferences = 10_000
     /// Rows from whose length the size of a table is estimated.
     static let sqlSampledRows = 16
+    /// Long ranges of a selection whose bytes the planner asks for. They stand for the others.
+    static let sqlMeasuredRanges = 8
     /// How long a session keeps the estimated size of a table.
     static let sqlSizeMilliseconds = 60_000
     /// Tables whose last description a session remembers. Each takes a few KiB.

@@ -10,19 +10,12 @@ enum Read: Hashable {
     /// The read as a request of its own.
     func call(at version: UInt64) -> HTTPCall {
         let at = ("at", Bytes("\(version)".utf8))
-        func bounds(_ range: KeyRange) -> [(String, Bytes)] {
-            // Percent-encoding could triple two long keys, and exceed the limit of a URL.
-            [
-                ("start_base64", Base64.encodeForURL(range.start.bytes)),
-                ("end_base64", Base64.encodeForURL(range.end?.bytes ?? [])), at,
-            ]
-        }
         switch self {
         case .get(let key): return .get("/v1/entry", [("key", key.bytes), at])
-        case .count(let range): return .get("/v1/count", bounds(range))
+        case .count(let range): return .get("/v1/count", range.parameters + [at])
         case .scan(let range, let limit, let isReverse):
             let options = [("limit", "\(limit)"), ("reverse", "\(isReverse)")]
-            return .get("/v1/scan", bounds(range) + options.map { ($0, Bytes($1.utf8)) })
+            return .get("/v1/scan", range.parameters + [at] + options.map { ($0, Bytes($1.utf8)) })
         }
     }
 
@@ -41,6 +34,16 @@ enum Read: Hashable {
             json.member("limit", limit)
             json.member("reverse", isReverse)
         }
+    }
+}
+
+extension KeyRange {
+    /// Percent-encoding could triple two long keys, and exceed the limit of a URL.
+    var parameters: [(String, Bytes)] {
+        [
+            ("start_base64", Base64.encodeForURL(start.bytes)),
+            ("end_base64", Base64.encodeForURL(end?.bytes ?? [])),
+        ]
     }
 }
 

@@ -149,28 +149,65 @@ package final class SQLTransaction {
         return result
     }
 
+    /// Runs several reads with one request. The caller repeats those without a result on their
+    /// own, which reports the error. An early node refuses them all, and any node those beyond the
+    /// size of a response. A single read is left to the caller too.
+    func batch(_ reads: [Read], of table: Table, in view: ReadView) throws(SQLError)
+        -> [JSONMembers?]
+    {
+        guard reads.count > 1 else { return reads.map { _ in nil } }
+        let version = try fix(view)
+        var call = HTTPCall.post("/v1/batch?at=\(version)") { json in
+            json.objects("ops", reads) { $0.write(to: &$1) }
+        }
+        call.isOptional = true
+        let results = try fetch(call, of: table, in: view, at: version)?["results"]?.array
+        guard let results, results.count == reads.count else { return reads.map { _ in nil } }
+        return results.map { $0.object.flatMap { $0["ok"]?.bool == true ? $0 : nil } }
+    }
+
     /// The values of keys as a command sees them, which includes the writes of earlier commands.
+    /// - Parameter known: stored values at the version of the view.
     func get(
-        _ keys: [Key], of table: Table, in view: ReadView, before command: UInt32
+        _ keys: [Key], of table: Table, in view: ReadView, before command: UInt32,
+        known: [Key: StoredRow?] = [:]
     ) throws(SQLError) -> [StoredRow?] {
         var (rows, open) = buffered(keys, before: command)
-        let stored = open
-        for position in stored { noteRead(.get(keys[position]), of: table) }
-        if view.version == nil, let first = open.popLast() {
-            rows[first] = try StoredRow(result: try begin(view, with: .get(keys[first]), of: table))
-        }
-        guard let version = view.version else { return rows }
-        for start in stride(from: 0, to: open.count, by: Limits.sqlLookupsAtOnce) {
-            let part = open[start...].prefix(Limits.sqlLookupsAtOnce)
-            let calls = part.map { Read.get(keys[$0]).call(at: version) }
-            let replies = try send(calls, of: table, in: view, at: version)
-            for (position, reply) in zip(part, replies) where !Self.isMissing(reply) {
-                rows[position] = try StoredRow(entry: try Cluster.body(of: reply))
+        var unknown: [Int] = []
+        for position in open {
+            noteRead(.get(keys[position]), of: table)
+            if let row = known[keys[position]] {
+                rows[position] = row
+            } else {
+                unknown.append(position)
             }
         }
-        if let record = lockedReads(of: table) {
-            for position in stored { record.note(rows[position], at: keys[position]) }
+        for part in unknown.inParts {
+            let found = try stored(part.map { keys[$0] }, of: table, in: view)
+            for (position, row) in zip(part, found) { rows[position] = row }
         }
+        if view.hasVersion, let record = lockedReads(of: table) {
+            for position in open { record.note(rows[position], at: keys[position]) }
+        }
+        return rows
+    }
+
+    /// The values of a few keys in the cluster. No check of the commit depends on this read.
+    func stored(_ keys: [Key], of table: Table, in view: ReadView) throws(SQLError) -> [StoredRow?]
+    {
+        if view.version == nil, keys.count == 1 {
+            return [try StoredRow(result: try begin(view, with: .get(keys[0]), of: table))]
+        }
+        let results = try batch(keys.map(Read.get), of: table, in: view)
+        var rows = try results.map { result throws(SQLError) in
+            try result.flatMap(StoredRow.init(result:))
+        }
+        let open = keys.indices.filter { results[$0] == nil }
+        guard !open.isEmpty else { return rows }
+        let version = try fix(view)
+        let calls = open.map { Read.get(keys[$0]).call(at: version) }
+        let replies = try send(calls, of: table, in: view, at: version)
+        for (position, reply) in zip(open, replies) { rows[position] = try Self.row(in: reply) }
         return rows
     }
 

@@ -1,137 +1,39 @@
-/// Scans: the stored keys of a view, merged with the writes of the transaction's earlier commands.
+/// Scans of rows, by their keys or through an index.
 internal import Base
 
-/// Reads one range page by page.
-struct RangeScan {
-    private let transaction: SQLTransaction
-    private let table: Table?
-    private let view: ReadView
-    private let command: UInt32
-    private let isReverse: Bool
-    private let isCleared: Bool
-    private var rest: KeyRange?
-    private var limit: Int
-    /// Lets the nodes leave out rows and columns, until they refuse it once.
-    var query: RowQuery?
-    var equalities: [LockedReads.Equality] = []
-
-    /// - Parameter prefix: the rows or the index that contain the range.
-    init(
-        _ range: KeyRange? = nil, under prefix: Key, of table: Table?,
-        in transaction: SQLTransaction, view: ReadView, before command: UInt32 = .max,
-        isReverse: Bool = false, firstPage: Int = Limits.sqlFirstPageEntries
-    ) {
-        self.transaction = transaction
-        self.table = table
-        self.view = view
-        self.command = command
-        self.isReverse = isReverse
-        isCleared = transaction.buffer.isCleared(prefix, before: command)
-        rest = range ?? KeyRange(prefix: prefix)
-        limit = max(1, min(firstPage, Limits.entriesPerPage))
-    }
-
-    var hasEnded: Bool { rest == nil }
-
-    /// nil at the end. A page before it may be empty.
-    mutating func nextPage() throws(SQLError) -> [StoredRow]? {
-        guard var covered = rest, !covered.isEmpty else { return nil }
-        rest = nil
-        var stored: [StoredRow] = []
-        if !isCleared {
-            let page = try storedPage(of: covered)
-            stored = page.rows
-            if page.hasMore {
-                guard let last = stored.last?.key, covered.contains(last) else {
-                    throw .unexpectedResponse("a page that does not advance")
-                }
-                (covered, rest) = Self.split(covered, after: last, isReverse: isReverse)
-            }
-            if let table {
-                try transaction.noteRead(
-                    covered, of: table, in: view, query: query, equalities: equalities)
-            }
-            limit = min(limit * 4, Limits.entriesPerPage)
-        }
-        let own = transaction.buffer.changes(in: covered, before: command)
-        guard !own.isEmpty else { return stored }
-        let changed = Set(own.map(\.key))
-        stored.removeAll { changed.contains($0.key) }
-        stored += own.compactMap { key, value in
-            value.map { StoredRow(key: key, value: $0, version: nil) }
-        }
-        return stored.sorted { isReverse ? $1.key < $0.key : $0.key < $1.key }
-    }
-
-    private mutating func storedPage(
-        of range: KeyRange
-    ) throws(SQLError) -> (rows: [StoredRow], hasMore: Bool) {
-        if let page = try query?.page(of: range, limit: limit, in: transaction, view: view) {
-            return page
-        }
-        query = nil
-        let page = try transaction.read(
-            .scan(range, limit: limit, isReverse: isReverse), of: table, in: view)
-        guard let entries = page["entries"]?.array else {
-            throw .unexpectedResponse("a page without entries")
-        }
-        var rows: [StoredRow] = []
-        for entry in entries { rows.append(try StoredRow(entry: entry.object)) }
-        return (rows, page["next_cursor"] != nil)
-    }
-
-    private static func split(
-        _ range: KeyRange, after last: Key, isReverse: Bool
-    ) -> (covered: KeyRange, rest: KeyRange) {
-        let border = isReverse ? last : last.nextStorable
-        let low = KeyRange(start: range.start, end: border)
-        let high = KeyRange(start: border, end: range.end)
-        return isReverse ? (high, low) : (low, high)
-    }
-}
-
-extension Key {
-    /// The next key that is not too long to be stored, and so to be the bound of a request.
-    var nextStorable: Key { bytes.count < Limits.keyBytes ? successor : prefixSuccessor ?? self }
+/// Stored keys that one request has read for many scans of a nested loop. They have the version of
+/// the view, so a scan gets the same result with or without them.
+package struct ReadAhead {
+    let isReverse: Bool
+    var rows: [Key: StoredRow?] = [:]
+    var pages: [KeyRange: StoredPage] = [:]
+    fileprivate var bytes = 0
 }
 
 /// The rows that conditions on the first columns of a path select.
 package final class RowScan {
-    package struct Bound: Sendable {
-        var value: SQLCell
-        var isInclusive: Bool
-
-        package init(_ value: SQLCell, isInclusive: Bool) {
-            self.value = value
-            self.isInclusive = isInclusive
-        }
-    }
-
     /// What the statement does beside this scan.
     package enum Company: Equatable, Sendable {
         case otherReads, nothing
         case writeOfItsRows(RowLocks.Mode)
     }
 
-    package let table: Table
     package var company = Company.otherReads
-    /// Whether the rows are ordered by the text column that follows the selected values.
-    package var sortsText = false
-    private let transaction: SQLTransaction
-    private let path: Table.Path
-    private let view: ReadView
-    private let command: UInt32
+    /// The order of the rows, if it is not that of their keys.
+    package var order: KeyOrder?
+    private var source: ScanSource
     private let isReverse: Bool
     private let firstPage: Int
     private let record: UnlockedReads.Scan?
-    /// What remains to be read. After `start`, the next one is last.
+    /// What remains to be read. After `start`, the next key is last.
     private var keys: [Key] = []
     private var ranges: [KeyRange] = []
+    /// The segments that all keys of the last selection begin with.
+    private var stem: Bytes
     private var isStarted = false
     private var query: RowQuery
-    private var equalities: [LockedReads.Equality] = []
-    private var current: RangeScan?
-    private var sorted: TextOrderScan?
+    private var current: RangeSetScan?
+    private var sorted: OrderedScan?
     /// Entries whose rows have not been read, and rows that have not been returned.
     private var entries: ArraySlice<StoredRow> = []
     private var rows: ArraySlice<StoredRow> = []
@@ -144,34 +46,32 @@ package final class RowScan {
         try table.checkIsUsable()
         guard table.paths.indices.contains(path) else { throw .stale(table) }
         record = try transaction.noteScan(of: table, path: path, in: view, before: command)
-        self.table = table
-        self.path = table.paths[path]
-        self.transaction = transaction
-        self.view = view
-        self.command = command
+        source = ScanSource(
+            table: table, path: table.paths[path], transaction: transaction, view: view,
+            command: command)
         self.isReverse = isReverse
         firstPage = limit ?? Limits.sqlFirstPageEntries
         query = RowQuery(table: table)
+        stem = source.path.prefix.bytes
     }
 
-    /// Adds the rows whose first columns have these values, and whose next one is within bounds.
-    package func select(_ values: [SQLCell], lower: Bound? = nil, upper: Bound? = nil) {
-        guard !(values + [lower?.value, upper?.value].compactMap { $0 }).contains(.null) else {
-            return
-        }
-        let key = table.key(path, leading: values)
-        guard key.bytes.count <= Limits.keyBytes else { return }
-        if path.isUnique, values.count == path.width { return keys.append(key) }
-        var range = KeyRange(prefix: values.isEmpty ? key : Key(key.bytes + "/".utf8))
-        func border(_ bound: Bound, isAfter: Bool) -> Key {
-            let key = table.key(path, leading: values + [bound.value])
-            return isAfter ? key.prefixSuccessor ?? key : key
-        }
-        if let lower { range.start = border(lower, isAfter: !lower.isInclusive) }
-        if let upper { range.end = border(upper, isAfter: upper.isInclusive) }
-        // A bound is only that long if every key with these values would be too long to store.
-        let length = max(range.start.bytes.count, range.end?.bytes.count ?? 0)
-        if !range.isEmpty, length <= Limits.keyBytes { ranges.append(range) }
+    package var table: Table { source.table }
+    private var path: Table.Path { source.path }
+    private var transaction: SQLTransaction { source.transaction }
+    private var view: ReadView { source.view }
+    private var command: UInt32 { source.command }
+
+    /// Adds the rows whose first columns have these values.
+    package func select(_ values: [SQLCell]) {
+        select(where: values.enumerated().map { KeyCondition($0, .equal, [[$1]]) })
+    }
+
+    /// Adds the rows of a `KeySelection`.
+    package func select(where conditions: [KeyCondition], unordered: UInt32 = 0) {
+        let selection = KeySelection(conditions, on: path, of: table, unordered: unordered)
+        keys += selection.keys
+        ranges += selection.ranges
+        stem = selection.stem
     }
 
     func select(ranges more: Set<KeyRange>) { ranges += more }
@@ -181,7 +81,7 @@ package final class RowScan {
 
     /// Notes that the caller ignores the rows with another value in a column.
     package func noteEquality(of column: Int, to value: SQLCell) {
-        if !isIndex { equalities.append((column, value)) }
+        if !isIndex { source.equalities.append((column, value)) }
     }
 
     /// Lets the nodes skip rows. Others that fail the filter may still be returned. Call it after
@@ -196,8 +96,7 @@ package final class RowScan {
 
     /// Aggregates the selected rows that pass the filters; nil if the caller has to do that.
     package func groups(_ outputs: [Aggregate]) throws(SQLError) -> [[SQLCell]]? {
-        guard !isIndex, keys.isEmpty, ranges.count == 1,
-            !transaction.buffer.isCleared(path.prefix, before: command),
+        guard !isIndex, keys.isEmpty, ranges.count == 1, !source.isCleared,
             transaction.buffer.changes(in: ranges[0], before: command).isEmpty
         else { return nil }
         let inputs = RowQuery(
@@ -242,74 +141,132 @@ package final class RowScan {
         return rows.popFirst()
     }
 
-    /// The number of selected rows. The cluster counts a range that the transaction has
+    /// The number of selected rows. The cluster counts the ranges that the transaction has
     /// not changed.
     package func count() throws(SQLError) -> Int64 {
         start()
-        let buffer = transaction.buffer
         var total: Int64 = 0
-        if !isIndex, !buffer.isCleared(path.prefix, before: command) {
-            let stored = Set(ranges.filter { buffer.changes(in: $0, before: command).isEmpty })
-            for range in ranges where stored.contains(range) {
-                total &+= try transaction.count(range, of: table, in: view)
-                try transaction.noteRead(range, of: table, in: view, query: RowQuery(table: table))
+        if !isIndex, !source.isCleared {
+            let stored = ranges.filter {
+                source.ahead?.pages[$0]?.hasMore != false
+                    && transaction.buffer.changes(in: $0, before: command).isEmpty
             }
-            ranges.removeAll(where: stored.contains)
+            for part in stored.inParts {
+                let results = try transaction.batch(part.map(Read.count), of: table, in: view)
+                for (range, result) in zip(part, results) {
+                    if let count = result?["count"].flatMap({ $0.integer }) {
+                        total &+= count
+                    } else {
+                        total &+= try transaction.count(range, of: table, in: view)
+                    }
+                    try transaction.noteRead(
+                        range, of: table, in: view, query: RowQuery(table: table))
+                }
+            }
+            ranges.removeAll(where: Set(stored).contains)
         }
         while try next() != nil { total &+= 1 }
         return total
     }
 
+    /// Reads the beginning of everything that was selected, for later scans with one selection.
+    package func readAhead() throws(SQLError) {
+        var ahead = ReadAhead(isReverse: isReverse)
+        var found: [StoredRow] = []
+        func keep(_ rows: [StoredRow]) {
+            if isIndex { found += rows }
+            for row in rows { ahead.bytes += row.key.bytes.count + row.value.count }
+            ahead.bytes += rows.count * Limits.sqlBytesPerEntry
+        }
+        func read(_ keys: [Key]) throws(SQLError) {
+            for part in keys.distinct.inParts where ahead.bytes < Limits.sqlReadAheadBytes {
+                let stored = try transaction.stored(part, of: table, in: view)
+                for (key, row) in zip(part, stored) { ahead.rows[key] = .some(row) }
+                ahead.bytes += part.reduce(0) { $0 + $1.bytes.count }
+                keep(stored.compactMap { $0 })
+            }
+        }
+        guard !source.isCleared else { return }
+        // Half of the room remains for the rows of the entries.
+        for part in ranges.distinct.inParts where ahead.bytes < Limits.sqlReadAheadBytes / 2 {
+            let pages = try source.pages(of: part, limit: firstPage, isReverse: isReverse)
+            for case (let range, let page?) in zip(part, pages) {
+                ahead.pages[range] = page
+                keep(page.rows)
+            }
+        }
+        try read(keys)
+        try read(found.filter(refersToRow).map { Key($0.value) })
+        (keys, ranges, source.ahead) = ([], [], ahead)
+    }
+
+    /// Takes over what another scan of the same path and view has read ahead.
+    package func follow(_ leader: RowScan) { source.ahead = leader.source.ahead }
+
     private var isIndex: Bool { path.prefix != table.rowPrefix }
+
+    private func refersToRow(_ entry: StoredRow) -> Bool {
+        entry.value.starts(with: table.rowPrefix.bytes) && entry.value.count <= Limits.keyBytes
+    }
 
     private func start() {
         guard !isStarted else { return }
         isStarted = true
         record?.add(selectedRanges)
-        if keys.count > 1 { keys = Set(keys).sorted { isReverse ? $0 < $1 : $1 < $0 } }
-        ranges = Set(ranges).sorted { isReverse ? $0.start < $1.start : $1.start < $0.start }
+        if keys.count > 1 {
+            keys = Set(keys).sorted { isReverse ? $0 < $1 : $1 < $0 }
+            if let order { keys = order.sorted(keys, under: path.prefix).reversed() }
+        }
+        ranges = ranges.merged
     }
 
     private func nextPage() throws(SQLError) -> [StoredRow]? {
         if !keys.isEmpty {
             let part = Array(keys.suffix(Limits.sqlLookupsAtOnce).reversed())
             keys.removeLast(part.count)
-            return try transaction.get(part, of: table, in: view, before: command).compactMap { $0 }
+            return try source.get(part).compactMap { $0 }
         }
         if let page = try current?.nextPage() {
-            guard current?.query != nil, query.columns == nil else { return page }
+            guard current?.isPageFiltered == true, query.columns == nil else { return page }
             keys = page.reversed().map(\.key)
             return []
         }
-        if let page = try sorted?.nextPage(opening: open) { return page }
-        guard let range = ranges.popLast() else { return nil }
-        if sortsText {
-            sorted = TextOrderScan(range, isReverse: isReverse)
-            return []
+        if let page = try sorted?.nextPage() { return page }
+        guard !ranges.isEmpty else { return nil }
+        if let order {
+            sorted = OrderedScan(ranges, stem: stem, from: source, in: order, firstPage: firstPage)
+        } else {
+            current = RangeSetScan(ranges, from: source, isReverse: isReverse, firstPage: firstPage)
+            if !query.filters.isEmpty, !isIndex, !isReverse { current?.query = query }
         }
-        current = open(range, isReverse: isReverse, firstPage: firstPage)
-        if !query.filters.isEmpty, !isIndex, !isReverse { current?.query = query }
+        ranges = []
         return []
-    }
-
-    private func open(_ range: KeyRange, isReverse: Bool, firstPage: Int) -> RangeScan {
-        var scan = RangeScan(
-            range, under: path.prefix, of: table, in: transaction, view: view, before: command,
-            isReverse: isReverse, firstPage: firstPage)
-        scan.equalities = equalities
-        return scan
     }
 
     /// An entry that a write through HTTP has made obsolete is skipped.
     private func readRowsOfEntries() throws(SQLError) {
-        let part = entries.prefix(Limits.sqlLookupsAtOnce)
-            .filter { $0.value.starts(with: table.rowPrefix.bytes) }
+        let part = entries.prefix(Limits.sqlLookupsAtOnce).filter(refersToRow)
         entries = entries.dropFirst(Limits.sqlLookupsAtOnce)
-        let found = try transaction.get(
-            part.map { Key($0.value) }, of: table, in: view, before: command)
+        let found = try source.get(part.map { Key($0.value) })
         for case (let entry, let row?) in zip(part, found) {
             if try table.entry(in: path, of: row) == entry.key { rows.append(row) }
         }
+    }
+}
+
+extension Array {
+    /// The elements in groups that one request reads.
+    var inParts: [[Element]] {
+        stride(from: 0, to: count, by: Limits.sqlLookupsAtOnce).map {
+            Array(self[$0...].prefix(Limits.sqlLookupsAtOnce))
+        }
+    }
+}
+
+extension Array where Element: Hashable {
+    fileprivate var distinct: [Element] {
+        var seen: Set<Element> = []
+        return filter { seen.insert($0).inserted }
     }
 }
 

@@ -133,7 +133,7 @@ package final class Table: Sendable {
         return Key(key)
     }
 
-    private func encoding(of element: Int, in path: Path) -> Encoding {
+    func encoding(of element: Int, in path: Path) -> Encoding {
         path.clauses.isComputed
             ? path.clauses.encodings[element] : description.columns[path.columns[element]].encoding
     }

@@ -178,9 +178,10 @@ struct TableTests {
         }
         let scan = try RowScan(
             Users.table(), path: 0, in: transaction, view: transaction.view(), before: 1)
-        scan.select(
-            [], lower: .init(.integer(1), isInclusive: false),
-            upper: .init(.integer(9), isInclusive: true))
+        scan.select(where: [
+            KeyCondition(0, .above(isInclusive: false), [[.integer(1)]]),
+            KeyCondition(0, .below(isInclusive: true), [[.integer(9)]]),
+        ])
         var found: [String] = []
         while let row = try scan.next() {
             found.append(text(row.key.bytes.suffix(1)) + " " + text(row.value))

@@ -6,17 +6,25 @@
 #include "access/sysattr.h"
 #include "catalog/pg_trigger.h"
 #include "common/pg_prng.h"
-#include "utils/array.h"
+#include "optimizer/clauses.h"
+
+// The entries that a scan reads ahead for one outer row: twice the estimate, within these limits.
+#define ENTRIES_AHEAD_MIN 32
+#define ENTRIES_AHEAD_MAX 256
 
 typedef struct {
     Table *table;
     Statement *statement;
     MartletScanOptions options;
-    List *values;
+    List *tests, *values;
     // The scan applies the plan's conditions itself, so that only rows that pass get a handle.
     ExprState *conditions, *recheck;
     bool needs_handles, is_open;
     MartletRef scan;
+    // The scan that gathers the selections of the coming outer rows, if its number is not 0.
+    MartletRef next_leader;
+    // It reads the rows of this scan ahead for its subqueries.
+    Lookahead *lookahead;
     // The groups that the nodes have aggregated, their memory, and the next one.
     List *groups;
     MemoryContext group_memory;
@@ -93,11 +101,15 @@ static void begin_scan(ForeignScanState *node, int flags) {
     table_close(relation, NoLock);
     if (flags & EXEC_FLAG_EXPLAIN_ONLY) return;
     state->statement = statement_of(estate);
-    state->options = (MartletScanOptions){.path = planned(plan, PLAN_PATH),
-                                          .command = estate->es_snapshot->curcid,
-                                          .is_reverse = planned(plan, PLAN_IS_REVERSE),
-                                          .sorts_text = planned(plan, PLAN_SORTS_TEXT),
-                                          .limit = planned(plan, PLAN_LIMIT)};
+    state->options = (MartletScanOptions){
+        .path = planned(plan, PLAN_PATH),
+        .command = estate->es_snapshot->curcid,
+        .is_reverse = planned(plan, PLAN_IS_REVERSE),
+        .order = {planned(plan, PLAN_ORDER_COUNT), planned(plan, PLAN_DESCENDING),
+                  planned(plan, PLAN_NULLS_FIRST), planned(plan, PLAN_TEXT)},
+        .limit = planned(plan, PLAN_LIMIT)};
+    if (planned(plan, PLAN_READS_AHEAD)) request_lookahead(estate);
+    state->tests = key_tests_of(plan);
     state->values = ExecInitExprList(plan->fdw_exprs, &node->ss.ps);
     bool has_rows = planned(plan, PLAN_KIND) == SCAN_OF_ROWS;
     choose_columns(state, has_rows ? planned_outputs(plan) : NIL,
@@ -124,46 +136,48 @@ static void begin_scan(ForeignScanState *node, int flags) {
         require(martlet_fix_statement(state->statement->id, state->table->description.id));
 }
 
-static void select_each(TableScan *state, Datum list, MartletCell *cells, int position, int count,
-                        MartletBound lower, MartletBound upper) {
-    ArrayType *array = DatumGetArrayTypeP(list);
-    ArrayIterator elements = array_create_iterator(array, 0, NULL);
-    Datum value;
-    bool is_null;
-    while (array_iterate(elements, &value, &is_null)) {
-        CHECK_FOR_INTERRUPTS();
-        cells[position] = condition_cell(ARR_ELEMTYPE(array), value, is_null);
-        require(martlet_scan_select(state->scan, cells, count, lower, upper));
+static void select_rows(ForeignScanState *node, MartletRef scan) {
+    TableScan *state = node->fdw_state;
+    MartletSelection selection =
+        evaluate_selection(state->tests, planned((ForeignScan *)node->ss.ps.plan, PLAN_UNORDERED),
+                           state->values, node->ss.ps.ps_ExprContext);
+    require(martlet_scan_select(scan, &selection));
+}
+
+bool is_martlet_scan(const PlanState *node) {
+    return IsA(node, ForeignScanState) &&
+           ((ForeignScanState *)node)->fdwroutine->BeginForeignScan == begin_scan;
+}
+
+void select_ahead(ForeignScanState *node, bool needs_one_row) {
+    TableScan *state = node->fdw_state;
+    if (!state->next_leader.number) {
+        MartletScanOptions options = state->options;
+        double expected = needs_one_row ? 0 : 2 * node->ss.ps.plan->plan_rows;
+        options.limit = Min(options.limit ? options.limit : Max(expected, ENTRIES_AHEAD_MIN),
+                            ENTRIES_AHEAD_MAX);
+        options.leader = 0;
+        require(martlet_scan_open(state->statement->id, state->table->description.id, &options,
+                                  &state->next_leader));
     }
+    select_rows(node, state->next_leader);
+}
+
+void read_ahead(ForeignScanState *node) {
+    TableScan *state = node->fdw_state;
+    if (state->options.leader)
+        martlet_close((MartletRef){state->statement->id, state->options.leader});
+    require(martlet_scan_read_ahead(state->next_leader));
+    state->options.leader = state->next_leader.number;
+    state->next_leader.number = 0;
 }
 
 static void open_scan(ForeignScanState *node, TableScan *state) {
     ForeignScan *plan = (ForeignScan *)node->ss.ps.plan;
-    int count = planned(plan, PLAN_EQUAL_COUNT), list_position = planned(plan, PLAN_LIST_POSITION);
-    MartletCell *cells = palloc0(sizeof(MartletCell) * (count + 2));
-    Datum list = 0;
-    ListCell *cell;
-    foreach (cell, state->values) {
-        if (foreach_current_index(cell) == path_value_count(plan)) break;
-        ExprState *expression = lfirst(cell);
-        bool is_null;
-        Datum value = ExecEvalExpr(expression, node->ss.ps.ps_ExprContext, &is_null);
-        if (foreach_current_index(cell) == list_position)
-            list = is_null ? 0 : value;
-        else
-            cells[foreach_current_index(cell)] =
-                condition_cell(exprType((Node *)expression->expr), value, is_null);
-    }
-    int from = planned(plan, PLAN_LOWER_STRATEGY), to = planned(plan, PLAN_UPPER_STRATEGY);
-    MartletBound lower = {cells[count], from != 0, from == BTGreaterEqualStrategyNumber};
-    MartletBound upper = {cells[count + (from != 0)], to != 0, to == BTLessEqualStrategyNumber};
     require(martlet_scan_open(state->statement->id, state->table->description.id, &state->options,
                               &state->scan));
     state->is_open = true;
-    if (list_position < 0)
-        require(martlet_scan_select(state->scan, cells, count, lower, upper));
-    else if (list)
-        select_each(state, list, cells, list_position, count, lower, upper);
+    select_rows(node, state->scan);
     send_equalities(node, state->scan, state->values);
     if (planned_filters(plan) == NIL) return;
     send_filters(node, state->scan, state->values,
@@ -203,12 +217,9 @@ static TupleTableSlot *next_group(ForeignScanState *node, TableScan *state) {
     return TupIsNull(group) ? slot : ExecCopySlot(slot, group);
 }
 
-// PostgreSQL calls this in the memory context of one row.
-static TupleTableSlot *next_row(ForeignScanState *node) {
+static TupleTableSlot *read_row(PlanState *scan) {
+    ForeignScanState *node = (ForeignScanState *)scan;
     TableScan *state = node->fdw_state;
-    ScanKind kind = planned((ForeignScan *)node->ss.ps.plan, PLAN_KIND);
-    if (kind == SCAN_FOR_COUNT) return count_rows(node, state);
-    if (kind == SCAN_FOR_AGGREGATES) return next_group(node, state);
     TupleTableSlot *slot = node->ss.ss_ScanTupleSlot;
     ExprContext *context = node->ss.ps.ps_ExprContext;
     if (!state->is_open) open_scan(node, state);
@@ -229,6 +240,31 @@ static TupleTableSlot *next_row(ForeignScanState *node) {
     return slot;
 }
 
+// PostgreSQL calls this in the memory context of one row.
+static TupleTableSlot *next_row(ForeignScanState *node) {
+    TableScan *state = node->fdw_state;
+    ScanKind kind = planned((ForeignScan *)node->ss.ps.plan, PLAN_KIND);
+    if (kind == SCAN_FOR_COUNT) return count_rows(node, state);
+    if (kind == SCAN_FOR_AGGREGATES) return next_group(node, state);
+    return state->lookahead ? next_ahead(state->lookahead) : read_row(&node->ss.ps);
+}
+
+// The conditions from the first subquery on have to wait for the lookahead, so PostgreSQL gets all
+// of them back.
+ExecProcNodeMtd divert_rows(ForeignScanState *node, Lookahead *lookahead) {
+    TableScan *state = node->fdw_state;
+    List *early = NIL;
+    ListCell *cell;
+    foreach (cell, node->ss.ps.plan->qual) {
+        if (contain_subplans(lfirst(cell))) break;
+        early = lappend(early, lfirst(cell));
+    }
+    node->ss.ps.qual = state->conditions;
+    state->conditions = ExecInitQual(early, &node->ss.ps);
+    state->lookahead = lookahead;
+    return read_row;
+}
+
 static bool recheck_row(ForeignScanState *node, TupleTableSlot *slot UNUSED) {
     return ExecQual(((TableScan *)node->fdw_state)->recheck, node->ss.ps.ps_ExprContext);
 }
@@ -239,27 +275,6 @@ static void close_scan(ForeignScanState *node) {
     state->is_open = false;
 }
 
-static void explain_conditions(ForeignScanState *node, const MartletPath *path, ExplainState *es) {
-    static const char *const operators[] = {"", "<", "<=", "=", ">=", ">"};
-    ForeignScan *plan = (ForeignScan *)node->ss.ps.plan;
-    const MartletColumn *columns = ((TableScan *)node->fdw_state)->table->description.columns;
-    int count = planned(plan, PLAN_EQUAL_COUNT), lower = planned(plan, PLAN_LOWER_STRATEGY);
-    StringInfo text = makeStringInfo();
-    for (int i = 0; i < path_value_count(plan); i++) {
-        int strategy = i < count             ? BTEqualStrategyNumber
-                       : i == count && lower ? lower
-                                             : planned(plan, PLAN_UPPER_STRATEGY);
-        const char *value = value_for_explain(list_nth(plan->fdw_exprs, i));
-        const char *element = path->clauses.encodings.count > 0
-                                  ? path->clauses.expressions.texts[Min(i, count)]
-                                  : quote_identifier(columns[path->columns[Min(i, count)]].name);
-        appendStringInfo(text, i == planned(plan, PLAN_LIST_POSITION) ? "%s%s %s ANY (%s)"
-                                                                      : "%s%s %s %s",
-                         i ? " AND " : "", element, operators[strategy], value);
-    }
-    if (text->len) ExplainPropertyText("Martlet Cond", text->data, es);
-}
-
 static void explain_scan(ForeignScanState *node, ExplainState *es) {
     ForeignScan *plan = (ForeignScan *)node->ss.ps.plan;
     const MartletDescription *table = &((TableScan *)node->fdw_state)->table->description;
@@ -267,7 +282,7 @@ static void explain_scan(ForeignScanState *node, ExplainState *es) {
     const MartletPath *path = &table->paths[number];
     int width = Max(path->column_count, path->clauses.encodings.count);
     bool is_lookup = path->is_unique && planned(plan, PLAN_EQUAL_COUNT) == width;
-    bool is_bounded = path_value_count(plan) > 0;
+    bool is_bounded = planned_key_tests(plan) != NIL;
     const char *extent = is_lookup ? "lookup" : is_bounded ? "range" : "scan";
     const char *method = number > 0   ? psprintf("index %s using %s", extent, path->name)
                          : is_bounded ? psprintf("key %s", extent)
@@ -279,7 +294,7 @@ static void explain_scan(ForeignScanState *node, ExplainState *es) {
     ExplainPropertyText("Martlet",
                         planned(plan, PLAN_IS_REVERSE) ? psprintf("%s, backward", method) : method,
                         es);
-    explain_conditions(node, path, es);
+    explain_selection(plan, ((TableScan *)node->fdw_state)->table, es);
     explain_filters(plan, ((TableScan *)node->fdw_state)->table, es);
     if (kind == SCAN_FOR_AGGREGATES) ExplainPropertyText("Martlet Fallback", "the plan below", es);
     if (planned(plan, PLAN_LIMIT))
@@ -289,10 +304,9 @@ static void explain_scan(ForeignScanState *node, ExplainState *es) {
 // The scan sees all writes of the transaction so far.
 MartletRef scan_all_rows(const Table *table, EState *estate, const int *columns, int count) {
     MartletScanOptions options = {.command = UINT32_MAX, .columns = columns, .column_count = count};
-    MartletCell none = {0};
     MartletRef scan;
     require(martlet_scan_open(statement_of(estate)->id, table->description.id, &options, &scan));
-    require(martlet_scan_select(scan, &none, 0, (MartletBound){0}, (MartletBound){0}));
+    require(martlet_scan_select(scan, &(MartletSelection){0}));
     return scan;
 }
 

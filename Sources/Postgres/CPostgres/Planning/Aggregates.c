@@ -119,7 +119,12 @@ void add_aggregate_path(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *
     Path *local = NULL;
     access->kind = SCAN_FOR_COUNT;
     if (!only_counts_rows(access) || !is_exact(input, access, clauses)) {
-        if (access->list_position >= 0 || !suits_query(root, input, access)) return;
+        // A query has one range, so filters take the place of the tests that would divide it.
+        Access *whole =
+            partial_access(root, input, 0, list_difference_ptr(clauses, access->scattered));
+        whole->results = access->results, whole->outputs = access->outputs;
+        whole->having = access->having, access = whole;
+        if (access->has_list || !suits_query(root, input, access)) return;
         estimate_access(root, input, access, &startup, &cost);
         cost = startup + (cost - startup) * REMOTE_SHARE;
         add_filters(root, input, access);

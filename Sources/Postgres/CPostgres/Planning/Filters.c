@@ -28,7 +28,10 @@ static const struct {
     [TEST_PREFIX] = {"prefix", "^@"},
     [TEST_NULL] = {"is_null", "IS NULL"},
     [TEST_NOT_NULL] = {"not_null", "IS NOT NULL"},
+    [TEST_BETWEEN] = {NULL, "="},
 };
+
+const char *symbol_of(MartletTest test) { return tests[test].symbol; }
 
 typedef struct {
     int column, test;
@@ -36,7 +39,7 @@ typedef struct {
     bool is_exact;
 } Filter;
 
-static bool has_outer_value(Node *node, void *context) {
+bool has_outer_value(Node *node, void *context) {
     if (!node) return false;
     if (IsA(node, Param)) return ((Param *)node)->paramkind == PARAM_EXEC;
     return expression_tree_walker(node, has_outer_value, context);

@@ -1,7 +1,11 @@
-// What the planner knows about a table: its unique keys and its size.
+// What the planner knows about a table: its unique keys, its size, and that of a selection.
+//
+// Autovacuum analyzes no foreign table. So the nodes are asked where a guess could spoil a plan.
 #include "plans.h"
 
 #include "commands/defrem.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/paths.h"
 #include "optimizer/plancat.h"
 #include "utils/typcache.h"
 #include "storage/lmgr.h"
@@ -11,6 +15,24 @@
 #define DEFAULT_ROWS 10000
 // A small table may grow while its plans are kept, so it counts as large enough for its indexes.
 #define ESTIMATED_ROWS_MIN 1000
+// The statistics of a small table are outdated when it seems this much larger.
+#define GROWTH_MAX 8
+// A path that probably selects at most this share of its table wins without a measurement.
+#define NARROW_SHARE 0.02
+// The entries that a measurement counts at first, and at most: one page.
+#define COUNTED_MIN 128
+#define COUNTED_MAX 10000
+// A selection with more entries than were counted probably has this many times more.
+#define UNCOUNTED_FACTOR 4
+// The assumed entries for one outer row of a join, without statistics.
+#define ENTRIES_PER_OUTER_ROW 10
+
+typedef struct {
+    int path;
+    List *used;
+    int limit;
+    MartletMeasure size;
+} Measure;
 
 static get_relation_info_hook_type next_relation_info;
 
@@ -80,16 +102,150 @@ static void describe_relation(PlannerInfo *root, Oid oid, bool is_parent, RelOpt
     }
 }
 
-double estimate_rows(PlannerInfo *root, RelOptInfo *rel) {
+static bool is_join(PlannerInfo *root) {
+    return bms_membership(root->all_baserels) == BMS_MULTIPLE;
+}
+
+static bool has_lookup(PlannerInfo *root, RelOptInfo *rel) {
     Table *table = rel->fdw_private;
-    // A lookup wins at any size, and is not worth a request.
     for (int number = 0; number < table->description.path_count; number++) {
         Access *access = choose_access(root, rel, number, rel->baserestrictinfo);
-        if (access && is_lookup(table, access)) return DEFAULT_ROWS;
+        if (access && is_lookup(table, access)) return true;
     }
-    int64_t rows;
-    require(martlet_estimate_rows(table->description.id, &rows));
-    return rows == 0 ? DEFAULT_ROWS : Max(rows, ESTIMATED_ROWS_MIN);
+    return false;
+}
+
+// Whether a scan has all conditions and the order of a query, and so stops at its limit.
+static bool serves_page(PlannerInfo *root, RelOptInfo *rel, Access access) {
+    return root->limit_tuples > 0 && root->query_pathkeys && !is_join(root) &&
+           !list_difference_ptr(rel->baserestrictinfo, access.used) &&
+           list_length(order_by(rel, &access, root->query_pathkeys)) ==
+               list_length(root->query_pathkeys);
+}
+
+// The size is unknown if a value is, such as a parameter of a generic plan.
+static MartletMeasure measure(PlannerInfo *root, RelOptInfo *rel, const Access *access, int limit) {
+    Table *table = rel->fdw_private;
+    ListCell *cell;
+    foreach (cell, table->measures) {
+        const Measure *known = lfirst(cell);
+        if (known->path == access->path && equal(known->used, access->used) &&
+            (known->limit >= limit || known->size.is_complete || !known->size.is_known))
+            return known->size;
+    }
+    Measure *new = palloc(sizeof(Measure));
+    *new = (Measure){access->path, access->used, limit, {0}};
+    table->measures = lappend(table->measures, new);
+    List *values = NIL, *constants = NIL;
+    flatten_key_tests(access->tests, &values);
+    foreach (cell, values) {
+        Node *value = estimate_expression_value(root, lfirst(cell));
+        if (!IsA(value, Const)) return new->size;
+        constants = lappend(constants, ExecInitExpr((Expr *)value, NULL));
+    }
+    ExprContext *context = CreateStandaloneExprContext();
+    MartletSelection selection = evaluate_selection(
+        access->tests, unordered_elements(table, access->path), constants, context);
+    require(martlet_measure(table->description.id, access->path, &selection, limit,
+                            limit == COUNTED_MAX, &new->size));
+    FreeExprContext(context, true);
+    return new->size;
+}
+
+// Whether a join, or the outer query of a subquery, supplies a value for an equality.
+static bool is_probed(const Access *access) {
+    for (int i = 0; i < access->equal_count; i++) {
+        Node *values = (Node *)((KeyTest *)list_nth(access->tests, i))->values;
+        if (contain_var_clause(values) || has_outer_value(values, NULL)) return true;
+    }
+    return false;
+}
+
+static Selectivity indexed_share(PlannerInfo *root, RelOptInfo *rel, const Access *access) {
+    List *predicate = ((Table *)rel->fdw_private)->predicates[access->path];
+    return predicate_implied_by(predicate, access->used, false)
+               ? 1
+               : clauselist_selectivity(root, predicate, rel->relid, JOIN_INNER, NULL);
+}
+
+static Selectivity guessed_share(PlannerInfo *root, RelOptInfo *rel, const Access *access) {
+    return clauselist_selectivity(root, access->used, rel->relid, JOIN_INNER, NULL) *
+           indexed_share(root, rel, access);
+}
+
+static bool is_narrowed(RelOptInfo *rel, const Access *access) {
+    return access->tests || ((Table *)rel->fdw_private)->predicates[access->path];
+}
+
+// Whether a guess would have to decide between this path and one that is not a full scan.
+static bool has_rival(PlannerInfo *root, RelOptInfo *rel, const Access *access) {
+    for (int number = 0; number < ((Table *)rel->fdw_private)->description.path_count; number++) {
+        Access *other = choose_access(root, rel, number, rel->baserestrictinfo);
+        if (number != access->path && other &&
+            (is_narrowed(rel, other) ||
+             (root->limit_tuples > 0 && order_by(rel, other, root->query_pathkeys))))
+            return true;
+    }
+    return false;
+}
+
+// Whether one path wins at any size of the table.
+static bool has_clear_winner(PlannerInfo *root, RelOptInfo *rel) {
+    if (has_lookup(root, rel)) return true;
+    if (is_join(root) || root->parent_root) return false;
+    for (int number = 0; number < ((Table *)rel->fdw_private)->description.path_count; number++) {
+        Access *access = choose_access(root, rel, number, rel->baserestrictinfo);
+        if (!access) continue;
+        if (serves_page(root, rel, *access)) return true;
+        if (number > 0 && is_narrowed(rel, access) &&
+            ((guessed_share(root, rel, access) <= NARROW_SHARE && !has_rival(root, rel, access)) ||
+             measure(root, rel, access, COUNTED_MIN).is_complete))
+            return true;
+    }
+    return false;
+}
+
+// A node reads up to a few megabytes for an estimate, so it is only asked if that can matter.
+void estimate_size(PlannerInfo *root, RelOptInfo *rel) {
+    double analyzed = rel->tuples;
+    if (analyzed > ESTIMATED_ROWS_MIN) return;
+    int64_t rows = 0;
+    if (analyzed <= 0) rel->tuples = DEFAULT_ROWS, rel->pages = 0;
+    if (analyzed > 0 ? !has_lookup(root, rel) : !has_clear_winner(root, rel))
+        require(martlet_estimate_rows(((Table *)rel->fdw_private)->description.id, &rows));
+    if (rows > 0 && (analyzed <= 0 || rows > Max(analyzed * GROWTH_MAX, ESTIMATED_ROWS_MIN)))
+        rel->tuples = Max(rows, ESTIMATED_ROWS_MIN), rel->pages = 0;
+}
+
+// A measurement costs a round trip, which only a choice between plans can repay.
+static bool is_worth_measuring(PlannerInfo *root, RelOptInfo *rel, const Access *access,
+                               Selectivity share) {
+    if (!is_narrowed(rel, access) || rel->tuples <= ESTIMATED_ROWS_MIN || has_lookup(root, rel))
+        return false;
+    if (serves_page(root, rel, *access)) return false;
+    if (!is_join(root) && ((Table *)rel->fdw_private)->description.path_count == 1) return false;
+    if (share > NARROW_SHARE) return true;
+    return rel->pages == 0 && (is_join(root) || root->parent_root || has_rival(root, rel, access));
+}
+
+// Without statistics, it counts until the selection is no longer narrow, or has far more entries
+// than a limit needs. With them, it only notices that a selection has become tiny.
+static int entries_to_count(PlannerInfo *root, RelOptInfo *rel) {
+    double entries = rel->pages > 0 ? 0 : rel->tuples * NARROW_SHARE;
+    if (root->limit_tuples > 0) entries = Min(entries, root->limit_tuples / NARROW_SHARE);
+    return Min(Max(entries, COUNTED_MIN), COUNTED_MAX);
+}
+
+double estimate_entries(PlannerInfo *root, RelOptInfo *rel, const Access *access) {
+    Selectivity share = guessed_share(root, rel, access);
+    double guess = rel->tuples * share;
+    if (is_probed(access))
+        return rel->pages > 0 ? guess : Min(guess, ENTRIES_PER_OUTER_ROW * access->probes);
+    if (!is_worth_measuring(root, rel, access, share)) return guess;
+    MartletMeasure size = measure(root, rel, access, entries_to_count(root, rel));
+    if (size.is_complete) return size.counted;
+    if (size.share > 0) guess = rel->tuples * indexed_share(root, rel, access) * Min(size.share, 1);
+    return Min(Max(size.counted * UNCOUNTED_FACTOR, guess), rel->tuples);
 }
 
 // The options that this file does not read concern only local files.

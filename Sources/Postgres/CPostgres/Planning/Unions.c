@@ -51,7 +51,7 @@ static void add_index_with_nulls(PlannerInfo *root, RelOptInfo *rel, int number)
         path->clauses.has_equal_nulls || choose_access(root, rel, number, rel->baserestrictinfo))
         return;
     Access *access = partial_access(root, rel, number, NIL);
-    List *order = order_of(root, rel, access);
+    List *order = order_by(rel, access, ascending_order(root, rel, access));
     if (order == NIL) return;
     NullTest *test = makeNode(NullTest);
     test->arg = (Expr *)variable_of(rel, &table->columns[path->columns[0]]);

@@ -218,8 +218,8 @@ bool rename_index(RangeVar *name, const char *new_name) {
     return index.path && rename_key(index.relation, index.path->name, new_name);
 }
 
-// Directions, operator classes and included columns only affect speed, so they are ignored. In a
-// unique index, a collation or an operator class could change what is equal.
+// A scan reads each column in either direction, so that is not stored. Operator classes only affect
+// speed, but in a unique index they or a collation could change what is equal.
 static List *columns_of(IndexStmt *statement, bool is_declared) {
     List *columns = NIL;
     ListCell *cell;
@@ -231,8 +231,6 @@ static List *columns_of(IndexStmt *statement, bool is_declared) {
             refuse("a collation or operator class in a unique index", "Omit it.");
         if (element->collation || element->opclass)
             ignore_clause("the collation and operator class of an index column");
-        if (element->ordering == SORTBY_DESC || element->nulls_ordering == SORTBY_NULLS_FIRST)
-            ignore_clause("the direction of an index column");
     }
     return columns;
 }

@@ -74,6 +74,8 @@ bool martlet_change_table(int64_t table, const MartletChange *change, uint32_t c
 // Fails with 40001 if the cluster has another description.
 bool martlet_require_current(int64_t table);
 bool martlet_estimate_rows(int64_t table, int64_t *rows);
+bool martlet_measure(int64_t table, int path, const MartletSelection *selection, int limit,
+                     bool weighs_rest, MartletMeasure *result);
 // Returns a key and a problem for each difference.
 bool martlet_check_table(int64_t table, MartletTexts *differences);
 
@@ -114,8 +116,8 @@ bool martlet_list_sequences(const MartletCluster *cluster, const char *schema,
 // Scans. At the end, a row has no cells. A handle names a row within its statement.
 bool martlet_scan_open(int64_t statement, int64_t table, const MartletScanOptions *options,
                        MartletRef *scan);
-bool martlet_scan_select(MartletRef scan, const MartletCell *values, int count, MartletBound lower,
-                         MartletBound upper);
+bool martlet_scan_select(MartletRef scan, const MartletSelection *selection);
+bool martlet_scan_read_ahead(MartletRef scan);
 bool martlet_scan_filter(MartletRef scan, int column, const char *operation,
                          const MartletCell *values, int count, bool needs_whole_rows);
 bool martlet_scan_note_equality(MartletRef scan, int column, const MartletCell *value);

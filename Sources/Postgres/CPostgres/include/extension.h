@@ -75,8 +75,8 @@ typedef struct {
     const char *text;
     MartletDescription description;
     Column *columns;
-    // Only for the planner: the conditions of each partial path.
-    List **predicates;
+    // Only for the planner: the conditions of each partial path, and what Statistics.c has asked.
+    List **predicates, *measures;
 } Table;
 
 extern const char *const encoding_names[];
@@ -142,6 +142,7 @@ ErrorData *take_lock_error(void);
 // Planner.c and Scans.c; see also plans.h.
 void add_planner_callbacks(FdwRoutine *routine);
 void add_scan_callbacks(FdwRoutine *routine);
+void install_lookahead_hook(void);
 MartletRef scan_all_rows(const Table *table, EState *estate, const int *columns, int count);
 
 // Arrivals.c and Writes.c; see also writes.h.

@@ -126,17 +126,57 @@ typedef struct {
     int64_t statement, number;
 } MartletRef;
 
+// The first five are the strategies of a B-tree.
+typedef enum {
+    TEST_LESS = 1,
+    TEST_AT_MOST,
+    TEST_EQUAL,
+    TEST_AT_LEAST,
+    TEST_GREATER,
+    TEST_NOT_EQUAL,
+    TEST_IN,
+    TEST_PREFIX,
+    TEST_NULL,
+    TEST_NOT_NULL,
+    TEST_BETWEEN,
+} MartletTest;
+
+// See KeyCondition. It has `count` alternatives of `width` values each.
 typedef struct {
-    MartletCell value;
-    bool is_present, is_inclusive;
-} MartletBound;
+    int element;
+    MartletTest test;
+    const MartletCell *NULLABLE values;
+    int width, count;
+} MartletKeyCondition;
+
+// See KeySelection.
+typedef struct {
+    const MartletKeyCondition *NULLABLE conditions;
+    int count;
+    uint32_t unordered;
+} MartletSelection;
+
+// See KeyOrder. Each of the first `count` elements of the path has a bit in the other members.
+typedef struct {
+    int count;
+    uint32_t descending, nulls_first, text;
+} MartletOrder;
+
+// The entries that were counted, and the share of the path in ranges that were too long for that,
+// or 0.
+typedef struct {
+    bool is_known, is_complete;
+    double counted, share;
+} MartletMeasure;
 
 typedef struct {
     int path;
     uint32_t command;
     bool is_reverse;
-    // Whether the rows are ordered by the text column that follows the selected values.
-    bool sorts_text;
+    // It has no elements if the order of the keys suffices.
+    MartletOrder order;
+    // The number of a scan of the statement that has read ahead for this one, or 0.
+    int64_t leader;
     // Whether the statement reads nothing else, and writes or even deletes each row of the scan.
     bool is_only_read, is_written, is_deleted;
     // How many rows the query probably needs, or 0.

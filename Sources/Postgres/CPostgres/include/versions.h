@@ -69,6 +69,7 @@
 #define compiled_checks(target) ((target)->ri_CheckConstraintExprs)
 // A path also has a number of disabled nodes.
 #define PATH_ROWS(rows) rows, 0
+#define is_descending(key) ((key)->pk_cmptype == COMPARE_GT)
 // A constraint is also enforced, and has no period.
 #define create_internal_constraint(name, schema, type, is_deferrable, is_deferred, ...) \
     CreateConstraintEntry(name, schema, type, is_deferrable, is_deferred, true, __VA_ARGS__, \
@@ -78,6 +79,7 @@
 #define EXECUTE_ONCE(argument) , argument
 #define PATH_ROWS(rows) rows
 #define compiled_checks(target) ((target)->ri_ConstraintExprs)
+#define is_descending(key) ((key)->pk_strategy == BTGreaterStrategyNumber)
 #define create_internal_constraint(...) \
     CreateConstraintEntry(__VA_ARGS__, NULL, NULL, NULL, true, 0, true, true)
 #endif

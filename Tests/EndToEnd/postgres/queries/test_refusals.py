@@ -130,7 +130,6 @@ def test_clause_without_an_effect_gets_a_warning(sql, table):
         "ALTER TABLE t REPLICA IDENTITY FULL",
         "ALTER TABLE t DISABLE ROW LEVEL SECURITY",
         "ALTER TABLE t ADD UNIQUE (v) INCLUDE (id)",
-        "CREATE INDEX ON t (v DESC)",
         "CREATE INDEX ON t (v int4_ops)",
         "CREATE INDEX ON t (v) TABLESPACE pg_default",
         "COMMENT ON INDEX t_pkey IS 'text'",

@@ -1,0 +1,99 @@
+"""PostgreSQL's planner judges ours, on attached and local tables with the same indexes.
+
+The results are equal. Where the local plan visits under a hundredth of the rows, the nodes read
+under a tenth. Only the local tables have statistics, unless a case says otherwise.
+"""
+
+import json
+import re
+from contextlib import contextmanager
+
+import pytest
+from counting import counting_proxy
+from drawn_reads import ZONES, Statements, definitions
+from sessions import Session
+
+ITEMS = 12000
+#: The short test has a quarter of the rows. A scan of them still exceeds the same limit.
+KEYS_MAX = ITEMS // 10
+#: The forms that the reference lists as slow: bounds and orders of numbers with a fraction, and
+#: the NULLs of a unique column.
+SLOW = re.compile(
+    r"ratio(?: [<>B]|, id\) |\) )|[<>]=? ratio|ORDER BY ratio|token IS NULL|ORDER BY token"
+)
+
+
+@contextmanager
+def filled(items):
+    with counting_proxy() as proxy, Session() as sql, Session() as local:
+        sql.attach(f"judged{items}", proxy.url)
+        local.run(f"CREATE SCHEMA judging{items}; SET search_path = judging{items}")
+        for statement in definitions(items):
+            sql.run(statement)
+            local.run(statement)
+        local.run("ANALYZE items, owners")
+        yield proxy, sql, local, items
+
+
+@pytest.fixture(scope="module")
+def large_tables():
+    with filled(ITEMS) as tables:
+        yield tables
+
+
+def visited(plan):
+    rows = 0
+    if "Scan" in plan["Node Type"] and ("Relation Name" in plan or "Index Name" in plan):
+        dropped = sum(value for name, value in plan.items() if name.startswith("Rows Removed"))
+        rows = (plan["Actual Rows"] + dropped) * plan["Actual Loops"]
+    return rows + sum(map(visited, plan.get("Plans", ())))
+
+
+def draw(statements, local):
+    """A valid statement, and the rows that it visits locally. Few are wide, as they take long."""
+    local.run("SAVEPOINT trial")
+    for _ in range(100):
+        statement = statements.next()
+        plan = local.outcome(f"EXPLAIN (ANALYZE, FORMAT JSON) {statement}")
+        local.run("ROLLBACK TO trial")
+        if isinstance(plan, str):
+            continue
+        visits = visited(json.loads(plan[0][0])[0]["Plan"])
+        if visits < statements.items / 10 or statements.random.random() < 0.1:
+            return statement, visits
+    raise AssertionError(f"no statement is valid: {plan} for {statement}")
+
+
+def judge(tables, seed, count):
+    """Each ten statements are one transaction, so scans also meet its own writes."""
+    proxy, sql, local, items = tables
+    statements, judged, slow = Statements(seed, local, items), 0, []
+    for _ in range(count // 10):
+        level = statements.pick("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
+        begin = f"BEGIN ISOLATION LEVEL {level}; SET TimeZone = '{statements.pick(*ZONES)}'"
+        for session in (sql, local):
+            session.run(f"ROLLBACK; {begin}")
+        for _ in range(10):
+            statement, visits = draw(statements, local)
+            assert proxy.run(sql, statement) == local.run(statement), f"{begin}; {statement}"
+            if visits < items / 100 and not SLOW.search(statement):
+                judged += 1
+                if proxy.keys >= KEYS_MAX:
+                    slow.append(f"{proxy.keys} keys for {visits} rows: {statement}")
+    for session in (sql, local):
+        session.run("ROLLBACK")
+    assert not slow, "\n".join(slow)
+    assert judged > count / 3
+
+
+def test_some_statements():
+    with filled(ITEMS // 4) as tables:
+        judge(tables, 0, 100)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", range(1, 11))
+def test_3000_statements(large_tables, seed):
+    if seed > 6:
+        large_tables[1].run("ANALYZE items, owners")
+    judge(large_tables, seed, 300)
