@@ -145,6 +145,8 @@ package struct Payer: Hashable, Sendable {
     @inlinable package var isLimited: Bool { self == limited }
 
     package var caller: Headroom.Caller {
-        isToken ? Headroom.Caller(owner: isSubject ? limited.number : number & ~(1 << 63)) : .nobody
+        isToken
+            ? Headroom.Caller(owner: isSubject ? limited.number : number & ~(1 << 63))
+            : .withoutToken
     }
 }

@@ -22,7 +22,7 @@ import Testing
 
     @Test mutating func aLoneCallerGetsTheWholeLimitAndNoMore() {
         #expect(takeAll(for: subject(1)) == Self.limit)
-        #expect(takeAll(for: .nobody) == 0)
+        #expect(takeAll(for: .withoutToken) == 0)
     }
 
     @Test mutating func eachGreedySubjectLeavesRoomForTheNext() {

@@ -1,6 +1,6 @@
 /// Room beyond a shared limit, for the callers that hold little of it.
 ///
-/// Within the limit everybody may take anything, so a lone caller can use it all. History without
+/// Within the limit any caller may take anything, so a single one can use it all. History without
 /// more: (1) five users each take what they may, (2) together they reach the limit, (3) all others
 /// are refused until one of the five leaves.
 ///
@@ -15,7 +15,7 @@ package struct Headroom: Sendable {
         package init(owner: UInt64) { number = owner }
 
         /// The cluster, and all clients without a token. It gets no headroom.
-        package static var nobody: Caller { Caller(owner: 0) }
+        package static var withoutToken: Caller { Caller(owner: 0) }
 
         package var isSubject: Bool { number >> 63 == 1 }
     }
@@ -36,7 +36,7 @@ package struct Headroom: Sendable {
     ) -> Bool {
         let free = (caller.isSubject ? size / 2 : size) - max(0, excess)
         let share = (free + Self.shares - 1) / Self.shares
-        return caller != .nobody && more <= share && held() + more <= share
+        return caller != .withoutToken && more <= share && held() + more <= share
     }
 }
 
@@ -59,7 +59,7 @@ package struct Holdings: Sendable {
     /// - Parameter fits: whether it is within the limit.
     package mutating func add(_ more: Int, of caller: Headroom.Caller, fits: Bool) {
         if !fits { excess += more }
-        if caller != .nobody, more > 0 { held[caller, default: 0] += more }
+        if caller != .withoutToken, more > 0 { held[caller, default: 0] += more }
     }
 
     /// Adds what fits into the limit or into the headroom, and otherwise returns false.
@@ -71,7 +71,7 @@ package struct Holdings: Sendable {
 
     package mutating func release(_ count: Int, of caller: Headroom.Caller) {
         excess = max(0, excess - count)
-        guard caller != .nobody, let own = held[caller] else { return }
+        guard caller != .withoutToken, let own = held[caller] else { return }
         held[caller] = own > count ? own - count : nil
     }
 }

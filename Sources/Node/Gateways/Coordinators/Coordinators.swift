@@ -26,7 +26,7 @@ package struct Coordinators<Work: Coordinator>: Sendable {
         /// The request that gets the answer; nil for a resolver.
         let exchange: CommandExchange.Handle?
         let clientDeadline: Instant
-        fileprivate var caller = Headroom.Caller.nobody
+        fileprivate var caller = Headroom.Caller.withoutToken
         /// The number of steps that were sent, and neither answered nor withdrawn.
         var stepCount = 0
 
@@ -62,7 +62,7 @@ package struct Coordinators<Work: Coordinator>: Sendable {
     /// - Returns: nil if there are too many. A later `conclude` returns one that `mustWait`.
     package mutating func admit(
         _ work: Work, of exchange: CommandExchange.Handle, until deadline: Instant,
-        for caller: Headroom.Caller = .nobody, isQueued: Bool = false
+        for caller: Headroom.Caller = .withoutToken, isQueued: Bool = false
     ) -> (handle: Handle, mustWait: Bool)? {
         let fits = hosted.count - resolvers.count < Limits.coordinatorsPerCore
         guard holdings.take(1, for: caller, fits: fits) else { return nil }

@@ -27,7 +27,7 @@ extension Gateway {
         guard
             let (handle, mustWait) = commits.admit(
                 work, of: exchange, until: deadline,
-                for: requests[exchange]?.context.holder ?? .nobody, isQueued: isLarge)
+                for: requests[exchange]?.context.holder ?? .withoutToken, isQueued: isLarge)
         else {
             counters.commits.overloads += 1
             let refusal = Refusal.overloaded(resource: .commits)

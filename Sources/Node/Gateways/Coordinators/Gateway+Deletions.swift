@@ -13,7 +13,7 @@ extension Gateway {
         guard let deadline = requests[exchange]?.deadline else { return }
         if throttles(coordinated: exchange, nil, at: now.instant) { return }
         let deletion = CrossRegionDeletion(range)
-        let holder = requests[exchange]?.context.holder ?? .nobody
+        let holder = requests[exchange]?.context.holder ?? .withoutToken
         guard
             let (handle, _) = deletions.admit(deletion, of: exchange, until: deadline, for: holder)
         else {

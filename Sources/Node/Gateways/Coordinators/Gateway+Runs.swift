@@ -17,7 +17,7 @@ extension Gateway {
         into effects: inout Effects
     ) {
         requests[handle]?.run = run
-        let holder = requests[handle]?.context.holder ?? .nobody
+        let holder = requests[handle]?.context.holder ?? .withoutToken
         if run.count == 1, case .raw(.deleteRange(let range, dryRun: false)) = run[0] {
             beginDeletion(of: range, for: handle, at: now, into: &effects)
         } else if let plan = commitLimits.plan(of: run, in: routing.regions) {

@@ -63,14 +63,14 @@ package struct HostedRuns: Sendable {
     }
 
     /// Whether the run may begin or wait. Only the groups of queries need a limit of their own.
-    package func hasRoom(for run: [Command], of caller: Headroom.Caller = .nobody) -> Bool {
+    package func hasRoom(for run: [Command], of caller: Headroom.Caller = .withoutToken) -> Bool {
         waitingBytes < Limits.waitingQueryBytesPerCore || !run[0].hasGroups
             || holdings.admits(1, to: caller)
     }
 
     package mutating func begin(
         _ run: [Command], of exchange: CommandExchange.Handle,
-        for caller: Headroom.Caller = .nobody, rule: ReadRule? = nil,
+        for caller: Headroom.Caller = .withoutToken, rule: ReadRule? = nil,
         options: CrossRegionRun.ReadOptions = .init()
     ) -> HostedRun.Handle {
         let hasGroups = run[0].hasGroups

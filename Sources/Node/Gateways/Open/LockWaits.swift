@@ -22,7 +22,7 @@ struct LockWaits: Sendable {
 
     private struct Entry: Sendable {
         var byteCount = 0
-        var caller = Headroom.Caller.nobody
+        var caller = Headroom.Caller.withoutToken
         var ticket: OpenID?
         /// Whether its wait was shortened for lack of room.
         var isHurried = false

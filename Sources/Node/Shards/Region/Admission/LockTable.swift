@@ -32,7 +32,7 @@ package struct LockTable: Sendable {
         var isEnding = false
         /// nil for a large or a revised part, and for one that an earlier leader has locked.
         var intents: KeptIntents?
-        fileprivate var caller = Headroom.Caller.nobody
+        fileprivate var caller = Headroom.Caller.withoutToken
 
         /// - Parameter work: nil for the lock of an earlier leader.
         fileprivate init(_ lock: PartLock, of work: Transaction?) {
