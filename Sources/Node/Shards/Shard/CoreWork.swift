@@ -11,6 +11,8 @@ package struct CoreWork: Sendable {
     var groups = WriteGroups()
     var pauses = GroupPauses()
     var buildTurns = BuildTurns()
+    /// The waiters that the `KeyLocks` of all regions have woken in this turn.
+    package var lockWakes = 0
     /// Taken in a loop at the end of each step: ten thousand waiters of one key must not become ten
     /// thousand nested calls.
     package var runnable: Deque<Runnable> = []

@@ -275,6 +275,7 @@ package struct Shard {
     private mutating func endTurn(at now: Now) {
         state.conditionBytes = 0
         state.readBytes = 0
+        state.work.lockWakes = 0
         if isCoordinator { endPlacementTurn(at: now) }
         if access.isInUse { endAccessTurn(at: now) }
         if state.isSplit {

@@ -22,7 +22,7 @@ struct KeyHolders: Sendable {
 
     /// - Parameter access: its keys are distinct.
     mutating func add(_ lock: Handle, _ access: KeyAccess) {
-        owners.reserveCapacity(owners.count + access.exclusive.keys.count)
+        owners.reserve(access.exclusive.keys.count, ofAtMost: Limits.lockedKeys)
         for key in access.all.keys {
             if access.shares(key) {
                 readers[key, default: []].append(lock)
@@ -43,5 +43,19 @@ struct KeyHolders: Sendable {
                 owners[key] = nil
             }
         }
+        if owners.isEmpty, owners.capacity > Limits.keysRehashed { owners = [:] }
+    }
+}
+
+extension Limits {
+    /// The number of keys that a growing table hashes again at most, which takes up to 25 ms.
+    fileprivate static let keysRehashed = 50_000
+}
+
+extension Dictionary {
+    /// A large table gets its final size at once, because growing it would stall the event loop.
+    mutating func reserve(_ more: Int, ofAtMost limit: Int) {
+        guard count + more > capacity else { return }
+        reserveCapacity(Swift.max(count + more, count > Limits.keysRehashed / 2 ? limit : 0))
     }
 }

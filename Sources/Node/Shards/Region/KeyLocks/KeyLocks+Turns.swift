@@ -32,6 +32,7 @@ extension KeyLocks {
         guard let line = lines.all[key] else { return nil }
         var ahead: LockMode?
         for waiter in line.queue where !isHeldBack(waiter) {
+            if ahead == .exclusive, line.overtakerCount == 0 { break }
             defer { ahead = waiter.mode.joined(with: ahead) }
             guard waiter.overtakes || !waiter.mode.conflicts(with: ahead),
                 let place = lines.places[waiter.number]

@@ -34,6 +34,8 @@ package struct KeyLocks: Sendable {
 
     /// The least time between two searches for overdue waits, each of which visits all waits.
     private static let searchPause = Duration.milliseconds(10)
+    /// The waiters that a core wakes in one turn. Deciding their writes takes about 10 ms.
+    private static let wakesPerTurn = 1_024
 
     private let lease: Duration
     private(set) var lines = LockLines()
@@ -42,13 +44,16 @@ package struct KeyLocks: Sendable {
     private var waits: [WriteTask.Handle: Wait] = [:]
     private var sealed: KeyRange?
     /// No lease and no wait ends before this time.
-    package private(set) var deadline = Instant.distantFuture
+    private var expiry = Instant.distantFuture
+    /// Whether some waiters may go on, but their core has woken enough in this turn.
+    private var isPaused = false
 
     package init(lease: Duration) { self.lease = lease }
 
     // Hot path: every versioned write.
     package var isEmpty: Bool { lines.all.isEmpty && waits.isEmpty && reservations.isEmpty }
     var count: Int { lines.all.count }
+    package var deadline: Instant { isPaused ? .origin : expiry }
 
     func isSealed(_ range: KeyRange) -> Bool { sealed?.overlaps(range) == true }
     private func isSealed(_ key: Key) -> Bool { sealed?.contains(key) == true }
@@ -82,7 +87,7 @@ package struct KeyLocks: Sendable {
             let place = LockLines.Place(
                 key: key, id: id, claim: claim, mode: lock.mode, write: write, end: end)
             let isStopped = isStopped(place)
-            if let number = vacantPlace(of: id, where: { $0 == key }) {
+            if let number = lines.vacant.first(of: id, at: key) {
                 attach(place, to: number)
             } else if !isStopped, lines.all[key]?.hasCalledWrite(against: lock.mode) != true {
                 guard lines.hasRoom(toLock: key, for: id) else { return .noRoomToLock }
@@ -111,7 +116,7 @@ package struct KeyLocks: Sendable {
             return .init(key: key, id: id, claim: .passage, mode: mode, write: write, end: end)
         }
         if let id, let end, waits[write] == nil,
-            let number = vacantPlace(of: id, where: { demand.mode(of: $0) != nil }),
+            let number = lines.vacant.first(of: id, among: demand),
             let key = lines.places[number]?.key
         {
             attach(place(at: key, until: end), to: number)
@@ -130,12 +135,6 @@ package struct KeyLocks: Sendable {
 
     // MARK: Queues
 
-    private func vacantPlace(of id: OpenID, where matches: (Key) -> Bool) -> LockLines.Number? {
-        lines.places(of: id).first { number in
-            lines.places[number].map { $0.write == nil && matches($0.key) } ?? false
-        }
-    }
-
     private mutating func enqueue(_ place: LockLines.Place) -> Bool {
         guard lines.hasRoom(for: place) else { return false }
         lines.append(place)
@@ -153,7 +152,7 @@ package struct KeyLocks: Sendable {
 
     private mutating func beginWait(at place: LockLines.Place) {
         guard let write = place.write else { return }
-        (waits[write], deadline) = (Wait(end: place.end), min(deadline, place.end))
+        (waits[write], expiry) = (Wait(end: place.end), min(expiry, place.end))
     }
 
     private mutating func grant(
@@ -173,6 +172,8 @@ package struct KeyLocks: Sendable {
     private mutating func advance(_ key: Key, on work: inout CoreWork) {
         guard !isSealed(key) else { return }
         while let (number, hasFailed) = next(at: key), let place = lines.places[number] {
+            guard work.lockWakes < Self.wakesPerTurn else { return isPaused = true }
+            work.lockWakes += 1
             if hasFailed {
                 endWait(number, .held(key), on: &work)
             } else if place.isTaker, let id = place.id {
@@ -204,7 +205,7 @@ package struct KeyLocks: Sendable {
             !place.isTaker, place.id != nil
         else { return }
         lines.detach(number, until: now + lease)
-        deadline = min(deadline, now + lease)
+        expiry = min(expiry, now + lease)
     }
 
     /// The place of a transaction stays until that releases the key, or its wait or lease ends.
@@ -247,7 +248,7 @@ package struct KeyLocks: Sendable {
     }
 
     private mutating func extendLease(of id: OpenID, at now: Instant) {
-        (leases[id], deadline) = (now + lease, min(deadline, now + lease))
+        (leases[id], expiry) = (now + lease, min(expiry, now + lease))
     }
 
     /// Returns false if the transaction has lost some of its locks in the range.
@@ -279,12 +280,12 @@ package struct KeyLocks: Sendable {
         }
         if keys == nil { leases[id] = nil }
         for key in awaited.sorted() { advance(key, on: &work) }
-        if isEmpty, leases.isEmpty { deadline = .distantFuture }
+        if isEmpty, leases.isEmpty { expiry = .distantFuture }
     }
 
     package mutating func reserve(_ new: RangeReservation, at now: Instant, on work: inout CoreWork)
     {
-        deadline = min(deadline, now + lease)
+        expiry = min(expiry, now + lease)
         let hasChanged = reservations.set(new, until: now + lease) { [places = lines.places] in
             places.values.compactMap { new.range.contains($0.key) ? $0.id?.startedAt : nil }.max()
         }
@@ -296,9 +297,10 @@ package struct KeyLocks: Sendable {
         advanceAll(on: &work)
     }
 
-    /// Ends the waits, leases and reservations whose time is over.
+    /// Continues after a pause, and ends the waits, leases and reservations whose time is over.
     package mutating func expire(at now: Instant, on work: inout CoreWork) {
-        guard deadline <= now else { return }
+        if exchange(&isPaused, with: false) { advanceAll(on: &work) }
+        guard expiry <= now else { return }
         let lapsed = sealed == nil ? Set(leases.filter { $0.value <= now }.keys) : []
         let overdue = lines.places.filter { number, place in
             if place.id.map(lapsed.contains) == true { return true }
@@ -312,7 +314,7 @@ package struct KeyLocks: Sendable {
         reservations.remove(expiredAt: now)
         advanceAll(on: &work)
         let ends = Array(leases.values) + lines.places.values.map(\.end) + [reservations.deadline]
-        deadline = max(ends.filter { $0 > now }.min() ?? .distantFuture, now + Self.searchPause)
+        expiry = max(ends.filter { $0 > now }.min() ?? .distantFuture, now + Self.searchPause)
     }
 
     // MARK: Changes of the leader and of the range
@@ -333,7 +335,7 @@ package struct KeyLocks: Sendable {
         for (number, place) in lines.places where place.write == nil && !place.isTaker {
             lines.detach(number, until: now + lease)
         }
-        deadline = now
+        expiry = now
         advanceAll(on: &work)
     }
 
@@ -374,6 +376,6 @@ package struct KeyLocks: Sendable {
             _ = lines.free(held.filter { range?.contains($0) != true }, of: id)
         }
         guard range == nil else { return }
-        (leases, reservations, sealed, deadline) = ([:], Reservations(), nil, .distantFuture)
+        (leases, reservations, sealed, expiry) = ([:], Reservations(), nil, .distantFuture)
     }
 }

@@ -20,7 +20,9 @@ struct LockLine: Sendable {
     var grants: [LockHandover.Grant] = []
     /// None of them conflicts with a holder.
     var called: [LockLines.Number: LockMode] = [:]
-    var queue: Deque<Waiter> = []
+    private(set) var queue: Deque<Waiter> = []
+    /// The waiters in the queue that may overtake. Without any, a walk can end early.
+    private(set) var overtakerCount = 0
 
     var hasWaiters: Bool { !queue.isEmpty || !called.isEmpty }
 
@@ -39,6 +41,30 @@ struct LockLine: Sendable {
         grants.contains { $0.id == id && $0.mode >= mode && $0.since ?? .newest <= version }
     }
 
+    mutating func insert(_ waiter: Waiter, at index: Int? = nil) {
+        queue.insert(waiter, at: index ?? queue.count)
+        if waiter.overtakes { overtakerCount += 1 }
+    }
+
+    /// Returns the index that the waiter had; nil if it is not in the queue.
+    @discardableResult
+    mutating func dequeue(_ number: LockLines.Number) -> Int? {
+        guard let index = index(of: number) else { return nil }
+        if queue.remove(at: index).overtakes { overtakerCount -= 1 }
+        return index
+    }
+
+    /// The numbers ascend, except among called writes that have returned to the head of the queue.
+    private func index(of number: LockLines.Number) -> Int? {
+        var (low, high) = (0, queue.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if queue[middle].number == number { return middle }
+            if queue[middle].number < number { low = middle + 1 } else { high = middle }
+        }
+        return queue.firstIndex { $0.number == number }
+    }
+
     mutating func confirm(_ id: OpenID, at version: Timestamp) {
         for place in grants.indices where grants[place].since == nil && grants[place].id == id {
             grants[place].since = version
@@ -55,7 +81,7 @@ struct LockLine: Sendable {
 
     /// The strongest mode among a waiter and those that have to go before it.
     func strongestMode(upTo number: LockLines.Number) -> LockMode? {
-        guard let place = queue.firstIndex(where: { $0.number == number }) else { return nil }
+        guard let place = index(of: number) else { return nil }
         var (strongest, patient) = (queue[place].mode, queue[place].mode)
         guard !queue[place].overtakes else { return strongest }
         for earlier in queue[..<place].reversed() where earlier.mode.conflicts(with: patient) {

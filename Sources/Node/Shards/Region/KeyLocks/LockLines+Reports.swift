@@ -52,10 +52,10 @@ extension LockLines {
             let left = min(max(place.end, now), now + Limits.requestTimeoutMax).since(now)
             return LockHandover.Waiter(id, place.mode, isTaker: place.isTaker, wait: left)
         }
-        return all.lazy.filter { range.contains($0.key) }.sorted { $0.key < $1.key }.map {
-            let numbers = $0.value.called.keys.sorted() + $0.value.queue.map(\.number)
-            return LockHandover.Line(
-                $0.key, grants: $0.value.grants, waiters: numbers.compactMap(waiter))
+        return all.keys.filter(range.contains).sorted().compactMap { key in
+            guard let line = all[key] else { return nil }
+            let numbers = line.called.keys.sorted() + line.queue.map(\.number)
+            return LockHandover.Line(key, grants: line.grants, waiters: numbers.compactMap(waiter))
         }
     }
 }

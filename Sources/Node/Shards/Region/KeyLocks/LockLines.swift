@@ -34,7 +34,7 @@ struct LockLines: Sendable {
         var end: Instant
 
         var isTaker: Bool { claim != .passage }
-        fileprivate var caller: Headroom.Caller { id?.caller ?? .nobody }
+        fileprivate var caller: Headroom.Caller { id?.caller ?? .withoutToken }
 
         fileprivate func waiter(_ number: Number) -> LockLine.Waiter {
             .init(number: number, mode: mode, overtakes: claim == .upgrade || claim == .attempt)
@@ -49,7 +49,8 @@ struct LockLines: Sendable {
     private(set) var all: [Key: LockLine] = [:]
     private(set) var places: [Number: Place] = [:]
     private(set) var heldKeys: [OpenID: Set<Key>] = [:]
-    private var placesByID: [OpenID: [Number]] = [:]
+    private(set) var vacant = VacantPlaces()
+    private var placesByID: [OpenID: Deque<Number>] = [:]
     private var placesByWrite: [WriteTask.Handle: Number] = [:]
     private var lastNumber: Number = 0
     /// The memory of the held keys.
@@ -66,7 +67,7 @@ struct LockLines: Sendable {
     }
 
     func place(of write: WriteTask.Handle) -> Number? { placesByWrite[write] }
-    func places(of id: OpenID) -> [Number] { placesByID[id] ?? [] }
+    func places(of id: OpenID) -> Deque<Number> { placesByID[id] ?? [] }
 
     func isCalled(_ number: Number) -> Bool {
         places[number].flatMap { all[$0.key]?.called[number] } != nil
@@ -79,6 +80,7 @@ struct LockLines: Sendable {
 
     /// The mode is stronger than any in which the transaction has the key.
     mutating func add(_ grant: LockHandover.Grant, at key: Key) {
+        all.reserve(1, ofAtMost: Self.bytesMax / Limits.bytesPerOpenKey)
         all[key, default: LockLine()].grants.append(grant)
         guard heldKeys[grant.id, default: []].insert(key).inserted else { return }
         heldBytes.add(key.lockBytes, of: grant.id.caller, fits: byteCount < Self.bytesMax)
@@ -118,14 +120,15 @@ struct LockLines: Sendable {
         heldPlaces.add(1, of: place.caller, fits: places.count < Self.placesMax)
         lastNumber += 1
         places[lastNumber] = place
-        all[place.key, default: LockLine()].queue.append(place.waiter(lastNumber))
+        all[place.key, default: LockLine()].insert(place.waiter(lastNumber))
         if let id = place.id { placesByID[id, default: []].append(lastNumber) }
-        if let write = place.write { placesByWrite[write] = lastNumber }
+        guard let write = place.write else { return vacant.add(lastNumber, place) }
+        placesByWrite[write] = lastNumber
     }
 
     mutating func call(_ number: Number) {
         guard let place = places[number] else { return }
-        dequeue(number, at: place.key)
+        all[place.key]?.dequeue(number)
         all[place.key]?.called[number] = place.mode
     }
 
@@ -136,16 +139,21 @@ struct LockLines: Sendable {
             return invariant(false, "a write returns to a place that exists")
         }
         placesByWrite[write] = number
-        if let index = index(of: number, at: new.key) {
-            all[new.key]?.queue[index] = new.waiter(number)
+        vacant.remove(number, old)
+        if !isCalled(number) {
+            let index = all[new.key]?.dequeue(number)
+            all[new.key]?.insert(new.waiter(number), at: index)
         } else if new.isTaker || new.mode > old.mode {
             all[new.key]?.called[number] = nil
-            all[new.key]?.queue.prepend(new.waiter(number))
+            all[new.key]?.insert(new.waiter(number), at: 0)
         }
     }
 
     mutating func detach(_ number: Number, until end: Instant) {
-        if let write = places[number]?.write.take() { placesByWrite[write] = nil }
+        if let write = places[number]?.write.take(), let place = places[number] {
+            placesByWrite[write] = nil
+            vacant.add(number, place)
+        }
         places[number]?.end = end
     }
 
@@ -154,23 +162,21 @@ struct LockLines: Sendable {
         guard let place = places.removeValue(forKey: number) else { return nil }
         heldPlaces.release(1, of: place.caller)
         if all[place.key]?.called.removeValue(forKey: number) == nil {
-            dequeue(number, at: place.key)
+            all[place.key]?.dequeue(number)
         }
-        if let write = place.write { placesByWrite[write] = nil }
+        if let write = place.write {
+            placesByWrite[write] = nil
+        } else {
+            vacant.remove(number, place)
+        }
         if let id = place.id {
-            placesByID[id]?.removeAll { $0 == number }
+            if let index = placesByID[id]?.firstIndex(of: number) {
+                placesByID[id]?.remove(at: index)
+            }
             if placesByID[id]?.isEmpty == true { placesByID[id] = nil }
         }
         removeIfUnused(place.key)
         return place
-    }
-
-    private func index(of number: Number, at key: Key) -> Int? {
-        all[key]?.queue.firstIndex { $0.number == number }
-    }
-
-    private mutating func dequeue(_ number: Number, at key: Key) {
-        if let index = index(of: number, at: key) { all[key]?.queue.remove(at: index) }
     }
 
     private mutating func removeIfUnused(_ key: Key) {
@@ -194,6 +200,7 @@ extension LockLines {
         guard all.values.reduce(0, { $0 + $1.queue.count + $1.called.count }) == places.count,
             placesByWrite.count == places.values.count(where: { $0.write != nil }),
             placesByWrite.allSatisfy({ places[$0.value]?.write == $0.key }),
+            vacant.all.sorted() == places.filter({ $1.write == nil && $1.id != nil }).keys.sorted(),
             placesByID.values.joined().count == places.values.count(where: { $0.id != nil }),
             placesByID.allSatisfy({ id, own in own.allSatisfy { places[$0]?.id == id } })
         else { return "the places of waiters differ from their indexes" }
@@ -215,7 +222,8 @@ extension LockLines {
             return "a called write conflicts with a holder of \(key)"
         }
         let hasPlaces =
-            line.queue.allSatisfy { places[$0.number]?.key == key }
+            line.overtakerCount == line.queue.count(where: \.overtakes)
+            && line.queue.allSatisfy { places[$0.number]?.key == key }
             && line.called.keys.allSatisfy { places[$0]?.key == key }
         return hasPlaces ? nil : "a waiter for \(key) has no place"
     }

@@ -36,10 +36,12 @@ private final class Leader {
             at: now, on: &work)
     }
 
-    func put(_ client: UInt64) -> KeyLocks.Turn {
+    func put(_ client: UInt64) -> KeyLocks.Turn { put(client, inBatchOf: client) }
+
+    func put(_ write: UInt64, inBatchOf client: UInt64) -> KeyLocks.Turn {
         let put = Transaction(then: [.put(Self.key, [], timeToLive: nil, returnPrevious: false)])
         return locks.pass(
-            .init(number: client), LockDemand(writesOf: put), of: Self.id(client),
+            .init(number: write), LockDemand(writesOf: put), of: Self.id(client),
             until: .distantFuture, on: &work)
     }
 
@@ -87,6 +89,18 @@ private final class Leader {
         #expect(leader.locks.isEmpty)
     }
 
+    @Test func thousandsOfWaitersAreWokenOverSeveralTurns() {
+        #expect(leader.take(1) == .passes)
+        #expect((2...2_000).allSatisfy { leader.put($0) == .waits })
+        #expect(leader.end(1) == Array(2...1_025))
+        #expect([leader.take(2_001), leader.put(2_002)] == [.waits, .waits])
+        #expect(leader.locks.deadline <= leader.now)
+        leader.work.lockWakes = 0
+        #expect(leader.pass(seconds: 0, renewing: []) == Array(1_026...2_000))
+        #expect(leader.locks.deadline > leader.now)
+        #expect((2...2_000).flatMap(leader.end) == [2_001])
+    }
+
     @Test func theWaitersOfADeadNodeExpireTogether() {
         #expect([1, 2, 3, 4].map { leader.take($0) } == [.passes, .waits, .waits, .waits])
         #expect(leader.pass(seconds: 2, renewing: [4]) == [2, 3, 4])
@@ -99,6 +113,17 @@ private final class Leader {
         #expect(
             [next.take(5), next.take(4), next.put(3), next.take(2)].allSatisfy { $0 == .waits })
         #expect([1, 2, 3, 4].map(next.end) == [[2], [3], [4], [5]])
+    }
+
+    @Test func theWritesOfABatchReturnToOnePlaceEach() {
+        _ = [leader.take(1), leader.put(20, inBatchOf: 2), leader.put(21, inBatchOf: 2)]
+        _ = leader.take(3)
+        let next = leader.successor()
+        #expect(next.take(3) == .waits)
+        #expect([20, 21, 22].allSatisfy { next.put($0, inBatchOf: 2) == .waits })
+        #expect(next.locks.inconsistency == nil)
+        #expect([1, 21, 20, 3].map(next.end) == [[20, 21], [], [3], [22]])
+        #expect(next.locks.inconsistency == nil)
     }
 
     @Test func aWriteThatDoesNotReturnKeepsItsPlaceForOneLease() {

@@ -1,0 +1,38 @@
+/// Finds the place in a line that a returning write has left (`LockLines`).
+///
+/// The thousands of writes of a batch share one id, so none of them may search the places of all.
+internal import Base
+internal import DequeModule
+internal import Transactions
+
+struct VacantPlaces: Sendable {
+    /// Ascending.
+    private var numbers: [OpenID: [Key: Deque<LockLines.Number>]] = [:]
+
+    var all: [LockLines.Number] { numbers.values.flatMap { $0.values.joined() } }
+
+    func first(of id: OpenID, at key: Key) -> LockLines.Number? { numbers[id]?[key]?.first }
+
+    func first(of id: OpenID, among demand: LockDemand) -> LockLines.Number? {
+        guard let own = numbers[id] else { return nil }
+        let keys =
+            demand.ranges.isEmpty
+            ? demand.keys.map(\.key) : own.keys.filter { demand.mode(of: $0) != nil }
+        return keys.compactMap { own[$0]?.first }.min()
+    }
+
+    mutating func add(_ number: LockLines.Number, _ place: LockLines.Place) {
+        guard let id = place.id else { return }
+        let index = numbers[id]?[place.key]?.lastIndex { $0 < number }.map { $0 + 1 } ?? 0
+        numbers[id, default: [:]][place.key, default: []].insert(number, at: index)
+    }
+
+    mutating func remove(_ number: LockLines.Number, _ place: LockLines.Place) {
+        guard let id = place.id, let index = numbers[id]?[place.key]?.firstIndex(of: number) else {
+            return
+        }
+        numbers[id]?[place.key]?.remove(at: index)
+        if numbers[id]?[place.key]?.isEmpty == true { numbers[id]?[place.key] = nil }
+        if numbers[id]?.isEmpty == true { numbers[id] = nil }
+    }
+}
