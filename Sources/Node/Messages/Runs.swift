@@ -7,7 +7,9 @@
 ///
 /// Runs exist only within a node. A connection carries the members, and its reader joins them.
 internal import Commands
+internal import Raw
 internal import Replication
+internal import Transactions
 
 package struct Runs: Sendable {
     private struct Run: Sendable {
@@ -26,31 +28,35 @@ package struct Runs: Sendable {
         }
     }
 
-    /// Number of members at which their owner sends them. It bounds the search for the run of a
-    /// member, and more would save nothing. Their bytes count towards the limits of their requests.
-    private static let membersMax = 128
+    /// Number of commands or outcomes at which their owner sends them. It bounds the step of the
+    /// receiver, and the search for the run of a member. More would save nothing.
+    private static let weightMax = 128
+    /// Bytes of a write that count as a further command, so that a run ends after 1 MiB.
+    private static let bytesPerWeight = 8 << 10
 
     private var runs: [Run] = []
-    private var memberCount = 0
+    private var weight = 0
 
     package init() {}
 
-    package var isEmpty: Bool { memberCount == 0 }
-    package var isFull: Bool { memberCount >= Self.membersMax }
+    package var isEmpty: Bool { runs.isEmpty }
+    package var isFull: Bool { weight >= Self.weightMax }
 
     package mutating func add(_ write: consuming RegionRequest, from: UnitAddress, to: UnitAddress)
     {
+        weight += write.commands.count
+        if !isFull { weight += write.valueBytes / Self.bytesPerWeight }
         let place = join(write.route.region, from: from, to: to)
         runs[place].requests.append(write)
     }
 
     package mutating func add(_ reply: consuming RegionReply, from: UnitAddress, to: UnitAddress) {
+        weight += max(1, reply.outcomes.count)
         let place = join(nil, from: from, to: to)
         runs[place].replies.append(reply)
     }
 
     private mutating func join(_ region: GroupID?, from: UnitAddress, to: UnitAddress) -> Int {
-        memberCount += 1
         for place in runs.indices.reversed() where runs[place].region == region {
             if runs[place].to == to, runs[place].from == from { return place }
         }
@@ -63,7 +69,7 @@ package struct Runs: Sendable {
         guard !isEmpty else { return }
         for run in runs { deliver(Envelope(from: run.from, to: run.to, body: run.body)) }
         runs.removeAll(keepingCapacity: true)
-        memberCount = 0
+        weight = 0
     }
 }
 
@@ -82,5 +88,25 @@ extension RegionRequest {
     /// Reads are answered at once, and a call goes to a gateway.
     package var joinsRun: Bool {
         if case .open(.call) = commands[0] { false } else { commands[0].isWrite }
+    }
+
+    package var valueBytes: Int {
+        var count = 0
+        for command in commands {
+            switch command {
+            case .raw(.put(let put)): count += put.value.count
+            case .transaction(let work): count += work.operationBytes
+            case .commitStep(.prewrite(let part)): count += part.work.operationBytes
+            case .commitStep(.probe(let probe)): count += probe.byteCount
+            default: count += command.call?.work.operationBytes ?? 0
+            }
+        }
+        return count
+    }
+}
+
+extension Transaction {
+    fileprivate var operationBytes: Int {
+        then.reduce(0) { $0 + $1.byteCount } + otherwise.reduce(0) { $0 + $1.byteCount }
     }
 }

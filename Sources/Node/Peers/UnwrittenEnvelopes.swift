@@ -7,9 +7,7 @@ internal import Base
 internal import Commands
 internal import DequeModule
 package import Messages
-internal import Raw
 internal import Replication
-internal import Transactions
 
 package struct UnwrittenEnvelopes: Sendable {
     /// Bytes of values above which an envelope is large. They are copied in under a millisecond.
@@ -71,26 +69,4 @@ extension Envelope {
 
 extension RegionReply {
     var valueBytes: Int { outcomes.reduce(0) { $0 + $1.byteCount } }
-}
-
-extension RegionRequest {
-    var valueBytes: Int {
-        var count = 0
-        for command in commands {
-            switch command {
-            case .raw(.put(let put)): count += put.value.count
-            case .transaction(let work): count += work.operationBytes
-            case .commitStep(.prewrite(let part)): count += part.work.operationBytes
-            case .commitStep(.probe(let probe)): count += probe.byteCount
-            default: count += command.call?.work.operationBytes ?? 0
-            }
-        }
-        return count
-    }
-}
-
-extension Transaction {
-    fileprivate var operationBytes: Int {
-        then.reduce(0) { $0 + $1.byteCount } + otherwise.reduce(0) { $0 + $1.byteCount }
-    }
 }

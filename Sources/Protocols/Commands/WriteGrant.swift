@@ -95,6 +95,11 @@ extension WriteCost {
         guard case .raw(let raw) = command else { return nil }
         self.init(bytes: raw.storedBytes(over: current), keys: 1)
         guard raw.needsCurrentValue else { return }
+        // A trial would copy the value.
+        if case .touch(let touch) = raw {
+            guard current != nil, touch.condition.holds(for: current) else { return nil }
+            return
+        }
         var trial = WriteBatch()
         let outcome = RawRules.decide(raw, current: current, at: wall, into: &trial)
         guard !trial.isEmpty else { return nil }

@@ -56,11 +56,9 @@ package struct BatchCoordinator: Sendable {
         if commands[start].isRangeDelete {
             sent = start..<endOfDisjointRanges(from: start)
         } else if commands[start].isWrite {
-            let isVersioned = commands[start].kind == .transaction
-            let writes = commands[start...].prefix(
-                isVersioned ? Limits.versionedWritesPerRun : .max)
-            sent =
-                start..<(writes.firstIndex { !$0.isWrite || $0.isRangeDelete } ?? writes.endIndex)
+            let writes = commands[start...].prefix { $0.isWrite && !$0.isRangeDelete }
+            let isCostly = writes.contains(where: \.needsCurrentValue)
+            sent = writes.prefix(isCostly ? Limits.costlyWritesPerRun : .max).indices
         } else if answerBytes > Limits.batchAnswerBytes {
             let end = commands[start...].firstIndex(where: \.isWrite) ?? commands.count
             for _ in start..<end { outcomes.append(.refused(.answerTooLarge)) }

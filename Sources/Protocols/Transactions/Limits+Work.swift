@@ -34,9 +34,9 @@ extension Limits {
 
     /// Size from which on a log entry takes no further write. Copying it takes a millisecond.
     package static let entryBytes = 4 << 20
-    /// Maximum number of versioned writes of a batch that a leader decides in one step, which takes
-    /// about ten milliseconds.
-    package static let versionedWritesPerRun = 2_048
+    /// Maximum number of writes of a batch that a leader decides in one step, if they are versioned
+    /// or need the current value. That takes about ten milliseconds.
+    package static let costlyWritesPerRun = 2_048
     /// Maximum number of borders of regions that the ranges of one writing transaction cross, and
     /// the size of those borders. One range may cross all regions of a store.
     package static let bordersPerCommit = 20_000

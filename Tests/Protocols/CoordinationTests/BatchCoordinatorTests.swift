@@ -36,6 +36,21 @@ import Testing
         }
     }
 
+    @Test func onlyBlindWritesShareARunOfAnyLength() {
+        func runLengths(_ commands: [Command]) -> [Int] {
+            var (batch, lengths) = (BatchCoordinator(commands: commands), [Int]())
+            while let run = batch.nextRun() {
+                lengths.append(run.count)
+                batch.received(run.map { _ in .raw(.missing) })
+            }
+            return lengths
+        }
+        let blind = Array(repeating: Self.command("w", 0), count: 5_000)
+        let touch = Command.raw(.touch(RawTouch(key: Key([0]), timeToLive: nil)))
+        #expect(runLengths(blind) == [5_000])
+        #expect(runLengths(blind + [touch]) == [2_048, 2_048, 905])
+    }
+
     /// Each write done or refused, in every way, and then the same of the rest: every command has
     /// the outcome that it got last, and no write overtakes one of its key.
     @Test func aRefusedRunIsSentOnceMore() {
