@@ -7,7 +7,7 @@ A user may read `talk/`, and write its own folders below `talk/` and `zone/`, in
 import contextlib
 import json
 
-from harness import MIB, Client, Response, encode, require, target
+from harness import MIB, Client, encode, require, target
 from open_txns import lock, put
 
 #: The limits of the manual's web application.
@@ -24,20 +24,14 @@ class User:
         #: A version at which the folders were empty.
         self.first_version = first_version
         self.own, self.far = f"talk/{name}/", f"zone/{name}/"
-        #: Whether a bound that all callers share has refused it.
-        self.is_refused = False
         self.unanswered = []
 
     def connect(self):
         return self.closing.enter_context(Client(self.node.url, self.secret))
 
-    def note(self, response):
-        self.is_refused |= "overloaded" in response.text
-        return response
-
     def send(self, method, path, body=None):
         with Client(self.node.url, self.secret) as client:
-            return self.note(client.send(method, path, body))
+            return client.send(method, path, body)
 
     def leave(self, method, path, body=None, times=1, headers=None):
         """Sends a request on each of some connections, and returns them without a response."""
@@ -66,8 +60,6 @@ def watches(user):
         response = user.connect().open("GET", path)
         # The connection lives as long as its response.
         user.closing.callback(response.close)
-        if response.status != 200:
-            user.note(Response(response.status, response.headers, response.read()))
 
 
 def streams(user):
@@ -156,17 +148,18 @@ GROUPING = {
     "aggregates": [{"op": "count"}],
 }
 
-#: By their names in limits.md and bounds.md. A row with True has to meet a refusal.
+#: By their names in limits.md and bounds.md. A row with True has to meet a refusal. The others
+#: wait, or reach their bound only if the node is slower than their requests.
 BOUNDS = {
     "watches": (watches, True),
-    "streams_per_core": (streams, False),
+    "streams_per_core": (streams, True),
     "open_txn_bytes_per_node": (open_bytes, True),
     "64 MiB of locks": (long_locks, True),
     "region_reserved_ranges": (reserved_ranges, True),
-    "lock waits": (waiting_bodies, False),
-    "16,384 waiters": (waiting_writes, False),
-    "request bodies": (slow_uploads, False),
-    "unsent_response_bytes": (unread_responses, False),
+    "lock waits": (waiting_bodies, True),
+    "16,384 waiters": (waiting_writes, True),
+    "request bodies": (slow_uploads, True),
+    "unsent_response_bytes": (unread_responses, True),
     "grouping_queries_per_core": (groups, False),
     "wide_txns_per_region": (wide_transactions, False),
     "two-phase commits": (commits, False),

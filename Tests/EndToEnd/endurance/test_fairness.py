@@ -93,6 +93,14 @@ def require_legal(users):
                 assert response.status not in (400, 401, 403, 405, 415, 500), response.read()
 
 
+def refusals(node):
+    return (
+        node.metric("martlet_errors_total", "overloaded", is_optional=True)
+        + node.metric("martlet_overloaded_total", is_optional=True)
+        + node.metric("martlet_http_requests_refused_total")
+    )
+
+
 def run(name, node, issuer):
     row, must_fill, rates = ROWS[name]
     admin = Admin(node)
@@ -112,7 +120,7 @@ def run(name, node, issuer):
             ok(user.send("GET", "/v1/token"))
         for done in [background(row, user) for user in users]:
             done.result()
-        assert not must_fill or any(user.is_refused for user in users)
+        until(lambda: not must_fill or refusals(node), "the users reach the bound")
         for other in others * 2:
             other.work()
         require_legal(users)
@@ -130,6 +138,22 @@ def test_others_are_served_and_no_loop_stalls(name, start, issuer):
     run(name, node, issuer)
     node.succeed("GET", "/v1/version")
     require_short_turns({name: node.busy.measure()})
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("key_count", [1, 2048])
+def test_the_most_waiters_go_on_without_a_stall(key_count, start):
+    node = start()
+    node.secret = Admin(node).secret
+    keys = [f"k{number % key_count}" for number in range(2048)]
+    with contextlib.ExitStack() as closing:
+        user = greed.User(node, "user", node.secret, None, closing)
+        txn = user.begin(*map(lock, set(keys)))
+        batches = user.leave("POST", "/v1/batch", {"ops": [put(key) for key in keys]}, times=8)
+        until(lambda: node.metric("martlet_lock_waits_total") >= 16_384, "all writes wait")
+        ok(user.send("POST", f"/v1/txns/{txn}/commit"))
+        assert [json.load(each.getresponse())["failed"] for each in batches] == [0] * 8
+    require_short_turns({"the end of a lock": node.busy.measure()})
 
 
 def test_each_operation_of_a_user_has_a_row():
