@@ -2290,9 +2290,9 @@ paths:
       tags: [Cluster]
       summary: The disk space of key ranges
       description: |
-        Estimates the size of one copy of each range, without reading it. This includes old versions,
-        deleted keys and the recorded outcomes of writes. Data in tables counts compressed; recent writes and ranges
-        of a few kilobytes count uncompressed. The request changes nothing.
+        Estimates the size of one copy of each range, without reading it. This includes old versions
+        and deleted keys, but not the recorded outcomes of writes. Data in tables counts compressed; recent
+        writes and ranges of a few kilobytes count uncompressed. The request changes nothing.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
       requestBody:

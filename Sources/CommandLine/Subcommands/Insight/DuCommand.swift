@@ -19,7 +19,7 @@ struct DuCommand: AsyncParsableCommand {
               martlet du users/ --space kv
 
             A folder is a prefix that ends with a slash. Sizes are estimates of one copy on
-            disk, with the old versions, deleted keys and outcomes that are not removed yet.
+            disk, with the old versions and deleted keys that are not removed yet.
             """)
 
     enum Space: String, CaseIterable, ExpressibleByArgument {

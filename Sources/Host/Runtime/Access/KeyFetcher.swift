@@ -53,7 +53,7 @@ final class KeyFetcher: Sendable {
         case .empty(let reason):
             warn("an issuer publishes no usable key, so its JWTs are refused", reason)
         case .failed(let reason):
-            warn("the keys of an issuer could not be fetched; the stored ones stay valid", reason)
+            warn("the keys of an issuer could not be fetched; any stored ones stay valid", reason)
         }
     }
 

@@ -132,7 +132,8 @@ package struct TokenMeter: Sendable {
     private func refuseIfEmpty(_ bucket: Bucket, _ token: Token, at now: Instant) throws(Problem) {
         let fullAt = paidUntil[bucket] ?? now
         guard fullAt.nanoseconds >= now.nanoseconds + Self.second else { return }
-        let name = bucket.unit == .requests ? "requests_per_second" : "bytes_per_second"
+        let bytes = bucket.unit == .events ? "bytes_per_second, for watches" : "bytes_per_second"
+        let name = bucket.unit == .requests ? "requests_per_second" : bytes
         throw .rateLimited(token, name, bucket.rate, wait: fullAt.since(now) - .seconds(1))
     }
 

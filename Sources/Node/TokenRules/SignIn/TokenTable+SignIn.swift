@@ -17,7 +17,7 @@ extension TokenTable {
         for token in tokens(ofIssuer: jwt.claims.issuer) where !token.hasExpired(at: wall) {
             guard let fault = token.mismatch(with: jwt) else { return try token.caller(for: jwt) }
             switch (nearest, fault) {
-            case (.claims, _), (.audience, .withdrawnKey): break
+            case (.claims, _), (.audience, .withdrawnKey), (.audience, .audience([])): break
             default: nearest = fault
             }
         }

@@ -35,8 +35,8 @@ package struct CopyGoal: Hashable, Sendable {
         }
         return Survival.Warning(
             code: "fewer_copies", fact: fact,
-            advice: "add stores to the smaller zones; or accept it with martlet settings "
-                + "--replicas \(voters), or prefer copies to zones with --spread-by rack,host")
+            advice: "add stores to the smaller zones, or accept it with martlet settings "
+                + "--replicas \(voters)")
     }
 }
 
