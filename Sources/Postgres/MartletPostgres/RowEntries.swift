@@ -196,6 +196,14 @@ func postponeChecks(_ reference: MartletRef) -> Bool {
     succeeds { backend throws(SQLError) in try backend.writer(reference).1.postponesChecks = true }
 }
 
+@_cdecl("martlet_writer_expect_parts")
+func expectParts(_ reference: MartletRef, _ hasParts: Bool) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let writer = try backend.writer(reference).1
+        if hasParts { writer.expectParts() } else { try writer.keepRows() }
+    }
+}
+
 @_cdecl("martlet_writer_finish")
 func finishChanges(_ reference: MartletRef, _ commits: Bool) -> Bool {
     succeeds { backend throws(SQLError) in

@@ -11,10 +11,11 @@ struct CommitBody {
     private static let escapedBytes = 6
 
     var clears: [Key] = []
+    /// In the order of their keys, except for the deletions of a refilled range.
     var writes: [Write] = []
     var comparisons: [Comparison] = []
-    /// The keys whose puts carry `must_be_absent`, in place of a comparison.
-    var newKeys: Set<Key> = []
+    /// Whether each write carries `must_be_absent` in place of a comparison. It may be empty.
+    var isNew: [Bool] = []
     /// The version from which each prefix has to be unchanged.
     var watched: [Key: UInt64] = [:]
     /// Further keys and ranges that have to be unchanged since the read version.
@@ -40,25 +41,41 @@ struct CommitBody {
                 writes.append((key, value))
             }
         }
+        if !held.isEmpty { writes.sort { $0.key < $1.key } }
         hasHolds = !held.isEmpty || comparisons.contains { $0.expectation == .present }
         for prefix in prefixes.sorted() {
             if let last = clears.last, prefix.bytes.starts(with: last.bytes) { continue }
             clears.append(prefix)
         }
-        writes.removeAll { $0.value == nil && buffer.isCleared($0.key) }
+        if !clears.isEmpty { writes.removeAll { $0.value == nil && buffer.isCleared($0.key) } }
     }
 
     /// A large commit at a version would send each new key twice more: to confirm and to read it.
     func separatingNewKeys() -> CommitBody {
         guard comparisons.count > Limits.sqlComparisonsAtOnce else { return self }
-        var plan = self
-        plan.newKeys = Set(comparisons.lazy.filter { $0.expectation == .absent }.map(\.key))
-            .intersection(writes.lazy.filter { $0.value != nil }.map(\.key))
-        plan.comparisons = comparisons.filter {
-            $0.expectation != .absent || !plan.newKeys.contains($0.key)
+        return markingNewKeys()
+    }
+
+    /// Lets each put of a new key check that itself, so that the key is sent once.
+    func markingNewKeys() -> CommitBody {
+        var (plan, next) = (self, 0)
+        plan.isNew = [Bool](repeating: false, count: writes.count)
+        plan.comparisons = comparisons.filter { comparison in
+            guard case .absent = comparison.expectation else { return true }
+            // Most loads write their keys in ascending order, and need no search.
+            if next == writes.count || writes[next].key != comparison.key {
+                next = writes.partitionPoint { $0.key < comparison.key }
+            }
+            guard next < writes.count, writes[next].key == comparison.key, writes[next].value != nil
+            else { return true }
+            plan.isNew[next] = true
+            next += 1
+            return false
         }
         return plan
     }
+
+    var newKeys: [Key] { zip(writes, isNew).filter { $1 }.map(\.0.key) }
 
     var writtenBytes: Int { writes.reduce(0) { $0 + $1.key.bytes.count + ($1.value?.count ?? 0) } }
 
@@ -69,12 +86,7 @@ struct CommitBody {
             return sum + comparison.key.bytes.count + value
         }
         return watched.isEmpty
-            && fits(comparisons.count, bytes) {
-                .post("") { json in
-                    json.objects("compare", comparisons) { $0.write(to: &$1) }
-                    writeOperations("then", to: &json)
-                }
-            }
+            && fits(comparisons.count, bytes) { call(writing: "then") }
     }
 
     /// Whether a commit at a version fits into one request.
@@ -107,29 +119,45 @@ struct CommitBody {
 
     /// A write after a `clear` is in `writes` with its value, so the ranges are deleted first.
     func writeOperations(_ name: StaticString, to json: inout JSONWriter) {
-        let operations = clears.map { ($0, Bytes?.none, true) } + writes.map { ($0, $1, false) }
-        json.objects(name, operations) { operation, json in
-            let (key, value, isRange) = operation
-            json.member("op", isRange ? "delete_range" : value == nil ? "delete" : "put")
-            if isRange { json.twin("prefix", "prefix_base64", key.bytes) } else { json.key(key) }
+        json.objects(name, -clears.count..<writes.count) { position, json in
+            guard position >= 0 else {
+                json.member("op", "delete_range")
+                return json.twin("prefix", "prefix_base64", clears[clears.count + position].bytes)
+            }
+            let (key, value) = writes[position]
+            json.member("op", value == nil ? "delete" : "put")
+            json.key(key)
             if let value { json.twin("value", "value_base64", value) }
-            if value != nil, newKeys.contains(key) { json.member("must_be_absent", true) }
+            if position < isNew.count, isNew[position] { json.member("must_be_absent", true) }
+        }
+    }
+
+    func call(writing operations: StaticString) -> HTTPCall {
+        .post("/v1/txn") { json in
+            json.objects("compare", comparisons) { $0.write(to: &$1) }
+            writeOperations(operations, to: &json)
         }
     }
 }
 
 extension SQLTransaction {
     /// Commits, or returns the position of a comparison that is false.
-    func send(_ plan: CommitBody, if comparisons: [Comparison]) throws(SQLError) -> Int? {
-        func call(_ operations: StaticString) -> HTTPCall {
-            .post("/v1/txn") { json in
-                json.objects("compare", comparisons) { $0.write(to: &$1) }
-                plan.writeOperations(operations, to: &json)
-            }
+    ///
+    /// It omits what the open transaction checks for its locks. History if it did so once for all
+    /// attempts: (1) that transaction expires; (2) another client changes a row; (3) a new one
+    /// carries the commit, and overwrites the change.
+    func send(_ original: CommitBody, if comparisons: [Comparison]) throws(SQLError) -> Int? {
+        var plan = original
+        plan.comparisons = comparisons
+        func body(for carrier: ClusterTransaction) -> Bytes? {
+            guard cluster.mayHaveLockModes else { return plan.call(writing: "ops").body }
+            var short = plan
+            if carrier.count > 0 { short.comparisons.removeAll(where: carrier.held.imply) }
+            return short.markingNewKeys().call(writing: "ops").body
         }
         for _ in 0..<Limits.sqlLockLosses {
-            guard let reply = try sendOpen(plan, prepare: { _ in call("ops").body }) else {
-                let body = try Cluster.body(of: try sendOnce(call("then")))
+            guard let reply = try sendOpen(plan, prepare: body) else {
+                let body = try Cluster.body(of: try sendOnce(plan.call(writing: "then")))
                 return try CommitResponse(body, comparisons: comparisons.count, reads: 0).failure
             }
             guard Cluster.member("code", of: reply) != "unique_violation", reply.status == 409
@@ -159,10 +187,9 @@ extension SQLTransaction {
             rest.reads.keys = keys.filter(carrier.holds)
             try replaceRefilledClears(in: &rest)
             guard try carrier.stage(reads: keys.filter { !carrier.holds($0) }[...]),
-                try carrier.stage(
-                    writes: exchange(&rest.writes, with: []), creating: rest.newKeys,
-                    mirrors: locks?.mirrors)
+                try carrier.stage(writesOf: rest, mirrors: locks?.mirrors)
             else { return nil }
+            rest.writes = []
             return rest.call(at: version).body
         }
         if let reply { return reply }
@@ -179,7 +206,8 @@ extension SQLTransaction {
     /// The plan for a cluster without `must_be_absent`.
     private func readingNewKeys(of original: CommitBody) throws(SQLError) -> CommitBody {
         var plan = original
-        let keys = exchange(&plan.newKeys, with: []).sorted()
+        let keys = plan.newKeys
+        plan.isNew = []
         try confirm(keys.map { Comparison(key: $0, expectation: .absent) })
         plan.reads.keys += keys
         return plan

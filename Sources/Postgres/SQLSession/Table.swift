@@ -43,6 +43,12 @@ package final class Table: Sendable {
     /// The member of each column in a stored row, and its value in a row without that member.
     let memberNames: [Bytes]
     let initialValues: [JSON?]
+    /// The name of each member as JSON, with its colon.
+    private let memberHeads: [Bytes]
+    /// Room for a number or for the quotes of a text, and for a comma.
+    private static let usualValueBytes = 12
+    /// Room for two integers in a key, as in the entry of an index.
+    private static let usualKeyBytes = 40
     /// The positions of the columns by their names, and by those of their members.
     private let positions: [ArraySlice<UInt8>: Int]
     private let memberPositions: [ArraySlice<UInt8>: Int]
@@ -60,6 +66,7 @@ package final class Table: Sendable {
         let positions = Dictionary(
             uniqueKeysWithValues: description.columns.enumerated().map { ($1.name[...], $0) })
         memberNames = description.members
+        memberHeads = memberNames.map { Bytes(JSON(string: $0).text) + [ascii(":")] }
         memberPositions = Dictionary(
             uniqueKeysWithValues: memberNames.enumerated().map { ($1[...], $0) })
         initialValues = description.columns.map { description.layout.initialValues[$0.name] }
@@ -125,10 +132,11 @@ package final class Table: Sendable {
 
     /// The prefix of a path and the segments of its first columns, without a final slash.
     func key(_ path: Path, leading values: some Sequence<SQLCell>) -> Key {
-        var key = path.prefix.bytes
+        var key = Bytes(capacity: path.prefix.bytes.count + Self.usualKeyBytes)
+        key += path.prefix.bytes
         for (number, value) in zip(0..<path.width, values) {
             if number > 0 { key.append(ascii("/")) }
-            key += encoding(of: number, in: path).segment(value)
+            encoding(of: number, in: path).append(value, toKey: &key)
         }
         return Key(key)
     }
@@ -168,7 +176,10 @@ package final class Table: Sendable {
         }
         guard index.isUnique else {
             let suffix = rowKey.bytes.dropFirst(rowPrefix.bytes.count)
-            return Key(key(index, of: cells).bytes + "/".utf8 + suffix)
+            var entry = key(index, of: cells)
+            entry.bytes.append(ascii("/"))
+            entry.bytes += suffix
+            return entry
         }
         let values = try values(in: index, of: cells)
         guard index.clauses.hasEqualNulls || !values.contains(.null) else { return nil }
@@ -234,26 +245,32 @@ package final class Table: Sendable {
 
     /// The members of an old row that are not columns are kept.
     package func encode(_ cells: [SQLCell], replacing old: StoredRow?) throws(SQLError) -> Bytes {
-        var row = members(of: cells)
-        if let old { row.members += extraMembers(of: try object(of: old)) }
-        return Bytes(row.json.text)
+        encode(cells, beside: try old.map(extraMembers) ?? [])
     }
 
-    func members(of cells: [SQLCell]) -> JSONMembers {
-        var row = JSONMembers()
-        row.members.reserveCapacity(cells.count)
-        for (position, cell) in zip(description.columns.indices, cells) {
-            let encoding = description.columns[position].encoding
-            let null = initialValues[position] == nil ? nil : JSON(literal: "null")
-            guard let member = encoding.member(cell) ?? null else { continue }
-            row.members.append((memberNames[position][...], member))
+    // Hot path: once for each written row.
+    func encode(_ cells: [SQLCell], beside extra: [JSON.Member]) -> Bytes {
+        var size = memberHeads.reduce(2) { $0 + $1.count + Self.usualValueBytes }
+        for case .bytes(let bytes) in cells { size += bytes.count }
+        var text = Bytes(capacity: size)
+        text.append(ascii("{"))
+        for position in 0..<min(cells.count, memberHeads.count) {
+            if case .null = cells[position], initialValues[position] == nil { continue }
+            if text.count > 1 { text.append(ascii(",")) }
+            text += memberHeads[position]
+            description.columns[position].encoding.append(cells[position], toRow: &text)
         }
-        return row
+        for (name, value) in extra {
+            if text.count > 1 { text.append(ascii(",")) }
+            text += JSON(string: Bytes(name)).text + [ascii(":")] + value.text
+        }
+        text.append(ascii("}"))
+        return text
     }
 
     /// The members that a client has written beside the columns.
-    func extraMembers(of row: JSONMembers) -> [JSON.Member] {
-        row.members.filter {
+    func extraMembers(of row: StoredRow) throws(SQLError) -> [JSON.Member] {
+        try object(of: row).members.filter {
             memberPositions[$0.name] == nil && positions[$0.name] == nil
                 && !description.dropped.contains(Bytes($0.name))
         }
@@ -267,7 +284,7 @@ package final class Table: Sendable {
         where column.encoding == .json || !value.isNull {
             plain.members.append((column.name[...], value))
         }
-        plain.members += extraMembers(of: stored)
+        plain.members += try extraMembers(of: row)
         return Bytes(plain.json.text)
     }
 

@@ -91,7 +91,7 @@ package final class TableWriter {
             // An entry contains the row key, so it is written again when that changes.
             if move.from != move.to || old?.key != change.new?.key { change.moves.append(move) }
         }
-        for key in change.moves.compactMap(\.to) { try WriteBuffer.checkSize(key, nil) }
+        for move in change.moves { if let key = move.to { try WriteBuffer.checkSize(key, nil) } }
         (prepared, free) = (change, [])
     }
 
@@ -264,6 +264,21 @@ package final class TableWriter {
         try transaction.buffer.append(.hold(row.key, row.value), at: stamp)
     }
 
+    /// Announces a `COPY` in parts. Only with foreign keys does its first part lock its new keys.
+    package func expectParts() { commitsParts = table.description.foreignKeys.isEmpty }
+
+    /// Leaves the rows since the last part to the transaction, which needs their checks and locks.
+    package func keepRows() throws(SQLError) {
+        try checkUniqueness()
+        commitsParts = false
+        var rest = exchange(&unchecked, with: [])[...]
+        while !rest.isEmpty {
+            unchecked = Array(rest.prefix(Limits.sqlUniqueChecksAtOnce))
+            (unlocked, rest) = (unchecked.map(\.key), rest.dropFirst(unchecked.count))
+            try checkUniqueness()
+        }
+    }
+
     /// Commits what this command and its triggers have written, for a `COPY` in parts.
     package func commitPart() throws(SQLError) {
         try checkUniqueness()
@@ -273,8 +288,8 @@ package final class TableWriter {
         {
             throw unchecked.first { $0.key == error.shownKey }?.duplicate ?? error
         }
-        commitsParts = !keepsParts
-        guard commitsParts else { return try checkUniqueness() }
+        guard !keepsParts else { return try keepRows() }
+        commitsParts = true
         (start, unchecked, reliesOnDescription) = (transaction.buffer.count, [], false)
     }
 

@@ -69,10 +69,12 @@ package struct WriteBuffer: Sendable {
         package var command: UInt32
     }
 
-    private var log: [(entry: Entry, stamp: Stamp)] = []
-    /// The positions in the log of the writes of each key.
-    private var writes: [Key: [Int]] = [:]
-    private var sortedKeys: [Key] = []
+    /// With a write, `previous` is the position of the write of the same key before it.
+    private var log: [(entry: Entry, stamp: Stamp, previous: Int?)] = []
+    /// The keys in the order of their first writes, each with the position of its last one.
+    private var writes: [(key: Key, position: Int)] = []
+    /// The places in `writes`, sorted by key. They are short, because an insertion moves them.
+    private var order: [Int32] = []
     private var clears: [(prefix: Key, position: Int)] = []
     private var bytes = 0
     /// The keys of the `parent` entries.
@@ -87,12 +89,13 @@ package struct WriteBuffer: Sendable {
     package var hasWrites: Bool { !writes.isEmpty || !clears.isEmpty || !ownedSequences.isEmpty }
     var entries: [Entry] { log.map(\.entry) }
 
-    /// The expectations, without repetitions.
+    /// The expectations. Only that of a new key is not searched for repetitions, which are rare.
     var comparisons: [Comparison] {
-        var seen = Set<Comparison>(minimumCapacity: writes.count)
+        var seen = Set<Comparison>()
         return log.compactMap {
             guard case .expect(let key, let expectation) = $0.entry else { return nil }
             let comparison = Comparison(key: key, expectation: expectation)
+            if case .absent = expectation { return comparison }
             return seen.insert(comparison).inserted ? comparison : nil
         }
     }
@@ -101,14 +104,18 @@ package struct WriteBuffer: Sendable {
         guard bytes + Self.size(of: entry) <= Limits.sqlBufferBytes else {
             throw Self.tooLarge("holds more than \(Limits.sqlBufferBytes >> 20) MiB of changes")
         }
+        var previous: Int?
         switch entry {
         case .write(let key, let value):
             try Self.checkSize(key, value)
-            if writes[key] == nil {
+            let rank = rank(of: key)
+            if let place = place(of: key, atRank: rank) {
+                previous = exchange(&writes[place].position, with: log.count)
+            } else {
                 guard writes.count < Limits.sqlKeysPerTransaction else { throw Self.tooManyKeys }
-                sortedKeys.insert(key, at: firstIndex(notBefore: key))
+                order.insert(Int32(writes.count), at: rank)
+                writes.append((key, log.count))
             }
-            writes[key, default: []].append(log.count)
             revision += 1
         case .clear(let prefix):
             clears.append((prefix, log.count))
@@ -118,7 +125,7 @@ package struct WriteBuffer: Sendable {
         case .expect, .hold, .watch, .purge, .removal: break
         }
         bytes += Self.size(of: entry)
-        log.append((entry, stamp))
+        log.append((entry, stamp, previous))
     }
 
     /// Writes a counter. A command that takes a number for each row of a table needs one entry.
@@ -129,7 +136,7 @@ package struct WriteBuffer: Sendable {
     }
 
     private mutating func replaceLastWrite(of key: Key, with value: Bytes) {
-        guard let position = writes[key]?.last, case .write(_, let old?) = log[position].entry
+        guard let position = lastWrite(of: key), case .write(_, let old?) = log[position].entry
         else { return }
         log[position].entry = .write(key, value)
         bytes += value.count - old.count
@@ -146,10 +153,13 @@ package struct WriteBuffer: Sendable {
             switch last.entry {
             case .write(let key, let value):
                 lasting[key] = last.stamp.isLasting ? lasting[key] ?? value : nil
-                writes[key]?.removeLast()
-                guard writes[key]?.isEmpty == true else { continue }
-                writes[key] = nil
-                sortedKeys.remove(at: firstIndex(notBefore: key))
+                let rank = rank(of: key)
+                if let previous = last.previous {
+                    writes[Int(order[rank])].position = previous
+                } else {
+                    order.remove(at: rank)
+                    writes.removeLast()
+                }
             case .clear: clears.removeLast()
             case .parent(_, let key): parents.remove(key)
             case .owner: ownedSequences.removeLast()
@@ -164,7 +174,7 @@ package struct WriteBuffer: Sendable {
     /// The entries for which a condition on them and their position is true.
     func filter(_ isIncluded: (Int, Entry) -> Bool) throws(SQLError) -> WriteBuffer {
         var result = WriteBuffer()
-        for (position, (entry, stamp)) in log.enumerated() where isIncluded(position, entry) {
+        for (position, (entry, stamp, _)) in log.enumerated() where isIncluded(position, entry) {
             try result.append(entry, at: stamp)
         }
         return result
@@ -172,10 +182,15 @@ package struct WriteBuffer: Sendable {
 
     /// nil if no command before the given one has changed the key.
     package func change(of key: Key, before command: UInt32 = .max) -> Change? {
-        let write = writes[key]?.last { log[$0].stamp.command < command }
+        change(of: key, writtenAt: lastWrite(of: key), before: command)
+    }
+
+    private func change(of key: Key, writtenAt last: Int?, before command: UInt32) -> Change? {
+        var write = last
+        while let later = write, log[later].stamp.command >= command { write = log[later].previous }
         let clear = lastClear(of: key, before: command)
         guard let position = write.map({ max($0, clear ?? $0) }) ?? clear else { return nil }
-        let (entry, stamp) = log[position]
+        let (entry, stamp, _) = log[position]
         guard case .write(_, let value) = entry else { return Change(command: stamp.command) }
         return Change(value: value, command: stamp.command)
     }
@@ -183,8 +198,15 @@ package struct WriteBuffer: Sendable {
     /// The written keys of a range in ascending order, each with its value or nil.
     package func changes(in range: KeyRange, before command: UInt32) -> [(key: Key, value: Bytes?)]
     {
-        sortedKeys[firstIndex(notBefore: range.start)...].prefix(while: range.contains)
-            .compactMap { key in change(of: key, before: command).map { (key, $0.value) } }
+        var changes: [(key: Key, value: Bytes?)] = []
+        for place in order[rank(of: range.start)...] {
+            let (key, position) = writes[Int(place)]
+            guard range.contains(key) else { break }
+            if let change = change(of: key, writtenAt: position, before: command) {
+                changes.append((key, change.value))
+            }
+        }
+        return changes
     }
 
     func hasWrites(under prefix: Key) -> Bool {
@@ -204,15 +226,19 @@ package struct WriteBuffer: Sendable {
         }?.position
     }
 
-    private func firstIndex(notBefore key: Key) -> Int {
+    private func lastWrite(of key: Key) -> Int? {
+        place(of: key, atRank: rank(of: key)).map { writes[$0].position }
+    }
+
+    private func place(of key: Key, atRank rank: Int) -> Int? {
+        rank < order.count && writes[Int(order[rank])].key == key ? Int(order[rank]) : nil
+    }
+
+    /// The number of written keys before a key.
+    private func rank(of key: Key) -> Int {
         // Most loads write their keys in ascending order.
-        if let last = sortedKeys.last, last < key { return sortedKeys.count }
-        var (low, high) = (0, sortedKeys.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if sortedKeys[middle] < key { low = middle + 1 } else { high = middle }
-        }
-        return low
+        guard let last = order.last, writes[Int(last)].key >= key else { return order.count }
+        return order.partitionPoint { writes[Int($0)].key < key }
     }
 
     private static func size(of entry: Entry) -> Int {

@@ -261,6 +261,7 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
     begin_writing(writer->table, true);
     martlet_note_storing_statement();
     writer->batch_size = batch_rows;
+    if (batch_rows > 0) require(martlet_writer_expect_parts(writer->ref, true));
     if (is_lone_copy(target->ri_TrigDesc)) require(martlet_writer_postpone_checks(writer->ref));
     // Only an AFTER trigger could notice that the checks of all rows run together.
     bool is_observed =
@@ -278,6 +279,8 @@ static void end_modify(EState *estate, ResultRelInfo *target) {
     if (!writer) return;
     // The last part is committed too, so that a further COPY does not depend on it.
     if (writer->copied > writer->batch_size) commit_part(writer);
+    if (writer->copied < writer->batch_size)
+        require(martlet_writer_expect_parts(writer->ref, false));
     require(martlet_writer_finish(writer->ref, false));
     if (writer->checks_references) run_pending_checks(writer->first_check, false);
     end_writing(estate);

@@ -153,6 +153,8 @@ bool martlet_row_refresh(MartletRef writer, int64_t *handle, MartletRowLock lock
 bool martlet_rows_lock_ahead(MartletRef writer, const int64_t *handles, int count, bool deletes);
 // Leaves the search for duplicates to the commit.
 bool martlet_writer_postpone_checks(MartletRef writer);
+// Says that a COPY is going to commit in parts, or that it has ended before the first one.
+bool martlet_writer_expect_parts(MartletRef writer, bool has_parts);
 bool martlet_row_hold(MartletRef writer, int64_t handle, MartletRowLock lock);
 bool martlet_row_read(MartletRef writer, int64_t handle, MartletRow *row);
 

@@ -140,9 +140,8 @@ extension ClusterTransaction {
 
     /// Each key has one final value, so a repeated or delayed step does no harm.
     /// - Returns: false if the transaction is gone, or the cluster takes no `must_be_absent`.
-    func stage(writes: [CommitBody.Write], creating newKeys: Set<Key>, mirrors: MirrorLocks?)
-        throws(SQLError) -> Bool
-    {
+    func stage(writesOf plan: CommitBody, mirrors: MirrorLocks?) throws(SQLError) -> Bool {
+        let writes = plan.writes
         guard !writes.isEmpty else { return true }
         var (rest, waits) = (writes[...], Waits(cluster: cluster, mirrors: mirrors))
         // Writes take every lock that is left, so some are set aside until the end.
@@ -150,12 +149,14 @@ extension ClusterTransaction {
         guard try send({ $0.locks(spare, as: .exclusive) }) else { return false }
         while !rest.isEmpty, id != nil {
             var (part, bytes) = (CommitBody(), 0)
-            part.newKeys = newKeys
+            part.isNew = Array(plan.isNew.dropFirst(rest.startIndex).prefix(Limits.sqlKeysPerStep))
             for write in rest.prefix(Limits.sqlKeysPerStep) where bytes < Limits.sqlBytesPerBatch {
                 part.writes.append(write)
                 bytes += write.key.bytes.count + (write.value?.count ?? 0)
             }
-            let call = step(isRecent: !newKeys.isEmpty) { part.writeOperations("ops", to: &$0) }
+            let call = step(isRecent: part.isNew.contains(true)) {
+                part.writeOperations("ops", to: &$0)
+            }
             let reply = try cluster.exchange([call])[0]
             if try hasEnded(by: reply) { return false }
             if call.isRecent, cluster.refusesLockModes(by: reply) { return false }

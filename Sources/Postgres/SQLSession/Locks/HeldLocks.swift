@@ -31,6 +31,8 @@ struct HeldLocks {
     private(set) var lastNumber = 0
     /// The versions that the locks protect; 0 for a key without a value.
     private(set) var versions: [Key: UInt64] = [:]
+    /// Keys that were asked for again without a result. The cluster may have read a newer version.
+    private var unsettled: Set<Key> = []
     private var strengths: [Key: LockStrength] = [:]
     private var log: [(former: Former, number: Int)] = []
 
@@ -42,6 +44,9 @@ struct HeldLocks {
 
     mutating func note(_ keys: [Key], as strength: LockStrength) {
         lastNumber += 1
+        if !versions.isEmpty {
+            unsettled.formUnion(keys.lazy.filter { [versions] in versions[$0] != nil })
+        }
         for key in keys where !contains(key, strength) {
             log.append(((key, strengths.updateValue(strength, forKey: key)), lastNumber))
         }
@@ -49,6 +54,18 @@ struct HeldLocks {
 
     mutating func note(_ row: StoredRow?, at key: Key) {
         if contains(key, .shared) { versions[key] = row?.version ?? 0 }
+        unsettled.remove(key)
+    }
+
+    /// Whether the commit of the open transaction checks this anyway, even if the lock gets lost.
+    func imply(_ comparison: Comparison) -> Bool {
+        let expected: UInt64
+        switch comparison.expectation {
+        case .absent: expected = 0
+        case .version(let version): expected = version
+        case .present, .value: return false
+        }
+        return versions[comparison.key] == expected && !unsettled.contains(comparison.key)
     }
 
     /// The keys that were locked or strengthened after a number, as they were then.
@@ -69,7 +86,7 @@ struct HeldLocks {
             start..., with: log[start...].filter { keys?.contains($0.former.key) == false })
     }
 
-    mutating func removeAll() { (versions, strengths, log) = ([:], [:], []) }
+    mutating func removeAll() { (versions, unsettled, strengths, log) = ([:], [], [:], []) }
 
     private func start(after number: Int) -> Int { log.partitionPoint { $0.number <= number } }
 }

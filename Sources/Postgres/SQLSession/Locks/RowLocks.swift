@@ -49,6 +49,8 @@ package final class RowLocks {
     var parentRows: [Key: Key] = [:]
     /// The same for the keys beyond the limit of locks (`SurplusParents`).
     var surplusRows: [Key: Key] = [:]
+    /// A lock that was busy a moment ago. A further attempt without a wait would be in vain.
+    var busyRow: LockName?
     var strict = StrictLocks()
     /// The first strict lock begins this record.
     var reads: LockedReads?
@@ -102,6 +104,10 @@ package final class RowLocks {
             if let grants = awaited.take() { return grants }
             return try remote.tryToLock(
                 [key], as: mode.strength, of: table, isExact: mode == .parent)
+        }
+        if busyRow.take() == name, waits, usesCluster {
+            try cluster.writtenTables?.admitArrivals()
+            awaited = try remote.queue(wait, forRowOf: table)
         }
         while usesCluster, let grants = try nextGrants() {
             guard case .locked(let row) = grants[0] else {

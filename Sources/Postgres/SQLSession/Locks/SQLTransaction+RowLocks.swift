@@ -38,19 +38,26 @@ extension SQLTransaction {
     }
 
     /// Reads a row that the statement will write, and locks it with the same request if it is free.
-    /// It does not wait, because the holder may be inserting the row.
+    ///
+    /// History if it waited: (1) A inserts a row; (2) B's `UPDATE` waits for it, although the row
+    /// does not exist for B. So it reads a busy row, and the statement then queues at once.
     func latest(_ key: Key, of table: Table, for mode: RowLocks.Mode) throws(SQLError) -> StoredRow?
     {
         guard let locks, locks.remote.isAvailable else {
             return try latest(key, of: table, isWritten: true)
         }
         let start = locks.mark()
-        guard case .read(let row) = try lock(row: key, of: table, mode, waits: false) else {
-            try locks.release(since: start)
-            return try latest(key, of: table, isWritten: true)
+        let outcome = try lock(row: key, of: table, mode, waits: false)
+        if case .read(let row?) = outcome { return row }
+        try locks.release(since: start)
+        switch outcome {
+        case .read: return nil
+        case .locked, .unlocked: return try latest(key, of: table, isWritten: true)
+        case .busy:
+            let row = try newest([key], of: table)[0]
+            if row != nil { locks.busyRow = LockName(key: key, strength: mode.strength) }
+            return row
         }
-        if row == nil { try locks.release(since: start) }
-        return row
     }
 
     // MARK: Parents

@@ -42,7 +42,9 @@ struct GuardChoice {
     }
 
     func replace(_ comparison: Comparison) -> Comparison {
-        guard let known = replacements[comparison.key], known.original == comparison else {
+        guard case .value = comparison.expectation, let known = replacements[comparison.key],
+            known.original == comparison
+        else {
             return comparison
         }
         return known.guard

@@ -32,11 +32,10 @@ package final class TableLoader {
     /// - Parameter source: the old row. Its members that are no columns are kept.
     package func add(_ cells: [SQLCell], from source: StoredRow?) throws(SQLError) {
         let key = old.paths[0].isUnique ? old.key(old.paths[0], of: cells) : source?.key
-        var object = inPlace.members(of: cells)
-        if let source { object.members += old.extraMembers(of: try old.object(of: source)) }
+        let extra = try source.map(old.extraMembers) ?? []
         let row = Row(
             suffix: key.map { Bytes($0.bytes.dropFirst(old.rowPrefix.bytes.count)) }
-                ?? generatedKeys.next(), value: Bytes(object.json.text), cells: cells)
+                ?? generatedKeys.next(), value: inPlace.encode(cells, beside: extra), cells: cells)
         if let draft { return try write(row, to: draft) }
         kept.append(row)
         for entry in try entries(of: row, in: inPlace)
