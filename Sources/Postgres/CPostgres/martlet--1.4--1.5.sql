@@ -22,3 +22,56 @@ CREATE OR REPLACE VIEW martlet.pg_class AS
         false AS relispartition
     FROM martlet.index_list() i,
         LATERAL (SELECT relowner FROM pg_catalog.pg_class WHERE oid = i.relation OFFSET 0) t;
+
+-- Makes a local table what its description says, or drops it if there is none.
+CREATE OR REPLACE FUNCTION martlet.import(schema text, name text, stored text)
+RETURNS void LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET standard_conforming_strings = on
+SET DateStyle = 'ISO, MDY' SET IntervalStyle = postgres
+AS $$
+DECLARE
+    target text := format('%I.%I', schema, name);
+    description jsonb := stored;
+    item jsonb;
+    old jsonb;
+    is_new boolean := to_regclass(target) IS NULL;
+    kept integer := 0;
+    additions text[];
+BEGIN
+    IF stored IS NULL THEN
+        EXECUTE 'DROP FOREIGN TABLE ' || target;
+        RETURN;
+    END IF;
+    IF NOT is_new THEN
+        FOR item IN SELECT jsonb_array_elements(martlet.catalog(target::regclass)::jsonb->'checks')
+        LOOP
+            EXECUTE format('ALTER TABLE %s DROP CONSTRAINT %I', target, item->>'name');
+        END LOOP;
+        PERFORM martlet.align_columns(target, description);
+        kept := jsonb_array_length(martlet.columns(target));
+    END IF;
+    -- A column cannot get its collation later if a generated column uses it.
+    additions := ARRAY(SELECT format('%I %s %s %s', c->>'name',
+            martlet.fragment(c->>'sql_type', true),
+            'COLLATE ' || (c->'collation'->>0)::regnamespace::text || '.'
+                || quote_ident(c->'collation'->>1),
+            'GENERATED ALWAYS AS ' || martlet.fragment(c->>'generated') || ' STORED')
+        FROM jsonb_array_elements(description->'columns') WITH ORDINALITY AS columns(c, number)
+        WHERE number > kept ORDER BY number);
+    IF is_new THEN
+        -- Only CREATE lets a generated column refer to a later one.
+        EXECUTE format('CREATE FOREIGN TABLE %s (%s) SERVER %I', target,
+            array_to_string(additions, ', '), schema);
+    ELSIF additions <> '{}' THEN
+        EXECUTE format('ALTER TABLE %s ADD %s', target, array_to_string(additions, ', ADD '));
+    END IF;
+    FOR old, item IN SELECT * FROM ROWS FROM (jsonb_array_elements(martlet.columns(target)),
+        jsonb_array_elements(description->'columns'))
+    LOOP
+        IF old <> item THEN PERFORM martlet.import_column(schema, target, old, item); END IF;
+    END LOOP;
+    FOR item IN SELECT jsonb_array_elements(description->'checks') LOOP
+        EXECUTE format('ALTER TABLE %s ADD CONSTRAINT %I CHECK %s', target, item->>'name',
+            martlet.fragment(item->>'expression'));
+    END LOOP;
+END $$;

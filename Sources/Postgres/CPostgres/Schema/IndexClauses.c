@@ -269,8 +269,24 @@ static bool has_expression(const IndexStmt *statement) {
     return false;
 }
 
-static bool can_have_entries(const IndexStmt *statement) {
-    if (has_expression(statement) && !statement->unique) return false;
+// Whether a column has values such as arrays, of which equal ones may differ in their text.
+static bool has_column_without_keys(Oid relation, const IndexStmt *statement) {
+    ListCell *cell;
+    foreach (cell, statement->indexParams) {
+        AttrNumber number = get_attnum(relation, lfirst_node(IndexElem, cell)->name);
+        if (number <= 0) continue;
+        Oid type, collation;
+        get_atttypetypmodcoll(relation, number, &type, &(int32){0}, &collation);
+        Encoding encoding = encoding_of(getBaseType(type), collation);
+        if (encoding == AS_JSON || encoding == AS_OTHER) return true;
+    }
+    return false;
+}
+
+static bool can_have_entries(Oid relation, const IndexStmt *statement) {
+    if (!statement->unique &&
+        (has_expression(statement) || has_column_without_keys(relation, statement)))
+        return false;
     return strcmp(statement->accessMethod, "btree") == 0 ||
            strcmp(statement->accessMethod, "hash") == 0;
 }
@@ -279,18 +295,21 @@ MartletClauses clauses_of(Oid relation, IndexStmt *statement, const char *source
     ParsedIndex index = {.relation = relation};
     if (statement->whereClause)
         index.predicate = analyze(relation, statement->whereClause, source, true);
-    if (!can_have_entries(statement)) index.clauses.method = statement->accessMethod;
+    if (!can_have_entries(relation, statement)) index.clauses.method = statement->accessMethod;
     if (index.clauses.method && statement->unique)
         refuse("a unique index with this method", "Omit USING.");
     index.clauses.has_equal_nulls = statement->unique && statement->nulls_not_distinct;
     bool lists_elements = index.clauses.method || has_expression(statement);
     List *classes = NIL;
     ListCell *cell;
-    foreach (cell, lists_elements ? statement->indexParams : NIL) {
+    foreach (cell, statement->indexParams) {
         IndexElem *element = lfirst(cell);
+        if (!lists_elements && !element->opclass && !element->collation) continue;
         ColumnRef column = {T_ColumnRef, list_make1(makeString(element->name)), -1};
         Node *raw = element->name ? (Node *)&column : element->expr;
         Node *node = analyze(relation, raw, source, false);
+        if (statement->unique) require_usual_equality(element, exprType(node));
+        if (!lists_elements) continue;
         require_immutable(node);
         index.expressions = lappend(index.expressions, node);
         const char *method = statement->accessMethod;

@@ -1,6 +1,8 @@
 // Indexes, and the constraints that only a description knows: primary and unique keys.
 #include "references.h"
 
+#include "access/stratnum.h"
+#include "catalog/pg_am.h"
 #include "catalog/pg_constraint.h"
 #include "commands/defrem.h"
 #include "funcapi.h"
@@ -109,8 +111,8 @@ static void add_index(Oid relation, List *columns, MartletChange change) {
     change_table(relation, change);
     if (change.clauses.method)
         ereport(WARNING, errmsg("index \"%s\" is only declared, and speeds up no query", name),
-                errhint("Martlet stores only B-tree and hash indexes on columns, and unique ones "
-                        "on expressions."));
+                errhint("Martlet stores only B-tree and hash indexes on columns of simple types, "
+                        "and unique ones on expressions."));
     else if (!path_named(read_table(relation), name)->is_ready)
         build_in_steps(relation, name, true);
 }
@@ -218,8 +220,21 @@ bool rename_index(RangeVar *name, const char *new_name) {
     return index.path && rename_key(index.relation, index.path->name, new_name);
 }
 
-// A scan reads each column in either direction, so that is not stored. Operator classes only affect
-// speed, but in a unique index they or a collation could change what is equal.
+static Oid equality_in(List *class_name, Oid type) {
+    Oid class = ResolveOpClass(class_name, type, "btree", BTREE_AM_OID);
+    Oid input = get_opclass_input_type(class);
+    return get_opfamily_member(get_opclass_family(class), input, input, BTEqualStrategyNumber);
+}
+
+void require_usual_equality(const IndexElem *element, Oid type) {
+    if ((element->opclass && equality_in(element->opclass, type) != equality_in(NIL, type)) ||
+        (element->collation &&
+         !get_collation_isdeterministic(get_collation_oid(element->collation, false))))
+        refuse("a unique index whose collation or operator class changes what is equal",
+               "Index an expression such as lower(column) instead.");
+}
+
+// Operator classes and collations only affect speed, so they are ignored.
 static List *columns_of(IndexStmt *statement, bool is_declared) {
     List *columns = NIL;
     ListCell *cell;
@@ -227,8 +242,6 @@ static List *columns_of(IndexStmt *statement, bool is_declared) {
         IndexElem *element = lfirst(cell);
         if (element->name) columns = lappend(columns, makeString(element->name));
         if (is_declared) continue;
-        if (statement->unique && (element->collation || element->opclass))
-            refuse("a collation or operator class in a unique index", "Omit it.");
         if (element->collation || element->opclass)
             ignore_clause("the collation and operator class of an index column");
     }

@@ -231,6 +231,8 @@ void truncate_tables(List *relations, DropBehavior behavior, bool restarts_seque
 bool handle_alter_table(const Command *command, AlterTableStmt *statement);
 bool handle_rename(const Command *command, RenameStmt *statement);
 void add_constraint(Oid relation, Constraint *constraint);
+// Refuses an element of a unique index whose collation or operator class changes what is equal.
+void require_usual_equality(const IndexElem *element, Oid type);
 // Raises an error unless ADD ... USING INDEX may name this index.
 List *columns_of_adopted_index(Oid relation, const char *name);
 bool drop_constraint(Oid relation, const char *name, DropBehavior behavior);

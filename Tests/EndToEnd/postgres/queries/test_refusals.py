@@ -27,8 +27,11 @@ UNSUPPORTED = [
     "CREATE UNIQUE INDEX ON t ((ARRAY[v]))",
     "CREATE FUNCTION f(int) RETURNS int IMMUTABLE RETURN $1; CREATE UNIQUE INDEX ON t (f(v))",
     "CREATE TYPE e AS ENUM ('a'); CREATE TABLE n (a e); CREATE UNIQUE INDEX ON n (coalesce(a,'a'))",
-    "CREATE INDEX ON t (list)",
-    "CREATE INDEX ON t (document)",
+    "CREATE UNIQUE INDEX ON t (list)",
+    "CREATE UNIQUE INDEX ON t (document)",
+    "CREATE TABLE n (a varchar); CREATE UNIQUE INDEX ON n (a bpchar_ops)",
+    "CREATE COLLATION c (provider = icu, locale = 'und', deterministic = false);"
+    "CREATE TABLE n (a text); CREATE UNIQUE INDEX ON n (a COLLATE c)",
     "CREATE UNIQUE INDEX ON t USING gin (document)",
     "CREATE TABLE n (a interval UNIQUE)",
     "CREATE SEQUENCE n CYCLE",

@@ -101,3 +101,19 @@ INSERT INTO printed VALUES (4, 'a', 0.30000000000000004, 'a');
 CREATE INDEX ON printed (f) WHERE xmlelement(NAME b, b)::text = '<b>YQ==</b>';
 SET xmlbinary = hex;
 DELETE FROM printed;
+
+-- Clauses that leave equality as it is, and indexes that can only be declared.
+CREATE TABLE pages (path varchar(20), title text, tags text[], meta jsonb, age interval, raw json);
+CREATE UNIQUE INDEX ON pages (path varchar_pattern_ops);
+CREATE UNIQUE INDEX ON pages (title COLLATE "C", lower(path) text_pattern_ops);
+CREATE UNIQUE INDEX ON pages (title int4_ops);
+CREATE INDEX ON pages (tags);
+CREATE INDEX ON pages (path, meta, age);
+CREATE INDEX ON pages (raw);
+INSERT INTO pages VALUES ('a', 'A', '{x}', '{}', '1 day'), ('A', 'B', '{x}', '{}', '24 hours');
+INSERT INTO pages VALUES ('a', 'C');
+INSERT INTO pages VALUES ('a', 'C') ON CONFLICT (path) DO UPDATE SET title = 'D' RETURNING *;
+ALTER TABLE pages RENAME tags TO labels;
+SELECT path FROM pages WHERE labels = '{x}' AND age = '1 day' ORDER BY title;
+SELECT indexname FROM pg_indexes WHERE tablename = 'pages' AND schemaname = current_schema
+ORDER BY 1;

@@ -6,7 +6,7 @@ CREATE TABLE model (
     "Name" varchar(9) COLLATE "POSIX" NOT NULL DEFAULT 'a,b; %s \' UNIQUE,
     number serial,
     price amount DEFAULT 1.5,
-    size int GENERATED ALWAYS AS (number * 2) STORED CHECK (size < 90),
+    size int GENERATED ALWAYS AS (length("Name")) STORED CHECK (size < 90),
     parent int REFERENCES model
 );
 ALTER TABLE model DROP gone, ADD CONSTRAINT cheap CHECK (price < 100) NOT VALID;
