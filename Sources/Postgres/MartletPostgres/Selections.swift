@@ -16,6 +16,7 @@ extension MartletSelection {
                 case TEST_LESS, TEST_AT_MOST: .below(isInclusive: given.test == TEST_AT_MOST)
                 case TEST_GREATER, TEST_AT_LEAST: .above(isInclusive: given.test == TEST_AT_LEAST)
                 case TEST_BETWEEN: .between
+                case TEST_PAIRED: .paired
                 case TEST_PREFIX: .prefix
                 case TEST_NULL: .null
                 case TEST_NOT_NULL: .notNull

@@ -8,6 +8,8 @@ internal import Base
 package struct KeyCondition: Sendable {
     package enum Test: Equatable, Sendable {
         case equal, null, notNull, prefix
+        /// An equality whose alternatives each belong to one of the previous condition.
+        case paired
         /// Two inclusive bounds of one element.
         case between
         /// With several values, these compare rows, which continue in the following elements.
@@ -37,22 +39,28 @@ struct KeySelection {
     /// How many bytes of a text count in a bound.
     private var depth = Limits.sqlBoundBytes
 
-    /// - Parameter conditions: an `equal` or `null` for each of the first elements, and then any
+    /// - Parameter conditions: an equality or `null` for each of the first elements, and then any
     ///   others that begin at one of these or at the next.
     /// - Parameter unordered: a bit for each element that is not ordered.
     init(_ conditions: [KeyCondition], on path: Table.Path, of table: Table, unordered: UInt32) {
         (self.table, self.path, self.unordered) = (table, path, unordered)
         stem = path.prefix.bytes
-        let equalities = conditions.prefix { $0.test == .equal || $0.test == .null }
-        var stems = [stem]
+        let equalities = conditions.prefix { [.equal, .paired, .null].contains($0.test) }
+        var choices = [(stem: stem, number: 0)]
         for condition in equalities {
-            let cells =
+            let encoding = table.encoding(of: condition.element, in: path)
+            let segments: [Bytes?] =
                 condition.test == .null
-                ? [.null] : condition.alternatives.map { $0[0] }.filter { $0 != .null }
-            let segments = cells.map(table.encoding(of: condition.element, in: path).segment)
-            stems = stems.flatMap { stem in segments.map { stem + $0 + [ascii("/")] } }
-            if stems.count == 1 { stem = stems[0] }
+                ? [encoding.segment(.null)]
+                : condition.alternatives.map { $0[0] == .null ? nil : encoding.segment($0[0]) }
+            choices = choices.flatMap { stem, own in
+                (condition.test == .paired ? own..<own + 1 : segments.indices).compactMap {
+                    number in segments[number].map { (stem + $0 + [ascii("/")], number) }
+                }
+            }
+            if choices.count == 1 { stem = choices[0].stem }
         }
+        let stems = choices.map(\.stem)
         if path.isUnique, equalities.count == path.width {
             keys = stems.map { Key($0.dropLast()) }.filter { $0.bytes.count <= Limits.keyBytes }
             return
@@ -85,7 +93,7 @@ struct KeySelection {
             beyond(row, from: element, after: stem, isAbove: isAbove, isInclusive: isInclusive)
         }
         switch limit.test {
-        case .equal, .null: return [Self.range(prefix: stem)]
+        case .equal, .paired, .null: return [Self.range(prefix: stem)]
         case .notNull: return notNull(element, after: stem)
         case .prefix:
             let segment = table.encoding(of: element, in: path).segment(values[0])

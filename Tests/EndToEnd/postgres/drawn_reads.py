@@ -102,6 +102,9 @@ class Statements:
             f"{column} IS {self.pick('', '', 'NOT')} NULL",
             *[f"({', '.join(names)}) {sign} ({', '.join(row)})"] * 3,
         ]
+        if len(columns) > 1:
+            pairs = (f"({', '.join(map(self.constant, columns, each))})" for each in (one, other))
+            choices.append(f"({', '.join(columns)}) IN ({', '.join(pairs)})")
         if column == "open":
             choices += ["open", "NOT open", "open IS TRUE", "open IS FALSE", "open IS NOT TRUE"]
         if column in ("path", "tag", "code"):

@@ -7,6 +7,7 @@
 #include "nodes/supportnodes.h"
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
+#include "optimizer/restrictinfo.h"
 #include "utils/fmgroids.h"
 #include "utils/selfuncs.h"
 #include "utils/typcache.h"
@@ -21,25 +22,45 @@ bool is_column(Node *node, RelOptInfo *rel, const Column *column) {
            ((Var *)node)->varattno == column->number && ((Var *)node)->varlevelsup == 0;
 }
 
-// Reads `a = 1 OR a = 2` as `a IN (1, 2)`.
-static bool is_choice(PlannerInfo *root, RelOptInfo *rel, List *arms, const Column *column,
-                      Condition *result) {
-    ArrayExpr *array = makeNode(ArrayExpr);
+// The condition of an arm of an OR that gives a column one value.
+static RestrictInfo *equality_in(PlannerInfo *root, RelOptInfo *rel, Node *arm,
+                                 const Column *column, Condition *result) {
     ListCell *cell;
-    foreach (cell, arms) {
-        if (!IsA(lfirst(cell), RestrictInfo) ||
-            !is_comparison(root, rel, lfirst(cell), column, result) || result->is_list ||
-            result->strategy != TEST_EQUAL)
-            return false;
+    foreach (cell, is_andclause(arm) ? ((BoolExpr *)arm)->args : list_make1(arm))
+        if (IsA(lfirst(cell), RestrictInfo) &&
+            is_comparison(root, rel, lfirst(cell), column, result) && !result->is_list &&
+            result->strategy == TEST_EQUAL)
+            return lfirst(cell);
+    return NULL;
+}
+
+// Finds `a IN (1, 2)` in `a = 1 OR a = 2 AND b = 3`, and returns these equalities.
+static List *choices_of(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause,
+                        const Column *column, Condition *result) {
+    ArrayExpr *array = makeNode(ArrayExpr);
+    List *equalities = NIL;
+    ListCell *cell;
+    foreach (cell, ((BoolExpr *)clause->orclause)->args) {
+        RestrictInfo *equality = equality_in(root, rel, lfirst(cell), column, result);
+        if (!equality) return NIL;
         Oid type = exprType((Node *)result->value);
-        if (array->elements != NIL && type != array->element_typeid) return false;
+        if (array->elements != NIL && type != array->element_typeid) return NIL;
         array->element_typeid = type;
         array->elements = lappend(array->elements, result->value);
+        equalities = lappend(equalities, equality);
     }
     array->array_typeid = get_array_type(array->element_typeid);
     array->array_collid = exprCollation((Node *)result->value);
     result->value = (Expr *)eval_const_expressions(root, (Node *)array);
-    return result->is_list = true;
+    result->is_list = true;
+    return equalities;
+}
+
+static bool has_conjunction(const RestrictInfo *clause) {
+    ListCell *cell;
+    foreach (cell, clause->orclause ? ((BoolExpr *)clause->orclause)->args : NIL)
+        if (is_andclause(lfirst(cell))) return true;
+    return false;
 }
 
 static bool is_time(Encoding encoding) { return encoding == AS_DATE || encoding == AS_TIMESTAMP; }
@@ -90,7 +111,7 @@ static bool compares(PlannerInfo *root, RelOptInfo *rel, const Column *column, O
 static bool from_operator(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause,
                           const Column *column, Condition *result) {
     if (clause->orclause)
-        return is_choice(root, rel, ((BoolExpr *)clause->orclause)->args, column, result);
+        return !has_conjunction(clause) && choices_of(root, rel, clause, column, result);
     List *arguments;
     Oid operator;
     result->is_list = IsA(clause->clause, ScalarArrayOpExpr);
@@ -119,6 +140,8 @@ bool is_comparison(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, con
 typedef struct {
     KeyTest key;
     RestrictInfo *clause;
+    // The part of an OR that the test stands for, if it is not the whole clause.
+    Expr *part;
     bool is_exact, is_scattered;
 } Match;
 
@@ -222,6 +245,10 @@ static Match *match_of(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause,
     } else if (IsA(expression, RowCompareExpr)) {
         if (!from_row(root, rel, (RowCompareExpr *)expression, positions, count, &match))
             return NULL;
+    } else if (has_conjunction(clause)) {
+        List *equalities = choices_of(root, rel, clause, column, &found);
+        if (!equalities || !add_value(&match, column, &found)) return NULL;
+        match.part = make_orclause(get_actual_clauses(equalities)), match.is_exact = false;
     } else if (from_operator(root, rel, clause, column, &found)) {
         if (!add_value(&match, column, &found)) return NULL;
     } else if (!from_truth(rel, expression, column, &match) &&
@@ -259,10 +286,18 @@ static bool add_match(PlannerInfo *root UNUSED, Access *access, Match *match) {
         access->probes *= length, access->has_list = true;
     }
     access->tests = lappend(access->tests, &match->key);
-    access->used = lappend(access->used, match->clause);
+    access->used = lappend(access->used, match->part ? (void *)match->part : match->clause);
     if (match->is_exact) access->clauses = lappend(access->clauses, match->clause);
     if (match->is_scattered) access->scattered = lappend(access->scattered, match->clause);
     return true;
+}
+
+// In `(a, b) IN ((1, 2), (3, 4))`, each value of b belongs to one of a.
+static void add_pair(Access *access, Match *match) {
+    match->key.test = TEST_PAIRED;
+    access->tests = lappend(access->tests, &match->key);
+    llast(access->used) = match->clause;
+    access->equal_count++;
 }
 
 Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
@@ -270,6 +305,7 @@ Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int number, List *cla
     Access *access = palloc0(sizeof(Access));
     access->path = number, access->probes = 1;
     List *limits = NIL;
+    const Match *previous = NULL;
     ListCell *cell;
     for (int i = 0; i < path->column_count && access->equal_count == i; i++) {
         Match *equal = NULL;
@@ -280,10 +316,15 @@ Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int number, List *cla
             match->key.element = i;
             if (match->key.test != TEST_EQUAL && match->key.test != TEST_NULL)
                 limits = lappend(limits, match);
-            else if (!equal || equal->key.is_list)
+            else if (!equal || !match->key.is_list ||
+                     (equal->key.is_list && previous && previous->clause == match->clause))
                 equal = match;
         }
-        if (equal && add_match(root, access, equal)) access->equal_count++;
+        if (equal && equal->part && previous && previous->clause == equal->clause)
+            add_pair(access, equal);
+        else if (equal && add_match(root, access, equal))
+            access->equal_count++;
+        previous = equal;
     }
     if (is_lookup(rel->fdw_private, access)) return access;
     foreach (cell, limits) add_match(root, access, lfirst(cell));

@@ -29,6 +29,7 @@ static const struct {
     [TEST_NULL] = {"is_null", "IS NULL"},
     [TEST_NOT_NULL] = {"not_null", "IS NOT NULL"},
     [TEST_BETWEEN] = {NULL, "="},
+    [TEST_PAIRED] = {NULL, "="},
 };
 
 const char *symbol_of(MartletTest test) { return tests[test].symbol; }

@@ -22,6 +22,8 @@
 // The entries that a measurement counts at first, and at most: one page.
 #define COUNTED_MIN 128
 #define COUNTED_MAX 10000
+// The measurements for one table of a statement. Each arm of a long OR would want one.
+#define MEASURES_MAX 8
 // A selection with more entries than were counted probably has this many times more.
 #define UNCOUNTED_FACTOR 4
 // The assumed entries for one outer row of a join, without statistics.
@@ -133,16 +135,17 @@ static MartletMeasure measure(PlannerInfo *root, RelOptInfo *rel, const Access *
             (known->limit >= limit || known->size.is_complete || !known->size.is_known))
             return known->size;
     }
-    Measure *new = palloc(sizeof(Measure));
-    *new = (Measure){access->path, access->used, limit, {0}};
-    table->measures = lappend(table->measures, new);
+    if (list_length(table->measures) == MEASURES_MAX) return (MartletMeasure){0};
     List *values = NIL, *constants = NIL;
     flatten_key_tests(access->tests, &values);
     foreach (cell, values) {
         Node *value = estimate_expression_value(root, lfirst(cell));
-        if (!IsA(value, Const)) return new->size;
+        if (!IsA(value, Const)) return (MartletMeasure){0};
         constants = lappend(constants, ExecInitExpr((Expr *)value, NULL));
     }
+    Measure *new = palloc(sizeof(Measure));
+    *new = (Measure){access->path, access->used, limit, {0}};
+    table->measures = lappend(table->measures, new);
     ExprContext *context = CreateStandaloneExprContext();
     MartletSelection selection = evaluate_selection(
         access->tests, unordered_elements(table, access->path), constants, context);

@@ -139,6 +139,7 @@ typedef enum {
     TEST_NULL,
     TEST_NOT_NULL,
     TEST_BETWEEN,
+    TEST_PAIRED,
 } MartletTest;
 
 // See KeyCondition. It has `count` alternatives of `width` values each.

@@ -61,6 +61,8 @@ def test_rows_and_mixed_orders_with_nulls(sql):
         row = ", ".join(map(chance.choice, [["-1", "0"], ["'a'", "''", "NULL"], ["4", "NULL"]]))
         where = chance.choice(["", "", "a = 0 AND", "a IN (-1, 0) AND b IN ('a', 'a b') AND"])
         where += f" (a, b, c) {chance.choice(SIGNS)} ({row})"
+        if chance.random() < 0.2:
+            where = f"(a, b, c) IN (({row}), (0, 'a-', 1), (1, '', 6), (NULL, 'a', 4))"
         limit = chance.choice([1, 20, 500])
         compare(sql, f"SELECT * FROM {{}} WHERE {where} ORDER BY {order} LIMIT {limit}")
         compare(sql, f"SELECT * FROM {{}} ORDER BY {order} LIMIT {limit}", "index scan")

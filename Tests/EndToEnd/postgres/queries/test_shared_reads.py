@@ -26,6 +26,10 @@ LOOPS = [
     "ORDER BY id",
     "SELECT id FROM posts WHERE id <= 100 AND (SELECT team FROM users WHERE id = author) = 3 "
     "ORDER BY id FOR UPDATE",
+    "SELECT id FROM posts WHERE (author, at) IN "
+    f"{tuple((n * 7, n + n % 3 // 2) for n in range(150))} ORDER BY author, at",
+    "WITH w AS (SELECT id FROM posts WHERE id <= 50 ORDER BY id) SELECT name FROM w "
+    "JOIN users USING (id) ORDER BY id",
     # The inner loop restarts while it has rows left.
     "SELECT x.* FROM generate_series(1, 3) n, LATERAL (SELECT name FROM posts JOIN users u "
     "ON u.id = author WHERE at > n * 100 ORDER BY at LIMIT 30) x",
@@ -57,13 +61,19 @@ def both(tables):
     run("ROLLBACK")
 
 
-@pytest.mark.parametrize("query", LOOPS)
+@pytest.mark.parametrize("query", LOOPS, ids=range(len(LOOPS)))
 def test_loops_share_their_requests(both, query):
     reads = [path for path in both(query).requests if "txn=" not in path]
     assert len(reads) < 40
     both("UPDATE users SET team = 3, name = name || '!' WHERE id IN (14, 21, 28, 70, 100)")
     both("DELETE FROM posts WHERE at IN (5, 3990); INSERT INTO posts VALUES (0, 30, 3990, 0)")
     both(query)
+
+
+def test_update_with_a_subquery(both):
+    update = "UPDATE posts SET kind = (SELECT team FROM users WHERE id = author) WHERE id <= 100"
+    assert len(both(update).requests) < 40
+    both("SELECT * FROM posts WHERE id <= 110 ORDER BY id")
 
 
 def test_node_that_refuses_batches(both):
