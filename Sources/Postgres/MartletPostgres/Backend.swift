@@ -146,10 +146,13 @@ final class Backend {
         try Self.found(statements[reference.statement]?.loaders[reference.number])
     }
 
-    func endTransaction() {
+    /// Returns false if it has dropped the parsed descriptions.
+    func endTransaction() -> Bool {
         ended = current?.transaction
         (current, early, statements, lastError) = (nil, nil, [:], nil)
-        if tables.count > Self.cachedTablesMax { (tables, tableNumbers, links) = ([:], [:], [:]) }
+        guard tables.count > Self.cachedTablesMax else { return true }
+        (tables, tableNumbers, links) = ([:], [:], [:])
+        return false
     }
 
     private static func found<Object>(_ object: Object?) throws(SQLError) -> Object {

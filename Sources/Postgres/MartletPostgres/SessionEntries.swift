@@ -104,7 +104,7 @@ func endMigration() -> Bool {
 }
 
 @_cdecl("martlet_end_transaction")
-func endTransaction() { Backend.shared.endTransaction() }
+func endTransaction() -> Bool { Backend.shared.endTransaction() }
 
 @_cdecl("martlet_roll_back_subtransaction")
 func rollBack(_ subtransaction: UInt32) {

@@ -135,9 +135,7 @@ Table *read_table(Oid relation) {
     return table;
 }
 
-Table *open_table(Relation relation) {
-    if (has_imported_snapshot)
-        refuse("SET TRANSACTION SNAPSHOT", "Read in one transaction. Run pg_dump without --jobs.");
+Table *read_table_with_columns(Relation relation) {
     Table *table = read_table(RelationGetRelid(relation));
     TupleDesc tuple = RelationGetDescr(relation);
     int count = 0;

@@ -232,7 +232,7 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
     default:
         martlet_release_locks();
         release_table_locks(InvalidSubTransactionId);
-        martlet_end_transaction();
+        if (!martlet_end_transaction()) forget_tables();
         forget_pending_checks();
         forget_predicates();
         has_run_query = has_imported_snapshot = has_imported_enum_values = false;

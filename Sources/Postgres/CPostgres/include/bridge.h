@@ -42,7 +42,8 @@ bool martlet_is_running(void);
 bool martlet_has_writes(void);
 bool martlet_commit(void);
 bool martlet_empty_marked_tables(void);
-void martlet_end_transaction(void);
+// Returns false if the ids of all tables have become invalid.
+bool martlet_end_transaction(void);
 bool martlet_fill_defaults(void);
 bool martlet_end_migration(void);
 void martlet_roll_back_subtransaction(uint32_t subtransaction);

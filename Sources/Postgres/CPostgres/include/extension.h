@@ -109,7 +109,10 @@ const char *stored_problem(Oid relation);
 void store_problem(Oid relation, const char *problem);
 // Without columns, for a table whose catalog entry is being changed.
 Table *read_table(Oid relation);
+Table *read_table_with_columns(Relation relation);
+// TableCache.c keeps the result, whose texts last only until the transaction ends.
 Table *open_table(Relation relation);
+void forget_tables(void);
 int *all_columns(const Table *table);
 
 // Transactions.c

@@ -222,3 +222,25 @@ def test_a_statement_changes_a_converted_column_again(sql):
     assert sql.value("SELECT to_json(t) FROM t WHERE a = '8'") == '{"id":1,"a":"8","c":"9"}'
     unclear = "ALTER TABLE t ALTER c TYPE int USING 1, ALTER c TYPE int USING c + 1"
     assert sql.outcome(unclear) == "0A000"
+
+
+def test_session_follows_changes_of_a_table_that_it_has_used(sql, peer, schema):
+    insert = "INSERT INTO t VALUES (1) RETURNING *"
+    sql.run("CREATE TABLE t (a int)")
+    assert sql.run(insert) == [("1",)]
+    assert sql.run(f"BEGIN; SAVEPOINT s; ALTER TABLE t ADD b int; {insert}") == [("1", None)]
+    assert sql.run(f"ROLLBACK TO s; {insert}") == [("1",)]
+    sql.run("COMMIT")
+    peer.run("ALTER TABLE t ADD c int DEFAULT 3")
+    assert sql.run(insert) == [("1", "3")]
+    url = os.environ["MARTLET_URL"]
+    peer.attach(schema, f"{url},{url}")
+    # One transaction could not use a table with the old addresses beside one with the new.
+    assert sql.run(f"CREATE TABLE u (a int); {insert}") == [("1", "3")]
+
+
+def test_session_outlasts_more_descriptions_than_it_keeps(sql):
+    sql.run("CREATE TABLE kept (a int); CREATE TABLE t (a int)")
+    sql.run("TABLE kept")
+    sql.run(";".join(f"ALTER TABLE t ALTER a SET DEFAULT {n}" for n in range(1001)))
+    assert sql.run("TABLE kept") == []
