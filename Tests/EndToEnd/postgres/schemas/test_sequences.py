@@ -1,5 +1,6 @@
 """Sequences that several sessions and servers share."""
 
+import json
 import os
 
 import pytest
@@ -164,3 +165,13 @@ def test_other_server_follows_a_renamed_sequence(sql, other, column, refreshes):
         assert other.outcome(insert) == "40001"
     assert other.value(insert) == "3"
     assert other.run("SELECT to_regclass('t_id_seq'), nextval('numbers')") == [(None, "4")]
+
+
+def test_sequence_without_an_id_keeps_its_name(sql, schema):
+    path = f"/v1/kv/{schema}/.sequences/s./.definition"
+    sql.run("CREATE SEQUENCE s")
+    definition = request("GET", path).json()
+    del definition["id"]
+    assert request("PUT", path, json.dumps(definition)).status == 200
+    assert sql.outcome("ALTER SEQUENCE s RENAME TO n") == "0A000"
+    assert sql.value(NEXT) == "1"
