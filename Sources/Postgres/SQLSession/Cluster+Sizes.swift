@@ -38,20 +38,19 @@ extension Cluster {
         let selection = KeySelection(conditions, on: path, of: table, unordered: unordered)
         let sample = selection.ranges.sample(of: Limits.sqlLookupsAtOnce)
         guard !sample.isEmpty else { return (Double(selection.keys.count), nil) }
-        let limit = max(total / sample.count, Limits.sqlSharedPageEntries)
-        var call = HTTPCall.post("/v1/batch") { json in
-            json.objects("ops", sample) { range, json in
-                Read.scan(range, limit: limit, isReverse: false).write(to: &json)
-                json.member("keys_only", true)
-            }
+        var (found, long) = (0, sample)
+        // Most ranges of a text are empty, so a second request gives their share to the others.
+        for isLast in [false, true] {
+            let limit = max((total - found) / long.count, Limits.sqlSharedPageEntries)
+            guard let counts = try count(long, upTo: limit) else { return nil }
+            long = zip(long, counts).filter { $1 == nil }.map(\.0)
+            found += counts.reduce(0) { $0 + ($1 ?? 0) }
+            guard isLast || long.isEmpty || found + 2 * limit * long.count > total else { continue }
+            found += limit * long.count
+            break
         }
-        call.isOptional = true
-        let results = JSON(try exchange([call])[0].body).object?["results"]?.array ?? []
-        let pages = results.compactMap(\.object).filter { $0["ok"]?.bool == true }
-        guard pages.count == sample.count else { return nil }
         let weight = Double(selection.ranges.count) / Double(sample.count)
-        let counted = weight * Double(pages.reduce(0) { $0 + ($1["entries"]?.array?.count ?? 0) })
-        let long = zip(sample, pages).filter { $1["next_cursor"] != nil }.map(\.0)
+        let counted = weight * Double(found)
         guard !long.isEmpty else { return (counted, nil) }
         guard weighsRest else { return (counted, 0) }
         let measured = long.sample(of: Limits.sqlMeasuredRanges)
@@ -60,6 +59,21 @@ extension Cluster {
         guard sizes[0] > 0 else { return (counted, 0) }
         let bytes = sizes.dropFirst().reduce(0, +) * Double(long.count) / Double(measured.count)
         return (counted, weight * bytes / sizes[0])
+    }
+
+    /// The keys of each range, or nil for one with more. nil if a node refuses the question.
+    private func count(_ ranges: [KeyRange], upTo limit: Int) throws(SQLError) -> [Int?]? {
+        var call = HTTPCall.post("/v1/batch") { json in
+            json.objects("ops", ranges) { range, json in
+                Read.scan(range, limit: limit, isReverse: false).write(to: &json)
+                json.member("keys_only", true)
+            }
+        }
+        call.isOptional = true
+        let results = JSON(try exchange([call])[0].body).object?["results"]?.array ?? []
+        let pages = results.compactMap(\.object).filter { $0["ok"]?.bool == true }
+        guard pages.count == ranges.count else { return nil }
+        return pages.map { $0["next_cursor"] == nil ? $0["entries"]?.array?.count : nil }
     }
 
     private static func size(of range: KeyRange) -> HTTPCall {

@@ -264,8 +264,9 @@ bool narrows(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, const Col
 }
 
 // A unique index has no entry for a row with a NULL.
-static bool has_nulls(const MartletPath *path) {
-    return !path->is_unique || path->clauses.has_equal_nulls;
+static bool misses_nulls(const Table *table, const MartletPath *path, int element) {
+    return path->is_unique && !path->clauses.has_equal_nulls &&
+           !table->columns[path->columns[element]].is_not_null;
 }
 
 static bool has_known_length(const KeyTest *test) {
@@ -301,7 +302,8 @@ static void add_pair(Access *access, Match *match) {
 }
 
 Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
-    const MartletPath *path = &((Table *)rel->fdw_private)->description.paths[number];
+    const Table *table = rel->fdw_private;
+    const MartletPath *path = &table->description.paths[number];
     Access *access = palloc0(sizeof(Access));
     access->path = number, access->probes = 1;
     List *limits = NIL;
@@ -309,15 +311,19 @@ Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int number, List *cla
     ListCell *cell;
     for (int i = 0; i < path->column_count && access->equal_count == i; i++) {
         Match *equal = NULL;
+        List *equalities = NIL;
         foreach (cell, clauses) {
             Match *match =
                 match_of(root, rel, lfirst(cell), path->columns + i, path->column_count - i);
-            if (!match || (match->key.test == TEST_NULL && !has_nulls(path))) continue;
+            if (!match || (match->key.test == TEST_NULL && misses_nulls(table, path, i))) continue;
             match->key.element = i;
-            if (match->key.test != TEST_EQUAL && match->key.test != TEST_NULL)
+            if (match->key.test != TEST_EQUAL && match->key.test != TEST_NULL) {
                 limits = lappend(limits, match);
-            else if (!equal || !match->key.is_list ||
-                     (equal->key.is_list && previous && previous->clause == match->clause))
+                continue;
+            }
+            equalities = lappend(equalities, match->clause);
+            if (!equal || !match->key.is_list ||
+                (equal->key.is_list && previous && previous->clause == match->clause))
                 equal = match;
         }
         if (equal && equal->part && previous && previous->clause == equal->clause)
@@ -325,14 +331,18 @@ Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int number, List *cla
         else if (equal && add_match(root, access, equal))
             access->equal_count++;
         previous = equal;
+        // A condition that repeats the chosen one must not seem to discard most rows.
+        foreach (cell, access->equal_count > i && equal->is_exact ? equalities : NIL)
+            if (lfirst(cell) != equal->clause &&
+                predicate_implied_by(list_make1(lfirst(cell)), list_make1(equal->clause), false))
+                access->used = lcons(lfirst(cell), access->used);
     }
-    if (is_lookup(rel->fdw_private, access)) return access;
+    if (is_lookup(table, access)) return access;
     foreach (cell, limits) add_match(root, access, lfirst(cell));
     return access;
 }
 
 static bool excludes_nulls(RelOptInfo *rel, const Column *column, List *clauses) {
-    if (column->is_not_null) return true;
     NullTest *test = makeNode(NullTest);
     test->arg = column->expression ? (Expr *)column->expression : (Expr *)variable_of(rel, column);
     test->nulltesttype = IS_NOT_NULL;
@@ -349,8 +359,10 @@ Access *choose_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clau
     int tested = access->equal_count;
     ListCell *cell;
     foreach (cell, access->tests) tested = Max(tested, ((KeyTest *)lfirst(cell))->element + 1);
-    for (int i = tested; !has_nulls(path) && i < path->column_count; i++)
-        if (!excludes_nulls(rel, &table->columns[path->columns[i]], clauses)) return NULL;
+    for (int i = tested; i < path->column_count; i++)
+        if (misses_nulls(table, path, i) &&
+            !excludes_nulls(rel, &table->columns[path->columns[i]], clauses))
+            return NULL;
     return access;
 }
 

@@ -21,6 +21,8 @@
 #define ROW_COST 0.2
 // A scan in the order of a text reads its keys several times.
 #define TEXT_ORDER_FACTOR 3
+// PostgreSQL's incremental sort reads at least this many rows at a time.
+#define INCREMENTAL_SORT_ROWS 32
 // A query returns only the keys of rows that are needed whole, and each then costs a lookup.
 #define WHOLE_ROWS_SHARE_MAX (ROW_COST / LOOKUP_COST)
 
@@ -155,8 +157,9 @@ static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
 
 static void get_paths(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED) {
     ListCell *cell;
-    foreach (cell, outer_candidates(root, rel)) add_paths(root, rel, lfirst(cell));
+    // A union may lower the estimate of the rows.
     add_union_paths(root, rel);
+    foreach (cell, outer_candidates(root, rel)) add_paths(root, rel, lfirst(cell));
 }
 
 static List *needed_attributes(RelOptInfo *rel, List *conditions) {
@@ -184,11 +187,21 @@ static bool is_tight(RelOptInfo *rel, const Access *access, List *clauses) {
     return !access->part && is_exact(rel, access, list_difference_ptr(clauses, access->used));
 }
 
+// How many rows a query probably needs from a scan with this order, or 0.
+static int rows_for_limit(PlannerInfo *root, List *order) {
+    if (root->limit_tuples <= 0 || bms_membership(root->all_baserels) != BMS_SINGLETON) return 0;
+    int common;
+    bool is_sorted = pathkeys_count_contained_in(root->query_pathkeys, order, &common);
+    if (!is_sorted && common == 0) return 0;
+    return Min(root->limit_tuples + (is_sorted ? 0 : INCREMENTAL_SORT_ROWS), INT_MAX);
+}
+
 static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED, ForeignPath *path,
                              List *targets, List *clauses, Plan *outer) {
     Access access = *(Access *)linitial(path->fdw_private);
     List *conditions = access.having, *outputs = access.outputs;
-    bool exact = true, is_limited = false;
+    bool exact = true;
+    int limit = 0;
     if (access.kind == SCAN_OF_ROWS) {
         conditions = extract_actual_clauses(clauses, false);
         if (access.part) conditions = lappend(conditions, access.part);
@@ -196,9 +209,7 @@ static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED,
         exact = is_exact(rel, &access, clauses) && !access.part;
         if (!is_tight(rel, &access, clauses) && !path->path.param_info)
             filter_on_nodes(root, rel, &access, outputs);
-        is_limited = is_tight(rel, &access, clauses) && root->limit_tuples > 0 &&
-                     bms_membership(root->all_baserels) == BMS_SINGLETON &&
-                     pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys);
+        if (is_tight(rel, &access, clauses)) limit = rows_for_limit(root, path->path.pathkeys);
     }
     List *numbers = NIL, *values = NIL, *tests = flatten_key_tests(access.tests, &values);
     bool is_repeated = values && (path->path.param_info || root->parent_root);
@@ -213,7 +224,7 @@ static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED,
         [PLAN_DESCENDING] = access.order.descending,
         [PLAN_NULLS_FIRST] = access.order.nulls_first,
         [PLAN_TEXT] = access.order.text,
-        [PLAN_LIMIT] = is_limited ? (int)Min(root->limit_tuples, INT_MAX) : 0,
+        [PLAN_LIMIT] = limit,
         [PLAN_IS_EXACT] = exact,
         [PLAN_IS_PART] = access.part != NULL,
         [PLAN_READS_AHEAD] =

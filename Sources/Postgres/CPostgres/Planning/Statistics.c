@@ -184,9 +184,10 @@ static bool is_narrowed(RelOptInfo *rel, const Access *access) {
 static bool has_rival(PlannerInfo *root, RelOptInfo *rel, const Access *access) {
     for (int number = 0; number < ((Table *)rel->fdw_private)->description.path_count; number++) {
         Access *other = choose_access(root, rel, number, rel->baserestrictinfo);
-        if (number != access->path && other &&
-            (is_narrowed(rel, other) ||
-             (root->limit_tuples > 0 && order_by(rel, other, root->query_pathkeys))))
+        // For an arm of an OR, the same path without the tests of that arm is a rival too.
+        if (!other || (number == access->path && equal(other->used, access->used))) continue;
+        if (is_narrowed(rel, other) ||
+            (root->limit_tuples > 0 && order_by(rel, other, root->query_pathkeys)))
             return true;
     }
     return false;
@@ -236,7 +237,15 @@ static bool is_worth_measuring(PlannerInfo *root, RelOptInfo *rel, const Access 
 static int entries_to_count(PlannerInfo *root, RelOptInfo *rel) {
     double entries = rel->pages > 0 ? 0 : rel->tuples * NARROW_SHARE;
     if (root->limit_tuples > 0) entries = Min(entries, root->limit_tuples / NARROW_SHARE);
-    return Min(Max(entries, COUNTED_MIN), COUNTED_MAX);
+    entries = Min(Max(entries, COUNTED_MIN), COUNTED_MAX);
+    // A rival of a path that has been counted only has to turn out larger.
+    double counted = -1;
+    ListCell *cell;
+    foreach (cell, ((Table *)rel->fdw_private)->measures) {
+        const MartletMeasure *size = &((Measure *)lfirst(cell))->size;
+        if (size->is_complete) counted = Max(counted, size->counted);
+    }
+    return counted < 0 ? entries : Min(entries, UNCOUNTED_FACTOR * counted + COUNTED_MIN / 2);
 }
 
 double estimate_entries(PlannerInfo *root, RelOptInfo *rel, const Access *access) {

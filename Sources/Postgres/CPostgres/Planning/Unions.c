@@ -37,6 +37,10 @@ static bool can_split(RelOptInfo *rel) {
 
 static void add_union(RelOptInfo *rel, List *paths, List *order) {
     if (list_member_ptr(paths, NULL)) return;
+    double entries = 0;
+    ListCell *cell;
+    foreach (cell, paths) entries += ((Path *)lfirst(cell))->rows;
+    rel->rows = Min(rel->rows, entries);
     add_path(rel, (Path *)create_append_path(NULL, rel, paths, NIL, order, NULL, 0, false,
                                              rel->rows));
 }

@@ -16,10 +16,11 @@ from sessions import Session
 ITEMS = 12000
 #: The short test has a quarter of the rows. A scan of them still exceeds the same limit.
 KEYS_MAX = ITEMS // 10
-#: The forms that the reference lists as slow: bounds and orders of numbers with a fraction, and
-#: the NULLs of a unique column.
+#: The forms that the reference lists as slow: bounds and orders of floats, the NULLs of a unique
+#: column, and contradictions.
 SLOW = re.compile(
-    r"ratio(?: [<>B]|, id\) |\) )|[<>]=? ratio|ORDER BY ratio|token IS NULL|ORDER BY token"
+    r"ratio(?: [<>B]|, id\) |\) )|[<>]=? ratio|ORDER BY ratio|token IS +NULL|ORDER BY token"
+    r"|WHERE (\w+) (?:=|IN) .* AND \1 IS +NULL"
 )
 
 
@@ -59,9 +60,18 @@ def draw(statements, local):
         if isinstance(plan, str):
             continue
         visits = visited(json.loads(plan[0][0])[0]["Plan"])
-        if visits < statements.items / 10 or statements.random.random() < 0.1:
+        if visits < statements.items / 10 or statements.random.random() < 0.03:
             return statement, visits
     raise AssertionError(f"no statement is valid: {plan} for {statement}")
+
+
+def without_indexes(local, statement):
+    """A local B-tree misses the times in an hour that the zone skips, which its operators find."""
+    scans = ["enable_indexscan", "enable_bitmapscan"]
+    local.run("ROLLBACK TO trial; " + "; ".join(f"SET {scan} = off" for scan in scans))
+    rows = local.run(statement)
+    local.run("; ".join(f"RESET {scan}" for scan in scans))
+    return rows
 
 
 def judge(tables, seed, count):
@@ -75,7 +85,9 @@ def judge(tables, seed, count):
             session.run(f"ROLLBACK; {begin}")
         for _ in range(10):
             statement, visits = draw(statements, local)
-            assert proxy.run(sql, statement) == local.run(statement), f"{begin}; {statement}"
+            rows = proxy.run(sql, statement)
+            if rows != local.run(statement):
+                assert rows == without_indexes(local, statement), f"{begin}; {statement}"
             if visits < items / 100 and not SLOW.search(statement):
                 judged += 1
                 if proxy.keys >= KEYS_MAX:
