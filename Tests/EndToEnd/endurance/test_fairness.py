@@ -150,7 +150,7 @@ def test_the_most_waiters_go_on_without_a_stall(key_count, start):
         user = greed.User(node, "user", node.secret, None, closing)
         txn = user.begin(*map(lock, set(keys)))
         batches = user.leave("POST", "/v1/batch", {"ops": [put(key) for key in keys]}, times=8)
-        until(lambda: node.metric("martlet_lock_waits_total") >= 16_384, "all writes wait")
+        until(lambda: node.metric("martlet_txn_lock_waits_total") >= 16_384, "all writes wait")
         ok(user.send("POST", f"/v1/txns/{txn}/commit"))
         assert [json.load(each.getresponse())["failed"] for each in batches] == [0] * 8
     require_short_turns({"the end of a lock": node.busy.measure()})
