@@ -171,10 +171,11 @@ def test_a_terminal_gets_screens_and_progress(start, tmp_path):
     on_a_terminal(serve, "joined: this store has 1 region")
 
 
-def test_the_outcomes_of_writes_count_for_their_folder(start):
+def test_the_outcomes_of_writes_count_for_no_folder(start):
+    """Any caller could place them in the folder of another."""
     node = start()
     for number in range(20):
         put(node, "plain/n", "1")
         node.succeed("PUT", "/v1/kv/named/n", b"1", {"Idempotency-Key": f"{number:0200}"})
     (plain, named, total), _ = sizes(node, "plain/", "named/", "")
-    assert named > plain + 20 * 200 and total >= named
+    assert 0 < named == plain < total
