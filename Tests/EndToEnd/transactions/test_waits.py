@@ -210,8 +210,9 @@ def test_a_lock_stays_if_the_step_of_its_unlock_fails_or_reads_it_again(cluster)
 def test_large_waiters_leave_memory_for_the_holder(cluster, is_step):
     node, value = cluster[0], "x" * (4 << 20)
     holder = Txn(cluster, lock("k"), node=node)
-    # Fewer than 18 fit into the node's budget, and each core admits one in any case.
-    count = 18 + int(node.metric("martlet_threads", "loops"))
+    # Fewer than 18 fit into the node's budget. If one core has borrowed all of it, the others may
+    # still use their even shares, and each admits one in any case.
+    count = 2 * 18 + int(node.metric("martlet_threads", "loops"))
     txns = [Txn(cluster, node=node) for _ in range(count)]
     queries = [f"txn={txn.id}&wait_seconds=200" if is_step else "timeout_ms=200000" for txn in txns]
     puts = []
@@ -221,8 +222,9 @@ def test_large_waiters_leave_memory_for_the_holder(cluster, is_step):
             lambda: sum(each.done() for each in puts) + holder.listed["waiter_count"] == len(puts),
             "the put waits or is refused",
         )
-    refused = cluster.until(lambda: [each.result() for each in puts if each.done()], "a refusal")
-    assert all("wait for locks" in problem(each, 429, "overloaded")["detail"] for each in refused)
+        if puts[-1].done():
+            break
+    assert "wait for locks" in problem(puts[-1].result(), 429, "overloaded")["detail"]
     ok(node.send("PUT", f"/v1/kv/k?txn={holder.id}", value))
     ok(node.send("PUT", f"/v1/kv/free?txn={holder.id}", value))
     for txn in [*txns, holder]:
