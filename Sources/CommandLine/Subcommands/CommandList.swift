@@ -1,27 +1,31 @@
-/// The commands that only talk to a node over HTTP, in the order of `martlet --help`.
+/// The commands that only talk to a node over HTTP, by their groups in `martlet --help`.
 package import ArgumentParser
 
 package enum CommandList {
-    package static let keys: [any ParsableCommand.Type] = [
+    package static let data: [any ParsableCommand.Type] = [
+        KvCommand.self, IndexCommand.self, TxnCommand.self,
+    ]
+
+    package static let rawKeys: [any ParsableCommand.Type] = [
         GetCommand<RawOptions>.self, PutCommand<RawOptions>.self, DeleteCommand<RawOptions>.self,
         TouchCommand<RawOptions>.self, IncrementCommand<RawOptions>.self,
         ScanCommand<RawOptions>.self, CountCommand<RawOptions>.self,
-        ExportCommand<RawOptions>.self, ImportCommand<RawOptions>.self, KvCommand.self,
-        IndexCommand.self, TxnCommand.self, BackupCommand.self, VerifyCommand.self,
-        RestoreCommand.self, ArchiveCommand.self,
+        ExportCommand<RawOptions>.self, ImportCommand<RawOptions>.self,
     ]
 
     package static let cluster: [any ParsableCommand.Type] = [
-        DuCommand.self, TopCommand.self, RequestsCommand.self, SlowCommand.self, EventsCommand.self,
-        LogCommand.self, BundleCommand.self,
-        StoresCommand.self, RegionCommand.self,
-        TransferLeaderCommand.self, DrainCommand.self, UndrainCommand.self, MovesCommand.self,
-        SettingsCommand.self, TokenSubcommands.self, QuotaCommand.self,
+        StoresCommand.self, RegionCommand.self, TransferLeaderCommand.self, DrainCommand.self,
+        UndrainCommand.self, MovesCommand.self, SettingsCommand.self, TokenSubcommands.self,
+        QuotaCommand.self,
     ]
 
-    package static let node: [any ParsableCommand.Type] = [
-        StatusCommand.self, HealthcheckCommand.self,
+    package static let backup: [any ParsableCommand.Type] = [
+        BackupCommand.self, VerifyCommand.self, RestoreCommand.self, ArchiveCommand.self,
     ]
 
-    package static let load: [any ParsableCommand.Type] = [BenchCommand.self]
+    package static let diagnosis: [any ParsableCommand.Type] = [
+        StatusCommand.self, HealthcheckCommand.self, DuCommand.self, TopCommand.self,
+        RequestsCommand.self, SlowCommand.self, EventsCommand.self, LogCommand.self,
+        BundleCommand.self, BenchCommand.self,
+    ]
 }

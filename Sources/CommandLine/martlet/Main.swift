@@ -33,11 +33,21 @@ struct Martlet: AsyncParsableCommand {
               78 wrong configuration
             """,
         version: Build.sentence,
-        subcommands: [ServeCommand.self, PlaygroundCommand.self] + CommandList.keys
-            + CommandList.cluster + [RecoverCommand.self, EncryptCommand.self, DecryptCommand.self]
-            + CommandList.node
-            + [DoctorCommand.self, ConfigCommand.self] + CommandList.load
-            + [VersionCommand.self, CompletionCommand.self])
+        groupedSubcommands: [
+            CommandGroup(name: "Data", subcommands: CommandList.data),
+            CommandGroup(name: "Raw key", subcommands: CommandList.rawKeys),
+            CommandGroup(
+                name: "Node",
+                subcommands: [
+                    ServeCommand.self, PlaygroundCommand.self, DoctorCommand.self,
+                    ConfigCommand.self, RecoverCommand.self, EncryptCommand.self,
+                    DecryptCommand.self,
+                ]),
+            CommandGroup(name: "Cluster", subcommands: CommandList.cluster),
+            CommandGroup(name: "Backup", subcommands: CommandList.backup),
+            CommandGroup(name: "Diagnosis", subcommands: CommandList.diagnosis),
+            CommandGroup(name: "Other", subcommands: [VersionCommand.self, CompletionCommand.self]),
+        ])
 
     /// What `martlet` alone prints: at most twelve lines.
     static let summary = """

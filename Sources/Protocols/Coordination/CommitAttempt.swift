@@ -136,7 +136,7 @@ extension Outcome {
         // A name alone would fare no better, or no time is left.
         case .noLeader?, .staleRoute?, .overloaded?, .deadlineExceeded?, .locked?, .keyLocked?:
             false
-        // These follow the search for the record.
+        // A leader gives these refusals only after it has found no recorded outcome.
         case .diskFull?, .quotaExceeded?, .outcomesExceeded?, .allowanceExceeded?, .versionExpired?:
             false
         default: true

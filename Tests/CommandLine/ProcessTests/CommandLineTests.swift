@@ -196,6 +196,13 @@ import Testing
         }
     }
 
+    @Test func theHelpListsCommandsInGroupsThatBeginWithKv() throws {
+        let lines = try Program("--help").run().text.components(separatedBy: "\n")
+        let groups = lines.indices.filter { lines[$0].hasSuffix("SUBCOMMANDS:") }
+        #expect(groups.count > 1 && !lines.contains("SUBCOMMANDS:"))
+        #expect(lines[try #require(groups.first) + 1].hasPrefix("  kv "))
+    }
+
     @Test(arguments: ["bash", "zsh", "fish"])
     func completion(shell: String) throws {
         let outcome = try Program("completion", shell).run()

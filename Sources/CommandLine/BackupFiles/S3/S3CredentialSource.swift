@@ -77,7 +77,7 @@ final class S3CredentialSource: Sendable {
             return .key(try S3Credentials(json: content, origin: origin))
         }
         let text = String(decoding: content, as: UTF8.self)
-        // The parser's error quotes the text.
+        // The parser's error is dropped, because it could quote a secret.
         guard let file = try? SettingsFile(path: "", text: text) else {
             throw .s3NotConfigured(
                 "\(origin): it is not TOML without sections, JSON, or AWS's file with profiles",

@@ -72,7 +72,7 @@ struct S3Credentials: Equatable, Sendable {
 
     /// Reads the output of a credential process.
     init(json: Bytes, origin: String) throws(CommandFailure) {
-        // The parser's error quotes the text.
+        // The parser's error is dropped, because it could quote a secret.
         guard let object = try? AnswerObject(json), object.number("Version") == 1 else {
             throw .s3NotConfigured(
                 "\(origin): it is no JSON object with the Version 1",

@@ -73,7 +73,7 @@ struct GetCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             ? "" : "\n  \(get) greeting --at 5m                # five minutes ago"
         return CommandConfiguration(
             commandName: "get",
-            abstract: "Print the value of a key.",
+            abstract: "Print the value of a \(Space.space == .raw ? "raw" : "versioned") key.",
             discussion: """
                 The value is printed exactly as it was stored. If the key does not exist,
                 the exit status is 1.

@@ -50,7 +50,7 @@ package struct FinishPace: Sendable {
 }
 
 package struct WaitingFinishes: Sendable {
-    /// Waits end at so many instants within the patience, which are those of shared heartbeats.
+    /// Waits end at multiples of this fraction of the patience, so that regions share a sync.
     private static let sharedInstants: UInt64 = 2
 
     private let patience: Duration
