@@ -64,8 +64,16 @@ Candidates *open_candidates(Writer *writer, LockAhead *lock_ahead, bool runs_ahe
     return rows;
 }
 
+// The expressions above the plan were compiled for its kind of slot. The copy ends with its memory,
+// so it must pin neither the page of a local row nor the descriptor, which the plan keeps anyway.
+static TupleTableSlot *copy_of(TupleTableSlot *slot) {
+    TupleTableSlot *copy = MakeSingleTupleTableSlot(slot->tts_tupleDescriptor, slot->tts_ops);
+    ReleaseTupleDesc(slot->tts_tupleDescriptor);
+    ExecMaterializeSlot(ExecCopySlot(copy, slot));
+    return copy;
+}
+
 static void read_batch(Candidates *rows) {
-    for (int i = 0; i < rows->count; i++) ExecDropSingleTupleTableSlot(rows->batch[i]);
     if (rows->memory) MemoryContextReset(rows->memory);
     rows->count = rows->next = 0;
     while (rows->runs_ahead && !rows->has_ended && rows->count < ROWS_AHEAD) {
@@ -78,9 +86,7 @@ static void read_batch(Candidates *rows) {
         }
         MemoryContext outer = MemoryContextSwitchTo(rows->memory);
         if (rows->count == 0) rows->batch = palloc(sizeof(TupleTableSlot *) * ROWS_AHEAD);
-        // The expressions above the plan were compiled for its kind of slot.
-        TupleTableSlot *copy = MakeSingleTupleTableSlot(slot->tts_tupleDescriptor, slot->tts_ops);
-        rows->batch[rows->count++] = ExecCopySlot(copy, slot);
+        rows->batch[rows->count++] = copy_of(slot);
         MemoryContextSwitchTo(outer);
         if (MemoryContextMemAllocated(rows->memory, false) >= BYTES_AHEAD) break;
     }

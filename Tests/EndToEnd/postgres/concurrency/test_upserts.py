@@ -47,6 +47,19 @@ def test_many_rows_take_few_requests(sql, proxy, statement, has_trigger):
     assert count_requests(proxy, sql, statement) < 25
 
 
+@pytest.mark.parametrize("trigger", [TOUCH, "PERFORM 1"])
+def test_upsert_of_local_rows_pins_nothing(sql, trigger):
+    """Each row has a page of its own, and a batch has more rows than there are buffers."""
+    add_trigger(sql, trigger)
+    sql.run(
+        "SET temp_buffers = 100; CREATE TEMP TABLE own (LIKE t) WITH (fillfactor = 10);"
+        "INSERT INTO own SELECT i, i FROM generate_series(1, 22 * 120) i;"
+        "DELETE FROM own WHERE id % 22 > 0"
+    )
+    assert len(sql.run("INSERT INTO t TABLE own ON CONFLICT DO NOTHING RETURNING id")) == 120
+    assert sql.notices == []
+
+
 def test_rows_beyond_the_limit_of_locks_take_few_requests(sql, proxy):
     sql.run("CREATE TABLE big (id int PRIMARY KEY, n int DEFAULT 0)")
     put = "INSERT INTO big SELECT generate_series(1, 11000) ON CONFLICT (id) DO UPDATE SET n = 1"
