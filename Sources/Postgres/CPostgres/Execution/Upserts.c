@@ -107,12 +107,33 @@ static MartletCell *proposed_cells(const Writer *writer, TupleTableSlot *planned
     return cells_of(writer->table, row);
 }
 
+// The cells of the first rows whose keys can be computed.
+typedef struct {
+    Writer *writer;
+    TupleTableSlot **slots;
+    const MartletCell **rows;
+    int slot_count, count;
+} Forecast;
+
+static void compute_keys(void *argument) {
+    Forecast *forecast = argument;
+    Writer *writer = forecast->writer;
+    MemoryContextSwitchTo(GetPerTupleMemoryContext(writer->node->ps.state));
+    for (int i = 0; i < forecast->slot_count; forecast->count = ++i) {
+        forecast->rows[i] = proposed_cells(writer, forecast->slots[i]);
+        require(martlet_writer_prepare(writer->ref, forecast->rows[i], NO_HANDLE));
+    }
+}
+
+// A generated column or an index may fail for a row that a trigger will correct or a check reject.
+// So an error only ends the forecast, and the row raises it again in its turn if it still applies.
 static int foresee_conflicts(Writer *writer, TupleTableSlot **slots, int count) {
     MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(writer->node->ps.state));
-    const MartletCell **rows = palloc(sizeof(MartletCell *) * count);
-    for (int i = 0; i < count; i++) rows[i] = proposed_cells(writer, slots[i]);
+    Forecast forecast = {writer, slots, palloc(sizeof(MartletCell *) * count), count, 0};
+    ErrorData *error = count > 0 ? try_step(compute_keys, &forecast) : NULL;
+    if (error && error->sqlerrcode == ERRCODE_QUERY_CANCELED) ReThrowError(error);
     int covered;
-    require(martlet_writer_foresee_conflicts(writer->ref, rows, count, &covered));
+    require(martlet_writer_foresee_conflicts(writer->ref, forecast.rows, forecast.count, &covered));
     MemoryContextSwitchTo(outer);
     return covered;
 }

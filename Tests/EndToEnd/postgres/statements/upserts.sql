@@ -76,6 +76,24 @@ CREATE TRIGGER trim_mail BEFORE INSERT ON users FOR EACH ROW EXECUTE FUNCTION tr
 INSERT INTO users SELECT 7000 + n, ' u' || n * 200 FROM generate_series(1, 9) n
 ON CONFLICT (folded) DO UPDATE SET visits = 7 RETURNING *;
 
+-- Expressions see a row only after its triggers and checks.
+CREATE TABLE shares (
+    id int PRIMARY KEY,
+    n int CHECK (n <> 1),
+    part int GENERATED ALWAYS AS (60 / n) STORED
+);
+CREATE UNIQUE INDEX ON shares ((id + 1 / (n - 1) + 1 / (n - 2)));
+CREATE FUNCTION correct() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    IF NEW.n IN (0, 2) THEN NEW.n := 6; END IF;
+    RETURN NEW;
+END $$;
+CREATE TRIGGER correct BEFORE INSERT ON shares FOR EACH ROW EXECUTE FUNCTION correct();
+INSERT INTO shares SELECT i * 10, i % 4 * 2 FROM generate_series(1, 12) i
+ON CONFLICT DO NOTHING RETURNING *;
+INSERT INTO shares VALUES (200, 5), (210, 5), (220, 5), (230, 1) ON CONFLICT DO NOTHING;
+DROP TRIGGER correct ON shares;
+INSERT INTO shares VALUES (200, 5), (210, 5), (220, 5), (230, 0) ON CONFLICT DO NOTHING;
+
 -- A trigger that reads a sequence sees the number of its own row.
 CREATE TABLE tickets (id serial PRIMARY KEY, code int UNIQUE, seen bigint);
 CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
