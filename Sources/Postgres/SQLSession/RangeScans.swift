@@ -43,8 +43,7 @@ struct RangeScan {
 
     /// nil at the end. A page before it may be empty.
     mutating func nextPage() throws(SQLError) -> [StoredRow]? {
-        guard var covered = rest, !covered.isEmpty else { return nil }
-        rest = nil
+        guard var covered = rest.take(), !covered.isEmpty else { return nil }
         var stored: [StoredRow] = []
         if !isCleared {
             let page = try storedPage(of: covered)
