@@ -19,9 +19,7 @@ func openScan(
         rows.order = KeyOrder(options.order)
         if let leader = statement.scans[options.leader] { rows.follow(leader.rows) }
         if options.is_only_read {
-            rows.company =
-                options.is_written
-                ? .writeOfItsRows(options.is_deleted ? .removal : .write) : .nothing
+            rows.company = options.lock.mode.map(RowScan.Company.lockOfItsRows) ?? .nothing
         }
         result.pointee = MartletRef(statement: owner, number: backend.newNumber())
         let columns = positions(options.columns, count: options.column_count)

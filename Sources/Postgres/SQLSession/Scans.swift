@@ -15,7 +15,7 @@ package final class RowScan {
     /// What the statement does beside this scan.
     package enum Company: Equatable, Sendable {
         case otherReads, nothing
-        case writeOfItsRows(RowLocks.Mode)
+        case lockOfItsRows(RowLocks.Mode)
     }
 
     package var company = Company.otherReads
@@ -121,7 +121,7 @@ package final class RowScan {
         {
             (keys, isStarted) = ([], true)
             let row =
-                if case .writeOfItsRows(let mode) = company {
+                if case .lockOfItsRows(let mode) = company {
                     try transaction.latest(key, of: table, for: mode)
                 } else {
                     try transaction.latest(key, of: table, isWritten: false)

@@ -1,6 +1,6 @@
 // Executes and explains the scans that Planner.c has chosen, and samples rows for ANALYZE.
 #include "plans.h"
-#include "references.h"
+#include "writes.h"
 
 #include "access/parallel.h"
 #include "access/sysattr.h"
@@ -127,10 +127,8 @@ static void begin_scan(ForeignScanState *node, int flags) {
         state->recheck =
             ExecInitQual(list_delete_last(list_copy(plan->scan.plan.qual)), &node->ss.ps);
     state->options.is_only_read = is_only_read(plan, estate->es_plannedstmt, state->statement);
-    state->options.is_written =
-        planned(plan, PLAN_IS_EXACT) && !IsolationUsesXactSnapshot() &&
-        list_member_int(estate->es_plannedstmt->resultRelations, plan->scan.scanrelid);
-    state->options.is_deleted = estate->es_plannedstmt->commandType == CMD_DELETE;
+    if (has_rows && planned(plan, PLAN_IS_EXACT) && !IsolationUsesXactSnapshot())
+        state->options.lock = lock_of_rows(estate, plan->scan.scanrelid);
     // A cursor shows the state at its declaration, and not at its first FETCH.
     if (is_declaring_cursor)
         require(martlet_fix_statement(state->statement->id, state->table->description.id));
@@ -217,7 +215,7 @@ static TupleTableSlot *next_group(ForeignScanState *node, TableScan *state) {
     return TupIsNull(group) ? slot : ExecCopySlot(slot, group);
 }
 
-static TupleTableSlot *read_row(PlanState *scan) {
+static TupleTableSlot *next_match(PlanState *scan) {
     ForeignScanState *node = (ForeignScanState *)scan;
     TableScan *state = node->fdw_state;
     TupleTableSlot *slot = node->ss.ss_ScanTupleSlot;
@@ -246,7 +244,7 @@ static TupleTableSlot *next_row(ForeignScanState *node) {
     ScanKind kind = planned((ForeignScan *)node->ss.ps.plan, PLAN_KIND);
     if (kind == SCAN_FOR_COUNT) return count_rows(node, state);
     if (kind == SCAN_FOR_AGGREGATES) return next_group(node, state);
-    return state->lookahead ? next_ahead(state->lookahead) : read_row(&node->ss.ps);
+    return state->lookahead ? next_ahead(state->lookahead) : next_match(&node->ss.ps);
 }
 
 // The conditions from the first subquery on have to wait for the lookahead, so PostgreSQL gets all
@@ -262,7 +260,7 @@ ExecProcNodeMtd divert_rows(ForeignScanState *node, Lookahead *lookahead) {
     node->ss.ps.qual = state->conditions;
     state->conditions = ExecInitQual(early, &node->ss.ps);
     state->lookahead = lookahead;
-    return read_row;
+    return next_match;
 }
 
 static bool recheck_row(ForeignScanState *node, TupleTableSlot *slot UNUSED) {

@@ -11,6 +11,12 @@
 #include "optimizer/appendinfo.h"
 #include "tcop/pquery.h"
 
+static const MartletRowLock clause_locks[] = {[LCS_NONE] = TAKE_NO_LOCK,
+                                              [LCS_FORKEYSHARE] = TAKE_FOR_KEY_SHARE,
+                                              [LCS_FORSHARE] = TAKE_FOR_SHARE,
+                                              [LCS_FORNOKEYUPDATE] = TAKE_FOR_NO_KEY_UPDATE,
+                                              [LCS_FORUPDATE] = TAKE_FOR_UPDATE};
+
 // The offset of a ctid must not be 0, so it has room for 15 bits.
 void set_handle(TupleTableSlot *slot, int64 handle) {
     ItemPointerSet(&slot->tts_tid, handle >> 15, (handle & 0x7FFF) + 1);
@@ -37,6 +43,14 @@ void read_row(Writer *writer, int64 handle, TupleTableSlot *slot) {
     fill_slot(writer->table, &row, slot);
     ExecMaterializeSlot(slot);
     set_handle(slot, handle);
+}
+
+MartletRowLock lock_of_rows(const EState *estate, Index entry) {
+    const PlannedStmt *whole = estate->es_plannedstmt;
+    if (list_member_int(whole->resultRelations, entry))
+        return whole->commandType == CMD_DELETE ? TAKE_FOR_REMOVAL : TAKE_FOR_WRITE;
+    const ExecRowMark *mark = estate->es_rowmarks ? estate->es_rowmarks[entry - 1] : NULL;
+    return mark ? clause_locks[mark->strength] : TAKE_NO_LOCK;
 }
 
 MartletFreshness lock_row(Writer *writer, int64_t *handle, MartletRowLock lock,
@@ -298,16 +312,13 @@ static void lock_selected_row(EState *estate, ExecRowMark *mark, Datum ctid, Tup
     if (!mark->ermExtra)
         mark->ermExtra = open_writer(mark->relation, estate, estate->es_output_cid);
     Writer *writer = mark->ermExtra;
-    static const MartletRowLock locks[] = {[LCS_FORKEYSHARE] = TAKE_FOR_KEY_SHARE,
-                                           [LCS_FORSHARE] = TAKE_FOR_SHARE,
-                                           [LCS_FORNOKEYUPDATE] = TAKE_FOR_NO_KEY_UPDATE,
-                                           [LCS_FORUPDATE] = TAKE_FOR_UPDATE};
+    MartletRowLock lock = clause_locks[mark->strength];
     int64_t handle = handle_of(ctid);
-    MartletFreshness freshness = lock_row(writer, &handle, locks[mark->strength], mark->waitPolicy);
+    MartletFreshness freshness = lock_row(writer, &handle, lock, mark->waitPolicy);
     ExecClearTuple(slot);
     *is_changed = freshness == ROW_CHANGED;
     if (freshness != ROW_UNCHANGED && freshness != ROW_CHANGED) return;
-    require(martlet_row_hold(writer->ref, handle, locks[mark->strength]));
+    require(martlet_row_hold(writer->ref, handle, lock));
     MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
     read_row(writer, handle, slot);
     MemoryContextSwitchTo(outer);

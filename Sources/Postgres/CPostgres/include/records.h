@@ -170,6 +170,16 @@ typedef struct {
     double counted, share;
 } MartletMeasure;
 
+typedef enum {
+    TAKE_NO_LOCK,
+    TAKE_FOR_WRITE,
+    TAKE_FOR_REMOVAL,
+    TAKE_FOR_UPDATE,
+    TAKE_FOR_NO_KEY_UPDATE,
+    TAKE_FOR_SHARE,
+    TAKE_FOR_KEY_SHARE,
+} MartletRowLock;
+
 typedef struct {
     int path;
     uint32_t command;
@@ -178,8 +188,9 @@ typedef struct {
     MartletOrder order;
     // The number of a scan of the statement that has read ahead for this one, or 0.
     int64_t leader;
-    // Whether the statement reads nothing else, and writes or even deletes each row of the scan.
-    bool is_only_read, is_written, is_deleted;
+    // Whether the statement reads nothing else, and the lock that it then takes for each row.
+    bool is_only_read;
+    MartletRowLock lock;
     // How many rows the query probably needs, or 0.
     int limit;
     // The positions of the columns that are decoded.
@@ -213,16 +224,6 @@ typedef enum {
     ROW_CHANGED_BY_LATER_COMMAND,
     ROW_BUSY,
 } MartletFreshness;
-
-typedef enum {
-    TAKE_NO_LOCK,
-    TAKE_FOR_WRITE,
-    TAKE_FOR_REMOVAL,
-    TAKE_FOR_UPDATE,
-    TAKE_FOR_NO_KEY_UPDATE,
-    TAKE_FOR_SHARE,
-    TAKE_FOR_KEY_SHARE,
-} MartletRowLock;
 
 typedef enum {
     CHANGE_COLUMNS,          // catalog, and for a renamed column name and new_name

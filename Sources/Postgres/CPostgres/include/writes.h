@@ -37,6 +37,8 @@ int events_of(const ModifyTableState *node);
 Writer *writer_above(PlanState *source);
 // The slot owns its values afterwards.
 void read_row(Writer *writer, int64 handle, TupleTableSlot *slot);
+// The lock that a statement takes for the rows of an entry of its range table, if any.
+MartletRowLock lock_of_rows(const EState *estate, Index entry);
 // A row that is skipped because it is locked counts as deleted.
 MartletFreshness lock_row(Writer *writer, int64_t *handle, MartletRowLock lock,
                           LockWaitPolicy policy);

@@ -37,7 +37,7 @@ extension SQLTransaction {
         return try locks.lock(keys: keys, of: stored(table))
     }
 
-    /// Reads a row that the statement will write, and locks it with the same request if it is free.
+    /// Reads a row that the statement will lock, and locks it with the same request if it is free.
     ///
     /// History if it waited: (1) A inserts a row; (2) B's `UPDATE` waits for it, although the row
     /// does not exist for B. So it reads a busy row, and the statement then queues at once.

@@ -4,7 +4,7 @@ import json
 
 import pytest
 from harness import until
-from relay import Relay
+from relay import Relay, count_requests
 from sessions import REFRESH, holders, request
 
 ADD = "UPDATE counter SET n = n + 1 WHERE id = {} RETURNING n"
@@ -33,6 +33,22 @@ def test_update_does_not_wait_for_a_row_that_its_condition_excludes(sql, rival):
     assert sql.run(f"BEGIN; SET LOCAL lock_timeout = 1; {ADD.format(2)}; {excluded}") == []
     rival.run("COMMIT")
     assert sql.run(excluded) == [("9",)]
+
+
+@pytest.mark.parametrize("clause", ["UPDATE", "NO KEY UPDATE", "SHARE"])
+def test_clause_locks_a_row_with_the_request_that_reads_it(sql, rival, proxy, clause):
+    select = f"SELECT n FROM counter WHERE id = {{}} LIMIT 1 FOR {clause}"
+    sql.run(f"BEGIN; {select.format(2)}; COMMIT; BEGIN")
+    assert count_requests(proxy, sql, select.format(1)) == 1
+    assert rival.outcome("SELECT FROM counter WHERE id = 1 FOR UPDATE NOWAIT") == "55P03"
+
+
+@pytest.mark.parametrize("rest", ["id = 3", "id = 1 AND n > 0", "id = 1 LIMIT 0"])
+def test_clause_neither_awaits_nor_locks_a_row_that_it_does_not_select(sql, rival, rest):
+    select = f"SELECT FROM counter WHERE {rest} FOR UPDATE"
+    assert sql.run(f"BEGIN; SET LOCAL lock_timeout = 1; {select}") == []
+    rival.run(f"BEGIN; SET lock_timeout = 1; {ADD.format(1)}; INSERT INTO counter VALUES (3, 0)")
+    assert sql.run(select) == []
 
 
 def test_busy_row_is_read_and_then_awaited(sql, other, proxy):
