@@ -81,7 +81,9 @@ def main(names):
     for how in (signal.SIGINT, signal.SIGTERM):
         signal.signal(how, signal.default_int_handler)
     commit = subprocess.check_output([PROGRAM, "version"], text=True).split()[-1]
-    method = (f"`make bench ROUNDS={ROUNDS} SECONDS={SECONDS}` with the build of `{commit}` on "
+    kinds = {"release": "the plain build", "optimised": "the optimised build"}
+    kind = kinds.get(PROGRAM.parent.name, "an unknown build")
+    method = (f"`make bench ROUNDS={ROUNDS} SECONDS={SECONDS}` with {kind} of `{commit}` on "
               f"{datetime.date.today()}: {bench.machine()}; {bench.versions()}.")
     print(method, flush=True)
     (results.FOLDER / "method.json").write_text(json.dumps(method))
