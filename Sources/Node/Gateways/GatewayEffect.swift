@@ -4,6 +4,7 @@ package import Base
 package import DequeModule
 package import Failpoints
 package import Messages
+package import TokenRules
 
 package enum GatewayEffect: Sendable {
     case send(Envelope)
@@ -39,6 +40,8 @@ package struct AccessRecord: Sendable {
     /// The time from the request to its response.
     package var nanoseconds: UInt64
     package var responseBytes: Int
+    /// Only of a request that has got a problem.
+    package var caller: Token?
 
     @inline(__always)
     package init(

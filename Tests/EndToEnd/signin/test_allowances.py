@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from admin import Admin, await_status, right, send
 from declared import declare
-from harness import SMALL, Cluster
+from harness import SMALL, Cluster, until
 from open_txns import IDLE_SECONDS, ok, problem
 
 ALLOWANCE = 100_000
@@ -70,6 +70,17 @@ def test_s1_s2_concurrent_patches_through_each_node(nodes, admin, sign):
         statuses += [send(node, jwt, "POST /v1/txn", body).status for _ in range(3)]
         assert sorted(statuses) == [200] * 3 + [507] * 10
         assert "would fit in" in refusal(send(node, jwt, "POST /v1/txn", body))
+
+
+def test_the_log_names_who_has_used_up_an_allowance(nodes, sign):
+    refusal(send(nodes[0], sign("greedy"), "PUT /v1/kv/a/greedy/doc", document(ALLOWANCE)))
+
+    def lines():
+        whole = nodes[0].log.read_text().split("\n")[:-1]
+        return [line for line in whole if "greedy" in line and "quota_exceeded" in line]
+
+    until(lines, "the refusal is logged")
+    assert "users" in lines()[0]
 
 
 def test_index_entries_count(nodes, sign):

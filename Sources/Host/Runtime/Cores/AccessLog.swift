@@ -7,6 +7,7 @@ internal import Failpoints
 internal import Injection
 internal import Logging
 internal import Node
+internal import TokenRules
 
 struct AccessLog: Sendable {
     private let logger: Logger
@@ -35,6 +36,8 @@ struct AccessLog: Sendable {
         ]
         if let code = record.code { metadata["code"] = "\(code.rawValue)" }
         if let failure = record.failure { metadata["reason"] = "\(failure)" }
+        if let caller = record.caller { metadata["caller"] = "\(caller.name)" }
+        if let signIn = record.caller?.signIn { metadata["caller_subject"] = "\(signIn.subject)" }
         logger.log(level: level, "request", metadata: metadata)
     }
 

@@ -79,10 +79,11 @@ extension Gateway {
         charge(context, byteCount: response.body.count, at: now.instant)
         addTiming(of: context.bill, to: &response)
         closeRecord(of: context, status: response.status, into: &effects)
-        let record = AccessRecord(
+        var record = AccessRecord(
             method: context.method, route: context.route, status: response.status,
             code: response.problem, failure: failure, requestID: context.requestID,
             nanoseconds: duration, responseBytes: response.body.count)
+        if response.problem != nil { record.caller = context.caller }
         effects.append(.respond(context.exchange, consume response, record))
     }
 
