@@ -22,6 +22,7 @@ extension OpenTransaction {
     }
 
     mutating func withdraw(_ errand: OpenErrand, _ turn: inout Turn) {
+        if errand == .retake { lostRanges = [] }
         if errandCounts.removeValue(forKey: errand) ?? 0 > 0 {
             turn.actions.append(.withdraw(errand))
         }
@@ -57,14 +58,40 @@ extension OpenTransaction {
         reserve(&turn)
     }
 
+    /// Sends one piece at a time, because all transactions of a region lose their locks together.
     mutating func retake(in range: KeyRange, _ turn: inout Turn) {
         // A commit checks its keys itself, and may have changed them already.
-        guard !isCommitting else { return }
-        var lost = buffer.locks.filter { range.contains($0.key) }[...]
-        while let piece = lost.takePiece(by: turn.regions, limit: StepRun.keysAtOnce) {
-            var take = Transaction(then: [])
-            take.hold = KeyHold(.take, Array(piece), by: id)
-            send([.transaction(take)], .retake, &turn)
+        guard !isCommitting, !lostRanges.contains(where: range.overlaps) else { return }
+        var lost = buffer.locks[buffer.locks.partitionPoint { $0.key < range.start }...]
+            .prefix(StepRun.keysAtOnce).prefix { range.contains($0.key) }
+        guard let piece = lost.takePiece(by: turn.regions) else { return }
+        lostRanges.append(range)
+        var take = Transaction(then: [])
+        take.hold = KeyHold(.take, Array(piece), by: id)
+        send([.transaction(take)], .retake, &turn)
+    }
+
+    private mutating func continueRetaking(
+        _ keys: [LockedKey], after outcome: Outcome?, _ turn: inout Turn
+    ) {
+        guard let last = keys.last?.key,
+            let place = lostRanges.firstIndex(where: { $0.contains(last) })
+        else { return }
+        let rest = KeyRange(start: last.successor, end: lostRanges.remove(at: place).end)
+        switch outcome {
+        case .commitStep(.held(let key))?:
+            fail(OpenReport(.conflict, uses: [KeyUse(id, key)]), &turn)
+        case .transaction(let found)? where !found.isCommitted: fail(OpenReport(found), &turn)
+        case .transaction(let found)?:
+            for taken in keys {
+                guard var lock = buffer.lock(of: taken.key), lock.mode <= taken.mode else {
+                    continue
+                }
+                lock.since = max(lock.since ?? .zero, found.version)
+                buffer.note(lock)
+            }
+            if !rest.isEmpty { retake(in: rest, &turn) }
+        default: break
         }
     }
 
@@ -136,27 +163,16 @@ extension OpenTransaction {
     mutating func follow(
         _ outcome: Outcome?, of command: Command, _ errand: OpenErrand, _ turn: inout Turn
     ) {
-        switch (errand, command, outcome) {
-        case (.search, .open(let step), _):
+        switch (errand, command) {
+        case (.search, .open(let step)):
             let found = outcome?.report.flatMap { $0.status == .open ? $0.uses : nil } ?? []
             switch search?.receive(found, after: step, at: turn.now.instant) {
             case .ask(let next)?: send([.open(next)], .search, &turn)
             case .cycle(let chain)?: fail(OpenReport(.deadlock, uses: chain), &turn)
             case .pause?, nil: break
             }
-        case (.reserve, _, _): continueReserving(after: outcome, &turn)
-        case (.retake, _, .commitStep(.held(let key))?):
-            fail(OpenReport(.conflict, uses: [KeyUse(id, key)]), &turn)
-        case (.retake, _, .transaction(let found)?) where !found.isCommitted:
-            fail(OpenReport(found), &turn)
-        case (.retake, _, .transaction(let found)?):
-            for taken in command.hold?.keys ?? [] {
-                guard var lock = buffer.lock(of: taken.key), lock.mode <= taken.mode else {
-                    continue
-                }
-                lock.since = max(lock.since ?? .zero, found.version)
-                buffer.note(lock)
-            }
+        case (.reserve, _): continueReserving(after: outcome, &turn)
+        case (.retake, _): continueRetaking(command.hold?.keys ?? [], after: outcome, &turn)
         default: break
         }
     }

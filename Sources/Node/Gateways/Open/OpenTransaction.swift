@@ -45,6 +45,8 @@ package struct OpenTransaction: Sendable {
     var search: DeadlockSearch?
     var renewalAt: Instant
     var errandCounts: [OpenErrand: Int] = [:]
+    /// The disjoint ranges whose locks it is taking again. Each has one errand on its way.
+    var lostRanges: [KeyRange] = []
     var keepsHistory = false
     /// Whether the leaders end the locks with a commit: it has one phase, or is async.
     var commitFreesLocks = false

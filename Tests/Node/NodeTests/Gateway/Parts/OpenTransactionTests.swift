@@ -1,6 +1,7 @@
 // The phases of the coordinator of an open transaction, without a gateway.
 import Base
 import Commands
+import Coordination
 import Node
 import Replication
 import Testing
@@ -38,11 +39,13 @@ private final class Host {
         }
     }
 
-    func call(_ kind: OpenCall.Kind, writes: Bool = false, reserving ranges: [KeyRange] = [])
+    func call(_ kind: OpenCall.Kind, writeCount: Int = 0, reserving ranges: [KeyRange] = [])
         -> [String]
     {
         var call = OpenCall(kind, Self.id)
-        if writes { call.work.then = [.delete(key, returnPrevious: false)] }
+        call.work.then = (0..<writeCount).map {
+            .delete($0 == 0 ? key : Fixture.key("k\($0)"), returnPrevious: false)
+        }
         call.reserved = ranges
         if kind == .commit { call.writable = writable }
         calls += 1
@@ -63,7 +66,7 @@ private final class Host {
     }
 
     func beginWithLock() {
-        #expect(call(.begin, writes: true) + answer(.lock, done) == ["lock", "open"])
+        #expect(call(.begin, writeCount: 1) + answer(.lock, done) == ["lock", "open"])
     }
 }
 
@@ -89,7 +92,7 @@ private final class Host {
     }
 
     @Test func aCommitBehindAFailedWriteRollsBack() {
-        #expect(host.call(.begin) + host.call(.step, writes: true) == ["open", "lock"])
+        #expect(host.call(.begin) + host.call(.step, writeCount: 1) == ["open", "lock"])
         let writer = host.lastCaller
         #expect(host.call(.commit) + host.step(.cancelled(writer)) == ["release", "refused"])
         #expect(host.answer(.release) == ["rolledBack"])
@@ -105,7 +108,7 @@ private final class Host {
     }
 
     @Test func theRightsOfACommitApplyToAWriteThatStillWaits() {
-        #expect(host.call(.begin) + host.call(.step, writes: true) == ["open", "lock"])
+        #expect(host.call(.begin) + host.call(.step, writeCount: 1) == ["open", "lock"])
         host.writable = []
         #expect(host.call(.commit) + host.answer(.lock, done) == ["open", "forbidden"])
     }
@@ -131,6 +134,19 @@ private final class Host {
         #expect(host.step(.lostLocks(in: .all)) == ["retake"])
         #expect(host.answer(.retake, .commitStep(.held(key))) == ["release"])
         #expect(host.answer(.release) + host.call(.commit) == ["conflict"])
+    }
+
+    @Test func itTakesLostLocksAgainOnePieceAtATime() {
+        let count = StepRun.keysAtOnce + 1
+        #expect(
+            host.call(.begin, writeCount: count) + host.answer(.lock, done) == ["lock", "lock"])
+        #expect(host.answer(.lock, done) == ["open"])
+        let lost = OpenTransaction.Event.lostLocks(in: .all)
+        #expect(host.step(lost) + host.step(lost) == ["retake"])
+        #expect(host.answer(.retake, .refused(.deadlineExceeded)) == [])
+        #expect(host.step(lost) + host.answer(.retake, done) == ["retake", "retake"])
+        #expect(host.step(lost) + host.answer(.retake, done) == [])
+        #expect(host.step(lost) == ["retake"])
     }
 
     @Test func itBeginsWhenItsRangesAreClearAndClosed() {
