@@ -11,7 +11,12 @@ extension ProblemCode {
     var type: String { "/problems/" + rawValue }
 
     /// The code as a title, such as `Key not found`.
-    package var title: String {
+    package var title: String { Self.titles[self] ?? rawValue }
+
+    /// A batch can have thousands of problems.
+    private static let titles = Dictionary(uniqueKeysWithValues: allCases.map { ($0, $0.inWords) })
+
+    private var inWords: String {
         switch self {
         case .malformedJSON: return "Malformed JSON"
         case .invalidBase64: return "Invalid base64"
