@@ -6,6 +6,7 @@
 /// - (1) A split refuses one member, (2) all are sent again, (3) an increment counts twice.
 ///
 /// Runs exist only within a node. A connection carries the members, and its reader joins them.
+internal import Base
 internal import Commands
 internal import Raw
 internal import Replication
@@ -95,7 +96,7 @@ extension RegionRequest {
         for command in commands {
             switch command {
             case .raw(.put(let put)): count += put.value.count
-            case .transaction(let work): count += work.operationBytes
+            case .transaction(let work): count += work.operationBytes + work.lockBytes
             case .commitStep(.prewrite(let part)): count += part.work.operationBytes
             case .commitStep(.probe(let probe)): count += probe.byteCount
             default: count += command.call?.work.operationBytes ?? 0
@@ -106,6 +107,8 @@ extension RegionRequest {
 }
 
 extension Transaction {
+    fileprivate var lockBytes: Int { (hold?.keys.count ?? 0) * Limits.bytesPerOpenKey }
+
     fileprivate var operationBytes: Int {
         then.reduce(0) { $0 + $1.byteCount } + otherwise.reduce(0) { $0 + $1.byteCount }
     }

@@ -140,22 +140,6 @@ def test_others_are_served_and_no_loop_stalls(name, start, issuer):
     require_short_turns({name: node.busy.measure()})
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("key_count", [1, 2048])
-def test_the_most_waiters_go_on_without_a_stall(key_count, start):
-    node = start()
-    node.secret = Admin(node).secret
-    keys = [f"k{number % key_count}" for number in range(2048)]
-    with contextlib.ExitStack() as closing:
-        user = greed.User(node, "user", node.secret, None, closing)
-        txn = user.begin(*map(lock, set(keys)))
-        batches = user.leave("POST", "/v1/batch", {"ops": [put(key) for key in keys]}, times=8)
-        until(lambda: node.metric("martlet_txn_lock_waits_total") >= 16_384, "all writes wait")
-        ok(user.send("POST", f"/v1/txns/{txn}/commit"))
-        assert [json.load(each.getresponse())["failed"] for each in batches] == [0] * 8
-    require_short_turns({"the end of a lock": node.busy.measure()})
-
-
 def test_each_operation_of_a_user_has_a_row():
     def is_for_users(case):
         return case.need == "token" or ":" in case.need

@@ -29,21 +29,6 @@ import Transactions
         #expect(try holderAndSince(ids.map { .init($0, .shared, since: since) }) == [])
     }
 
-    @Test func aRecordThatIsTooLargeLosesOnlyItsLargestHolder() {
-        let (large, small) = (LockHandover.Grant(ids[0], .shared), LockHandover.Grant(ids[1]))
-        let waiter = LockHandover.Waiter(ids[1], isTaker: true, wait: .seconds(1))
-        let padding = String(repeating: "k", count: 4_000)
-        var whole = LockHandover(
-            lines: (0..<4_200).map { .init(Key(utf8: "\($0)" + padding), grants: [large]) })
-        whole.lines[0].waiters = [waiter]
-        whole.lines.append(.init(Key([0x7A]), grants: [small]))
-        #expect(whole.encoded.count > LockHandover.bytesMax)
-        var short = whole
-        short.leaveOutLargest()
-        #expect(whole.encodedIfItFits == nil && short.encodedIfItFits == short.encoded)
-        #expect(short.lines == [.init(whole.lines[0].key, waiters: [waiter]), whole.lines[4_200]])
-    }
-
     private func handover(_ grants: [LockHandover.Grant]) -> LockHandover {
         LockHandover(lines: [.init(Key([0x6B]), grants: grants)])
     }

@@ -31,6 +31,7 @@ package struct ShardSettings: Sendable {
     /// The pause between two sweeps over the regions of a store.
     package var sweepPause = Limits.regionSweepPause
     package var entryBytes = Limits.entryBytes
+    package var lockWakesPerTurn = Limits.lockWakesPerTurn
     package var looksInline = Limits.looksInline
     package var conditionBytesPerTurn = Limits.conditionBytesPerTurn
     /// The host passes the same limits to the reads of its threads.

@@ -48,7 +48,7 @@ package struct LockHandover: Hashable, Sendable {
 
     /// Bytes of the record. It is one log entry, and no larger than that of the largest request.
     package static let bytesMax = Limits.bodyBytes
-    /// More than the tags, lengths and numbers of one id, or of one grant or waiter with its line.
+    /// More than the tags, lengths and numbers of a line with one grant.
     private static let framingBytes = 64
 
     package var lines: [Line]
@@ -60,54 +60,23 @@ package struct LockHandover: Hashable, Sendable {
 
     package var isEmpty: Bool { lines.isEmpty && reservations.isEmpty }
 
-    /// Makes the record fit without the transactions that need the most bytes in it. They lose
-    /// their locks and places, as at the end of their lease.
-    package mutating func leaveOutLargest() {
-        var sizes: [OpenID: Int] = [:]
-        for line in lines {
-            for id in line.grants.map(\.id) + line.waiters.map(\.id) {
-                let first = id.anchor.bytes.count + id.name.count + Self.framingBytes
-                sizes[id, default: first] += line.key.bytes.count + Self.framingBytes
-            }
-        }
-        var room = Self.bytesMax - LockHandover(reservations: reservations).encoded.count
-        var kept = Set<OpenID>()
-        for (id, size) in sizes.sorted(by: { ($0.value, $0.key) < ($1.value, $1.key) }) {
-            room -= size
-            if room >= 0 { kept.insert(id) }
-        }
-        for place in lines.indices {
-            lines[place].grants.removeAll { !kept.contains($0.id) }
-            lines[place].waiters.removeAll { !kept.contains($0.id) }
-        }
-        lines.removeAll { $0.grants.isEmpty && $0.waiters.isEmpty }
-    }
-
     package static func key(of group: GroupID) -> Key {
         group == .first
             ? SystemSpace.key("key-locks") : RegionDescriptor.ownKey("key-locks", of: group)
     }
 
-    private var keyBytes: Int { lines.reduce(0) { $0 + $1.key.bytes.count } }
-
-    /// Nil above `bytesMax`. The keys alone usually show that, which saves copying them.
-    package var encodedIfItFits: Bytes? {
-        guard keyBytes <= Self.bytesMax else { return nil }
-        let record = encoded
-        return record.count <= Self.bytesMax ? record : nil
-    }
-
     /// Each id is written once, before its first use, and then named by its position from 1.
     package var encoded: Bytes {
-        var bytes = Bytes(capacity: keyBytes + lines.count * Self.framingBytes)
+        var bytes = Bytes(capacity: lines.reduce(0) { $0 + $1.key.bytes.count + Self.framingBytes })
         RecordVersion.append(to: &bytes)
         var numbers: [OpenID: UInt64] = [:]
-        let waiters = lines.flatMap { $0.waiters.map(\.id) }
-        let holders = lines.flatMap { $0.grants.map(\.id) }
-        for id in holders + waiters where numbers[id] == nil {
+        func list(_ id: OpenID) {
+            guard numbers[id] == nil else { return }
             numbers[id] = UInt64(numbers.count + 1)
             bytes.appendField(2, use: KeyUse(id, .least))
         }
+        for line in lines { for grant in line.grants { list(grant.id) } }
+        for line in lines { for waiter in line.waiters { list(waiter.id) } }
         for line in lines {
             bytes.appendMessage(3) { bytes in
                 bytes.appendField(1, bytes: line.key.bytes)

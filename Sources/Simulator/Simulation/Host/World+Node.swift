@@ -52,6 +52,8 @@ extension World {
         if options.script == nil, options.seed.isMultiple(of: 3) {
             (settings.regionsUncrowded, settings.campaignsAtOnce) = (1, 1)
         }
+        // One waiter stands for the thousand that a turn wakes.
+        if options.script == nil, options.seed % 7 == 3 { settings.lockWakesPerTurn = 1 }
         // Small parts stand for those whose finish reads the intents.
         if options.script == nil, options.seed.isMultiple(of: 5) {
             settings.rules.keptIntentBytes = 0

@@ -42,7 +42,8 @@ package struct Admission: Sendable {
         rules = RegionRules(mutations: settings.mutations)
         gate = TransactionGate(rules: rules)
         locks = LockTable(timeToLive: settings.lockTimeToLive)
-        keyLocks = KeyLocks(lease: settings.lockTimeToLive)
+        keyLocks = KeyLocks(
+            lease: settings.lockTimeToLive, wakesPerTurn: settings.lockWakesPerTurn)
     }
 
     // MARK: Enter

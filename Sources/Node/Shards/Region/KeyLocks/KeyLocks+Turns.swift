@@ -1,9 +1,28 @@
 /// Whose turn it is at a key, by the modes in its line and by the reservations.
-internal import Base
+package import Base
 internal import DequeModule
-internal import Transactions
+package import Transactions
 
 extension KeyLocks {
+    package enum Turn: Hashable, Sendable {
+        case passes, waits
+        /// The key is not free, and the write may not wait for it here.
+        case held(Key)
+        case timedOut(Key)
+        /// The gateway has to send the write again.
+        case dismissed
+        case noRoomToLock, noRoomToWait
+    }
+
+    /// The locks that the transaction has not held without a break since it was told of them.
+    package func interrupted(of hold: KeyHold) -> [LockedKey] {
+        hold.keys.filter { lock in
+            guard let told = lock.since else { return false }
+            let mode = lock.upgradedFrom ?? lock.mode
+            return lines.all[lock.key]?.isHeld(by: hold.holder, as: mode, since: told) != true
+        }
+    }
+
     /// The first key that an ordinary write or a commit may not pass.
     func obstacle(to id: OpenID?, among demand: LockDemand, besides own: Key?) -> Key? {
         func stops(_ key: Key, _ mode: LockMode) -> Bool {
@@ -14,7 +33,16 @@ extension KeyLocks {
         if let found = demand.keys.first(where: stops) { return found.key }
         guard !demand.ranges.isEmpty else { return nil }
         let ranges = KeySet(Transaction.Footprint(ranges: demand.ranges))
-        return lines.all.keys.filter { ranges.contains($0) && stops($0, .exclusive) }.min()
+        var first: Key?
+        func consider(_ key: Key) {
+            if first.map({ key < $0 }) != false, stops(key, .exclusive) { first = key }
+        }
+        // Each key of another holder stops it except `own`, so two of a range are enough.
+        for (holder, held) in lines.heldKeys where holder != id {
+            for range in ranges.ranges { for key in held[range].prefix(2) { consider(key) } }
+        }
+        for place in lines.places.values where ranges.contains(place.key) { consider(place.key) }
+        return first
     }
 
     /// Whether a newcomer meets a holder, a reservation, or a waiter that it must not overtake.
@@ -32,7 +60,7 @@ extension KeyLocks {
         guard let line = lines.all[key] else { return nil }
         var ahead: LockMode?
         for waiter in line.queue where !isHeldBack(waiter) {
-            if ahead == .exclusive, line.overtakerCount == 0 { break }
+            if let ahead, line.endsQueue(ahead) { break }
             defer { ahead = waiter.mode.joined(with: ahead) }
             guard waiter.overtakes || !waiter.mode.conflicts(with: ahead),
                 let place = lines.places[waiter.number]

@@ -16,16 +16,6 @@ package import Replication
 package import Transactions
 
 package struct KeyLocks: Sendable {
-    package enum Turn: Hashable, Sendable {
-        case passes, waits
-        /// The key is not free, and the write may not wait for it here.
-        case held(Key)
-        case timedOut(Key)
-        /// The gateway has to send the write again.
-        case dismissed
-        case noRoomToLock, noRoomToWait
-    }
-
     /// It lasts from the first wait of a write until that leaves.
     private struct Wait: Sendable {
         var end: Instant
@@ -34,10 +24,9 @@ package struct KeyLocks: Sendable {
 
     /// The least time between two searches for overdue waits, each of which visits all waits.
     private static let searchPause = Duration.milliseconds(10)
-    /// The waiters that a core wakes in one turn. Deciding their writes takes about 10 ms.
-    private static let wakesPerTurn = 1_024
 
     private let lease: Duration
+    private let wakesPerTurn: Int
     private(set) var lines = LockLines()
     private(set) var reservations = Reservations()
     private var leases: [OpenID: Instant] = [:]
@@ -45,15 +34,16 @@ package struct KeyLocks: Sendable {
     private var sealed: KeyRange?
     /// No lease and no wait ends before this time.
     private var expiry = Instant.distantFuture
-    /// Whether some waiters may go on, but their core has woken enough in this turn.
-    private var isPaused = false
+    private var backlog = LockBacklog()
 
-    package init(lease: Duration) { self.lease = lease }
+    package init(lease: Duration, wakesPerTurn: Int = Limits.lockWakesPerTurn) {
+        (self.lease, self.wakesPerTurn) = (lease, wakesPerTurn)
+    }
 
     // Hot path: every versioned write.
     package var isEmpty: Bool { lines.all.isEmpty && waits.isEmpty && reservations.isEmpty }
     var count: Int { lines.all.count }
-    package var deadline: Instant { isPaused ? .origin : expiry }
+    package var deadline: Instant { backlog.isEmpty ? expiry : .origin }
 
     func isSealed(_ range: KeyRange) -> Bool { sealed?.overlaps(range) == true }
     private func isSealed(_ key: Key) -> Bool { sealed?.contains(key) == true }
@@ -119,9 +109,12 @@ package struct KeyLocks: Sendable {
             let number = lines.vacant.first(of: id, among: demand),
             let key = lines.places[number]?.key
         {
-            attach(place(at: key, until: end), to: number)
+            let (old, new) = (lines.places[number]?.mode, place(at: key, until: end))
+            attach(new, to: number)
             if !lines.isCalled(number) {
-                advance(key, on: &work)
+                // Thousands may return, and each would walk along the whole queue.
+                let isHeld = lines.all[key]?.hasHolder(against: new.mode, besides: id) == true
+                if !isHeld || new.mode != old { advance(key, on: &work) }
                 return .waits
             }
         }
@@ -172,11 +165,13 @@ package struct KeyLocks: Sendable {
     private mutating func advance(_ key: Key, on work: inout CoreWork) {
         guard !isSealed(key) else { return }
         while let (number, hasFailed) = next(at: key), let place = lines.places[number] {
-            guard work.lockWakes < Self.wakesPerTurn else { return isPaused = true }
-            work.lockWakes += 1
+            guard hasTime(work) else { return backlog.add(key) }
             if hasFailed {
                 endWait(number, .held(key), on: &work)
-            } else if place.isTaker, let id = place.id {
+                continue
+            }
+            work.lockWakes += 1
+            if place.isTaker, let id = place.id {
                 grant(key, to: id, as: place.mode, on: &work)
             } else {
                 lines.call(number)
@@ -186,7 +181,34 @@ package struct KeyLocks: Sendable {
     }
 
     private mutating func advanceAll(on work: inout CoreWork) {
-        for key in lines.awaitedKeys { advance(key, on: &work) }
+        for key in lines.keysOfPlaces { backlog.add(key) }
+        catchUp(on: &work)
+    }
+
+    private func hasTime(_ work: borrowing CoreWork) -> Bool { work.lockWakes < wakesPerTurn }
+
+    /// The visit of a key counts like a woken write.
+    private mutating func catchUp(on work: inout CoreWork) {
+        wakeEnded(on: &work)
+        while hasTime(work), let key = backlog.takeKey() {
+            advance(key, on: &work)
+            work.lockWakes += 1
+        }
+    }
+
+    private mutating func wakeEnded(on work: inout CoreWork) {
+        while hasTime(work), let write = backlog.endedWaits.popFirst() {
+            work.admitAgain([write])
+            work.lockWakes += 1
+        }
+    }
+
+    private mutating func wake(
+        _ write: WriteTask.Handle, with result: Turn, on work: inout CoreWork
+    ) {
+        waits[write]?.result = result
+        backlog.endedWaits.append(write)
+        wakeEnded(on: &work)
     }
 
     /// Removes a place, and wakes its write with this result unless it was called.
@@ -194,9 +216,10 @@ package struct KeyLocks: Sendable {
         _ number: LockLines.Number, _ result: Turn, on work: inout CoreWork
     ) {
         let wasCalled = lines.isCalled(number)
-        guard let write = lines.remove(number)?.write, !wasCalled else { return }
-        waits[write]?.result = result
-        work.admitAgain([write])
+        guard let write = lines.remove(number)?.write, !wasCalled else {
+            return work.lockWakes += 1
+        }
+        wake(write, with: result, on: &work)
     }
 
     /// Keeps the place of an ordinary write that its gateway will send again, for one lease.
@@ -238,15 +261,6 @@ package struct KeyLocks: Sendable {
         return true
     }
 
-    /// The locks that the transaction has not held without a break since it was told of them.
-    package func interrupted(of hold: KeyHold) -> [LockedKey] {
-        hold.keys.filter { lock in
-            guard let told = lock.since else { return false }
-            let mode = lock.upgradedFrom ?? lock.mode
-            return lines.all[lock.key]?.isHeld(by: hold.holder, as: mode, since: told) != true
-        }
-    }
-
     private mutating func extendLease(of id: OpenID, at now: Instant) {
         (leases[id], expiry) = (now + lease, min(expiry, now + lease))
     }
@@ -254,7 +268,7 @@ package struct KeyLocks: Sendable {
     /// Returns false if the transaction has lost some of its locks in the range.
     package mutating func renew(_ renewal: LeaseRenewal, at now: Instant) -> Bool {
         leases[renewal.id]? = now + lease
-        let held = lines.heldKeys[renewal.id]?.count(where: renewal.range.contains) ?? 0
+        let held = lines.heldKeys[renewal.id]?[renewal.range].count ?? 0
         return held >= renewal.count
     }
 
@@ -297,20 +311,29 @@ package struct KeyLocks: Sendable {
         advanceAll(on: &work)
     }
 
-    /// Continues after a pause, and ends the waits, leases and reservations whose time is over.
+    /// Continues the backlog, and ends the waits, leases and reservations whose time is over. If
+    /// the turn has no time for all of them, `expiry` stays due.
     package mutating func expire(at now: Instant, on work: inout CoreWork) {
-        if exchange(&isPaused, with: false) { advanceAll(on: &work) }
+        backlog.freeSomeMemory()
+        catchUp(on: &work)
         guard expiry <= now else { return }
         let lapsed = sealed == nil ? Set(leases.filter { $0.value <= now }.keys) : []
-        let overdue = lines.places.filter { number, place in
-            if place.id.map(lapsed.contains) == true { return true }
-            return place.end <= now
-                && (place.write == nil ? sealed == nil : !lines.isCalled(number))
+        let overdue = lines.places.compactMap { number, place -> LockLines.Number? in
+            if place.id.map(lapsed.contains) == true { return number }
+            guard place.end <= now else { return nil }
+            return (place.write == nil ? sealed == nil : !lines.isCalled(number)) ? number : nil
         }
-        for (number, place) in overdue.sorted(by: { $0.key < $1.key }) {
+        for number in overdue.sorted() {
+            guard hasTime(work) else { return }
+            guard let place = lines.places[number] else { continue }
             endWait(number, place.end <= now ? .timedOut(place.key) : .dismissed, on: &work)
         }
-        for id in lapsed.sorted() { release(id, on: &work) }
+        var freed = 0
+        for id in lapsed.sorted() {
+            guard freed < LockBacklog.keysFreedPerTurn else { return }
+            freed += lines.heldKeys[id]?.all.count ?? 0
+            release(id, on: &work)
+        }
         reservations.remove(expiredAt: now)
         advanceAll(on: &work)
         let ends = Array(leases.values) + lines.places.values.map(\.end) + [reservations.deadline]
@@ -318,14 +341,6 @@ package struct KeyLocks: Sendable {
     }
 
     // MARK: Changes of the leader and of the range
-
-    package func handover(of range: KeyRange, at now: Instant, on work: borrowing CoreWork)
-        -> LockHandover
-    {
-        LockHandover(
-            lines: lines.handedOver(in: range, at: now, among: work.writes),
-            reservations: reservations.all.filter { $0.range.overlaps(range) })
-    }
 
     /// Seals these keys in the place of those before; nil seals none. All leases begin anew,
     /// because renewals may not have found the leader meanwhile.
@@ -342,13 +357,12 @@ package struct KeyLocks: Sendable {
     /// Takes over the locks in the range from an earlier leader. They are sealed at first.
     package mutating func inherit(_ handover: LockHandover, in range: KeyRange, at now: Instant) {
         sealed = .all
+        lines.makeRoom(for: handover.lines)
         for line in handover.lines where range.contains(line.key) {
-            for grant in line.grants {
-                lines.add(grant, at: line.key)
-                extendLease(of: grant.id, at: now)
-            }
+            for grant in line.grants { lines.add(grant, at: line.key) }
             for waiter in line.waiters {
-                let isHolder = lines.heldKeys[waiter.id]?.contains(line.key) == true
+                let isHolder =
+                    waiter.isTaker && lines.heldKeys[waiter.id]?.contains(line.key) == true
                 lines.append(
                     LockLines.Place(
                         key: line.key, id: waiter.id,
@@ -358,24 +372,23 @@ package struct KeyLocks: Sendable {
                 if waiter.isTaker { extendLease(of: waiter.id, at: now) }
             }
         }
+        for id in lines.heldKeys.keys { extendLease(of: id, at: now) }
         for one in handover.reservations { _ = reservations.set(one, until: now + lease) }
     }
 
     /// Forgets the keys outside a range, or with nil everything. All queued writes are dismissed,
     /// because their requests may have keys on both sides. Those inside keep their places.
     package mutating func keep(inside range: KeyRange?, on work: inout CoreWork) {
-        for (number, place) in lines.places.sorted(by: { $0.key < $1.key }) {
-            if range?.contains(place.key) != true {
+        for number in lines.places.keys.sorted() {
+            guard let place = lines.places[number] else { continue }
+            if range?.contains(place.key) == false {
                 endWait(number, .dismissed, on: &work)
             } else if let write = place.write, !lines.isCalled(number) {
-                waits[write]?.result = .dismissed
-                work.admitAgain([write])
+                wake(write, with: .dismissed, on: &work)
             }
         }
-        for (id, held) in lines.heldKeys {
-            _ = lines.free(held.filter { range?.contains($0) != true }, of: id)
-        }
-        guard range == nil else { return }
+        if let range { return lines.free(outside: range) }
+        backlog.discard(exchange(&lines, with: LockLines()))
         (leases, reservations, sealed, expiry) = ([:], Reservations(), nil, .distantFuture)
     }
 }

@@ -21,10 +21,16 @@ struct LockLine: Sendable {
     /// None of them conflicts with a holder.
     var called: [LockLines.Number: LockMode] = [:]
     private(set) var queue: Deque<Waiter> = []
-    /// The waiters in the queue that may overtake. Without any, a walk can end early.
-    private(set) var overtakerCount = 0
+    /// The waiters in the queue that may overtake, and those that want the weakest mode.
+    private(set) var overtakerCount: Int32 = 0
+    private(set) var existsCount: Int32 = 0
 
     var hasWaiters: Bool { !queue.isEmpty || !called.isEmpty }
+
+    /// Whether a waiter of this mode stops all behind it, so that a walk along the queue can end.
+    func endsQueue(_ mode: LockMode) -> Bool {
+        overtakerCount == 0 && (mode == .exclusive || mode == .update && existsCount == 0)
+    }
 
     func mode(of id: OpenID?) -> LockMode? { grants.last { $0.id == id }?.mode }
 
@@ -43,15 +49,30 @@ struct LockLine: Sendable {
 
     mutating func insert(_ waiter: Waiter, at index: Int? = nil) {
         queue.insert(waiter, at: index ?? queue.count)
-        if waiter.overtakes { overtakerCount += 1 }
+        count(waiter, as: 1)
     }
 
-    /// Returns the index that the waiter had; nil if it is not in the queue.
-    @discardableResult
-    mutating func dequeue(_ number: LockLines.Number) -> Int? {
-        guard let index = index(of: number) else { return nil }
-        if queue.remove(at: index).overtakes { overtakerCount -= 1 }
-        return index
+    /// Takes the position of the waiter with the same number.
+    mutating func replace(with waiter: Waiter) {
+        guard let index = index(of: waiter.number) else { return insert(waiter) }
+        count(queue[index], as: -1)
+        count(waiter, as: 1)
+        queue[index] = waiter
+    }
+
+    mutating func dequeue(_ number: LockLines.Number) {
+        if let index = index(of: number) { count(queue.remove(at: index), as: -1) }
+    }
+
+    private mutating func count(_ waiter: Waiter, as change: Int32) {
+        if waiter.overtakes { overtakerCount += change }
+        if waiter.mode == .exists { existsCount += change }
+    }
+
+    /// Removes a waiter, whether it is called or not. Returns whether the line is still in use.
+    mutating func remove(_ number: LockLines.Number) -> Bool {
+        if called.removeValue(forKey: number) == nil { dequeue(number) }
+        return hasWaiters || !grants.isEmpty
     }
 
     /// The numbers ascend, except among called writes that have returned to the head of the queue.

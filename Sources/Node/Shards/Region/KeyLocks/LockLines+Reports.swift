@@ -1,5 +1,4 @@
-/// What the lines of a region show to a search for deadlocks, to `/v1/locks` and to the next
-/// leader.
+/// What the lines of a region show to a search for deadlocks and to `/v1/locks`.
 internal import Base
 internal import DequeModule
 internal import Messages
@@ -22,40 +21,44 @@ extension LockLines {
             ? direct : holders(against: line.strongestMode(upTo: number))
     }
 
-    var listing: [InspectionReport.Holder] {
+    /// The oldest transactions that hold a key or wait for one, and one more than the limit.
+    private func oldest(limit: Int) -> [OpenID] {
+        var found: [OpenID] = []
+        for id in [Array(heldKeys.keys), Array(placesByID.keys)].joined() {
+            guard found.count <= limit || id < found[limit] else { continue }
+            let index = found.partitionPoint { $0 < id }
+            guard found[index...].first != id,
+                heldKeys[id] != nil || !blockers(of: id, limit: 1).isEmpty
+            else { continue }
+            found.insert(id, at: index)
+            if found.count - 1 > limit { found.removeLast() }
+        }
+        return found
+    }
+
+    func listing(limit: Int) -> [InspectionReport.Holder] {
         var waiterCounts: [OpenID: Int] = [:]
-        let queued = places.filter { $0.value.write != nil && !isCalled($0.key) }.values
-        for (key, waiters) in Dictionary(grouping: queued, by: \.key) {
-            let upgraders = Set(waiters.compactMap(\.id))
-            for id in Set(all[key]?.grants.map(\.id) ?? []) {
-                waiterCounts[id, default: 0] += waiters.count - (upgraders.contains(id) ? 1 : 0)
+        for key in Set(places.values.lazy.map(\.key)) {
+            guard let line = all[key] else { continue }
+            let holders = Set(line.grants.map(\.id))
+            var (count, upgraders) = (0, Set<OpenID>())
+            for waiter in line.queue {
+                guard let place = places[waiter.number], place.write != nil else { continue }
+                count += 1
+                if let id = place.id, holders.contains(id) { upgraders.insert(id) }
+            }
+            for id in holders {
+                waiterCounts[id, default: 0] += count - (upgraders.contains(id) ? 1 : 0)
             }
         }
-        return Set(heldKeys.keys).union(places.values.compactMap(\.id)).compactMap { id in
+        return oldest(limit: limit).map { id in
             var listed = InspectionReport.Holder(id)
-            (listed.keyCount, listed.firstKey) = (heldKeys[id]?.count ?? 0, heldKeys[id]?.min())
+            let held = heldKeys[id]?.all ?? []
+            (listed.keyCount, listed.firstKey) = (held.count, held.first)
             listed.mode = listed.firstKey.flatMap { all[$0]?.mode(of: id) } ?? .exclusive
             listed.waiterCount = waiterCounts[id] ?? 0
             listed.blocker = blockers(of: id, limit: 1).first
-            return listed.keyCount > 0 || listed.blocker != nil ? listed : nil
-        }
-    }
-
-    /// A write that is in a log entry will not return, so it needs no place.
-    func handedOver(in range: KeyRange, at now: Instant, among writes: Slab<WriteTask>)
-        -> [LockHandover.Line]
-    {
-        func waiter(_ number: Number) -> LockHandover.Waiter? {
-            guard let place = places[number], let id = place.id,
-                place.write.flatMap({ writes[$0]?.state }) != .atDisk
-            else { return nil }
-            let left = min(max(place.end, now), now + Limits.requestTimeoutMax).since(now)
-            return LockHandover.Waiter(id, place.mode, isTaker: place.isTaker, wait: left)
-        }
-        return all.keys.filter(range.contains).sorted().compactMap { key in
-            guard let line = all[key] else { return nil }
-            let numbers = line.called.keys.sorted() + line.queue.map(\.number)
-            return LockHandover.Line(key, grants: line.grants, waiters: numbers.compactMap(waiter))
+            return listed
         }
     }
 }
@@ -66,8 +69,8 @@ extension KeyLocks {
     }
 
     /// Also lists the transactions that have only reserved a range, with its start.
-    var listing: [InspectionReport.Holder] {
-        var listed = lines.listing
+    func listing(limit: Int) -> [InspectionReport.Holder] {
+        var listed = lines.listing(limit: limit)
         for one in reservations.all where one.stopsWrites {
             guard !listed.contains(where: { $0.id == one.owner }) else { continue }
             var holder = InspectionReport.Holder(one.owner)
@@ -81,9 +84,7 @@ extension KeyLocks {
     /// Whether all writers that go before a reservation have left its range.
     package func isClear(for own: RangeReservation) -> Bool {
         reservations.turnsAhead(of: own) == 0
-            && !lines.heldKeys.contains {
-                $0.key != own.owner && $0.value.contains(where: own.range.contains)
-            }
+            && !lines.heldKeys.contains { $0.key != own.owner && !$0.value[own.range].isEmpty }
             && !lines.places.contains { own.range.contains($0.value.key) && lines.isCalled($0.key) }
     }
 }

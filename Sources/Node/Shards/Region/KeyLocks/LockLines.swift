@@ -48,9 +48,9 @@ struct LockLines: Sendable {
 
     private(set) var all: [Key: LockLine] = [:]
     private(set) var places: [Number: Place] = [:]
-    private(set) var heldKeys: [OpenID: Set<Key>] = [:]
+    private(set) var heldKeys: [OpenID: HeldKeys] = [:]
     private(set) var vacant = VacantPlaces()
-    private var placesByID: [OpenID: Deque<Number>] = [:]
+    private(set) var placesByID: [OpenID: Deque<Number>] = [:]
     private var placesByWrite: [WriteTask.Handle: Number] = [:]
     private var lastNumber: Number = 0
     /// The memory of the held keys.
@@ -73,8 +73,14 @@ struct LockLines: Sendable {
         places[number].flatMap { all[$0.key]?.called[number] } != nil
     }
 
-    /// The keys that have waiters, ascending.
-    var awaitedKeys: [Key] { Set(places.values.map(\.key)).sorted() }
+    /// In the order of arrival, and so with repetitions.
+    var keysOfPlaces: [Key] { places.keys.sorted().compactMap { places[$0]?.key } }
+
+    /// Spares the tables their growth in steps.
+    mutating func makeRoom(for lines: [LockHandover.Line]) {
+        all.reserveCapacity(all.count + lines.count)
+        places.reserveCapacity(lines.reduce(places.count) { $0 + $1.waiters.count })
+    }
 
     // MARK: Holders
 
@@ -82,7 +88,7 @@ struct LockLines: Sendable {
     mutating func add(_ grant: LockHandover.Grant, at key: Key) {
         all.reserve(1, ofAtMost: Self.bytesMax / Limits.bytesPerOpenKey)
         all[key, default: LockLine()].grants.append(grant)
-        guard heldKeys[grant.id, default: []].insert(key).inserted else { return }
+        guard heldKeys[grant.id, default: HeldKeys()].insert(key) else { return }
         heldBytes.add(key.lockBytes, of: grant.id.caller, fits: byteCount < Self.bytesMax)
         byteCount += key.lockBytes
     }
@@ -97,9 +103,17 @@ struct LockLines: Sendable {
 
     /// Frees these keys if the transaction holds them, or with nil all. Returns those with waiters.
     mutating func free(_ keys: Set<Key>?, of id: OpenID) -> [Key] {
+        free(of: id) { $0.remove(keys) }
+    }
+
+    mutating func free(outside range: KeyRange) {
+        for id in Array(heldKeys.keys) { _ = free(of: id) { $0.keep(inside: range) } }
+    }
+
+    private mutating func free(of id: OpenID, _ remove: (inout HeldKeys) -> [Key]) -> [Key] {
         guard var held = heldKeys.removeValue(forKey: id) else { return [] }
-        let freed = keys?.filter { held.remove($0) != nil } ?? exchange(&held, with: [])
-        if !held.isEmpty { heldKeys[id] = held }
+        let freed = remove(&held)
+        if !held.all.isEmpty { heldKeys[id] = held }
         let freedBytes = freed.reduce(0) { $0 + $1.lockBytes }
         byteCount -= freedBytes
         heldBytes.release(freedBytes, of: id.caller)
@@ -141,8 +155,7 @@ struct LockLines: Sendable {
         placesByWrite[write] = number
         vacant.remove(number, old)
         if !isCalled(number) {
-            let index = all[new.key]?.dequeue(number)
-            all[new.key]?.insert(new.waiter(number), at: index)
+            all[new.key]?.replace(with: new.waiter(number))
         } else if new.isTaker || new.mode > old.mode {
             all[new.key]?.called[number] = nil
             all[new.key]?.insert(new.waiter(number), at: 0)
@@ -161,28 +174,22 @@ struct LockLines: Sendable {
     mutating func remove(_ number: Number) -> Place? {
         guard let place = places.removeValue(forKey: number) else { return nil }
         heldPlaces.release(1, of: place.caller)
-        if all[place.key]?.called.removeValue(forKey: number) == nil {
-            all[place.key]?.dequeue(number)
-        }
         if let write = place.write {
             placesByWrite[write] = nil
         } else {
             vacant.remove(number, place)
         }
-        if let id = place.id {
-            if let index = placesByID[id]?.firstIndex(of: number) {
-                placesByID[id]?.remove(at: index)
+        if let own = place.id.flatMap({ placesByID.index(forKey: $0) }) {
+            if let index = placesByID.values[own].firstIndex(of: number) {
+                placesByID.values[own].remove(at: index)
             }
-            if placesByID[id]?.isEmpty == true { placesByID[id] = nil }
+            if placesByID.values[own].isEmpty { placesByID.remove(at: own) }
         }
-        removeIfUnused(place.key)
+        if let line = all.index(forKey: place.key), !all.values[line].remove(number) {
+            all.remove(at: line)
+            shrinkIfEmpty()
+        }
         return place
-    }
-
-    private mutating func removeIfUnused(_ key: Key) {
-        guard let line = all[key], line.grants.isEmpty, !line.hasWaiters else { return }
-        all[key] = nil
-        shrinkIfEmpty()
     }
 
     /// A dictionary keeps the memory of its largest size.
@@ -204,8 +211,8 @@ extension LockLines {
             placesByID.values.joined().count == places.values.count(where: { $0.id != nil }),
             placesByID.allSatisfy({ id, own in own.allSatisfy { places[$0]?.id == id } })
         else { return "the places of waiters differ from their indexes" }
-        guard heldKeys.values.joined().reduce(0, { $0 + $1.lockBytes }) == byteCount,
-            heldKeys.allSatisfy({ id, keys in keys.allSatisfy { all[$0]?.mode(of: id) != nil } })
+        guard heldKeys.values.flatMap(\.all).reduce(0, { $0 + $1.lockBytes }) == byteCount,
+            heldKeys.allSatisfy({ id, own in own.all.allSatisfy { all[$0]?.mode(of: id) != nil } })
         else { return "the held keys differ from their index" }
         return nil
     }
@@ -222,7 +229,8 @@ extension LockLines {
             return "a called write conflicts with a holder of \(key)"
         }
         let hasPlaces =
-            line.overtakerCount == line.queue.count(where: \.overtakes)
+            Int(line.overtakerCount) == line.queue.count(where: \.overtakes)
+            && Int(line.existsCount) == line.queue.count(where: { $0.mode == .exists })
             && line.queue.allSatisfy { places[$0.number]?.key == key }
             && line.called.keys.allSatisfy { places[$0]?.key == key }
         return hasPlaces ? nil : "a waiter for \(key) has no place"

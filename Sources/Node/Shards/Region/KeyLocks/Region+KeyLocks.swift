@@ -193,7 +193,7 @@ extension Region {
             case .inspected(var report)? = found.results.first,
             case .inspect(let asked)? = command?.work?.then.first, asked.key == nil
         else { return outcome }
-        report.add(admission.keyLocks.listing, limit: asked.limit)
+        report.add(admission.keyLocks.listing(limit: asked.limit), limit: asked.limit)
         found.results = [.inspected(report)]
         return .transaction(found)
     }

@@ -12,6 +12,7 @@ internal import Messages
 internal import Raft
 internal import Replication
 internal import Storage
+internal import Transactions
 
 /// The state of a region's own record, as its leader knows it.
 enum HandoverState: Hashable, Sendable {
@@ -33,22 +34,21 @@ extension Region {
         guard let state = leadership?.handover else { return nil }
         releaseKeyLocksOfProposedCommits(on: &shard)
         let keys = child?.versionedRange ?? .all
-        var handover = admission.keyLocks.handover(of: keys, at: now.instant, on: shard.work)
+        var omitted = Set<OpenID>()
+        if !admission.keyLocks.fitsHandover(of: keys) {
+            // A refusal would lose all locks with the process.
+            guard child == nil, shard.store.demands.isStopping else {
+                return .impossible(
+                    "open transactions have locked too many keys of the region; "
+                        + "wait for them, or roll some back (martlet txn list)")
+            }
+            omitted = admission.keyLocks.tooLargeForHandover(of: keys)
+        }
+        var handover = admission.keyLocks.handover(
+            of: keys, without: omitted, at: now.instant, on: shard.work)
         rules.injectBug(in: &handover)
         guard !handover.isEmpty || child == nil && state != .absent else { return nil }
-        var record = handover.encodedIfItFits
-        // A refusal would lose all locks with the process.
-        if record == nil, child == nil, shard.store.demands.isStopping {
-            handover.leaveOutLargest()
-            record = handover.encodedIfItFits
-        }
-        guard let record else {
-            let reason =
-                "open transactions have locked more than \(LockHandover.bytesMax) bytes of keys; "
-                + "wait for them, or roll some back (martlet txn list)"
-            return .impossible(reason)
-        }
-        batch.put(.raw, LockHandover.key(of: child?.route.region ?? group), record)
+        batch.put(.raw, LockHandover.key(of: child?.route.region ?? group), handover.encoded)
         if child == nil { leadership?.handover = .needed } else { leadership?.keysOfChild = keys }
         updateSeal(at: now, on: &shard)
         return nil

@@ -23,8 +23,10 @@ struct VacantPlaces: Sendable {
 
     mutating func add(_ number: LockLines.Number, _ place: LockLines.Place) {
         guard let id = place.id else { return }
-        let index = numbers[id]?[place.key]?.lastIndex { $0 < number }.map { $0 + 1 } ?? 0
-        numbers[id, default: [:]][place.key, default: []].insert(number, at: index)
+        func insert(into own: inout Deque<LockLines.Number>) {
+            own.insert(number, at: own.lastIndex { $0 < number }.map { $0 + 1 } ?? 0)
+        }
+        insert(into: &numbers[id, default: [:]][place.key, default: []])
     }
 
     mutating func remove(_ number: LockLines.Number, _ place: LockLines.Place) {

@@ -68,9 +68,36 @@ private final class Leader {
         return woken { $0.expire(at: now, on: &$1) }
     }
 
+    /// Lets turns pass until nothing is due. Returns the clients that they wake.
+    func finishTurns() -> [UInt64] {
+        var all: [UInt64] = []
+        for _ in 0..<20 where locks.deadline <= now {
+            work.lockWakes = 0
+            all += pass(seconds: 0, renewing: [])
+        }
+        #expect(locks.deadline > now)
+        return all
+    }
+
+    /// Takes keys that begin with the number of the client, in descending order.
+    func lock(_ count: Int, padding: Int = 0, for client: UInt64) {
+        let keys = (0..<count).reversed().map { (number: Int) in
+            let start: Bytes = [UInt8(client), UInt8(number / 256), UInt8(number % 256)]
+            return LockedKey(Key(start + Bytes(repeating: 0, count: padding)))
+        }
+        let hold = KeyHold(.take, keys, by: Self.id(client))
+        let turn = locks.take(
+            hold, for: .init(number: client), until: .distantFuture, at: now, on: &work)
+        #expect(turn == .passes)
+    }
+
+    func handover(without omitted: Set<OpenID> = []) -> LockHandover {
+        locks.handover(of: .all, without: omitted, at: now, on: work)
+    }
+
     func successor() -> Leader {
         let next = Leader()
-        next.locks.inherit(locks.handover(of: .all, at: now, on: work), in: .all, at: next.now)
+        next.locks.inherit(handover(), in: .all, at: next.now)
         #expect(next.take(99) == .dismissed)
         next.locks.seal(nil, at: next.now, on: &next.work)
         return next
@@ -92,13 +119,72 @@ private final class Leader {
     @Test func thousandsOfWaitersAreWokenOverSeveralTurns() {
         #expect(leader.take(1) == .passes)
         #expect((2...2_000).allSatisfy { leader.put($0) == .waits })
-        #expect(leader.end(1) == Array(2...1_025))
+        let first = leader.end(1)
+        #expect(first.count == Limits.lockWakesPerTurn)
         #expect([leader.take(2_001), leader.put(2_002)] == [.waits, .waits])
-        #expect(leader.locks.deadline <= leader.now)
-        leader.work.lockWakes = 0
-        #expect(leader.pass(seconds: 0, renewing: []) == Array(1_026...2_000))
-        #expect(leader.locks.deadline > leader.now)
+        #expect(first + leader.finishTurns() == Array(2...2_000))
         #expect((2...2_000).flatMap(leader.end) == [2_001])
+    }
+
+    @Test func thousandsOfWaitsTimeOutOverSeveralTurns() {
+        #expect(leader.take(1) == .passes)
+        #expect((2...2_000).allSatisfy { leader.take($0, wait: .seconds(1)) == .waits })
+        let first = leader.pass(seconds: 1, renewing: [])
+        #expect(first.count == Limits.lockWakesPerTurn)
+        #expect(first + leader.finishTurns() == Array(2...2_000))
+        #expect((2...2_000).allSatisfy { leader.take($0) == .timedOut(Leader.key) })
+    }
+
+    @Test(arguments: [nil, KeyRange.all, KeyRange(end: Key([1]))])
+    func thousandsOfWaitersAreDismissedOverSeveralTurns(keeping range: KeyRange?) {
+        #expect(leader.take(1) == .passes)
+        #expect((2...2_000).allSatisfy { leader.put($0) == .waits })
+        let first = leader.woken { $0.keep(inside: range, on: &$1) }
+        #expect(first.count == Limits.lockWakesPerTurn)
+        #expect(first + leader.finishTurns() == Array(2...2_000))
+        #expect((2...2_000).allSatisfy { leader.put($0) == .dismissed })
+        #expect(leader.locks.inconsistency == nil)
+    }
+
+    @Test func theLeasesOfLargeTransactionsEndOneInEachTurn() {
+        for client: UInt64 in 1...3 { leader.lock(Limits.openLocks, for: client) }
+        for left in [2, 1, 0] {
+            _ = leader.pass(seconds: 2, renewing: [])
+            #expect(leader.handover().lines.count == left * Limits.openLocks)
+        }
+    }
+
+    @Test func theLocksOfAnEndedLeadershipStopNobodyWhileTheyAreFreed() {
+        for client: UInt64 in 1...3 { leader.lock(Limits.openLocks, for: client) }
+        #expect(leader.woken { $0.keep(inside: nil, on: &$1) } == [])
+        #expect(leader.locks.isEmpty && leader.locks.deadline <= leader.now)
+        #expect(leader.finishTurns() == [])
+    }
+
+    @Test(arguments: [(7_000, 0), (1_000, 4_000)])
+    func aHandoverThatIsTooLargeLosesOnlyItsLargestHolder(keyCount: Int, padding: Int) {
+        for client: UInt64 in 1...3 { leader.lock(keyCount, padding: padding, for: client) }
+        #expect(leader.locks.fitsHandover(of: .all))
+        leader.lock(keyCount + 1, padding: padding, for: 4)
+        #expect(!leader.locks.fitsHandover(of: .all))
+        #expect(leader.locks.fitsHandover(of: KeyRange(start: Key([2]))))
+        let omitted = leader.locks.tooLargeForHandover(of: .all)
+        #expect(omitted == [Leader.id(4)])
+        let rest = leader.handover(without: omitted)
+        #expect(rest.lines.count == 3 * keyCount && rest.encoded.count <= LockHandover.bytesMax)
+    }
+
+    @Test func aRangeWriteMeetsTheFirstKeyOfAnotherHolder() {
+        for client: UInt64 in [3, 1, 2] { leader.lock(300, for: client) }
+        func turn(from start: Key, of client: UInt64) -> KeyLocks.Turn {
+            var demand = LockDemand(writesOf: Transaction(then: []))
+            demand.ranges = [KeyRange(start: start)]
+            return leader.locks.pass(
+                .init(number: 9), demand, of: Leader.id(client), until: nil, on: &leader.work)
+        }
+        #expect(turn(from: Key([1, 1]), of: 9) == .held(Key([1, 1, 0])))
+        #expect(turn(from: Key([1, 1]), of: 1) == .held(Key([2, 0, 0])))
+        #expect(turn(from: Key([3]), of: 3) == .passes)
     }
 
     @Test func theWaitersOfADeadNodeExpireTogether() {

@@ -1,0 +1,126 @@
+"""The most locks and waiters that a region takes stall no event loop, however they end."""
+
+import contextlib
+import json
+
+import pytest
+from harness import Client, encode, until
+from harness.busy import require_short_turns
+from open_txns import Txn, holders, lock, ok, problem, put
+
+pytestmark = pytest.mark.long
+
+LOCKS_OF_A_TXN = 10_000
+WRITES_OF_A_BATCH = 2_048
+#: The bounds of a region, from bounds.md.
+WAITERS = 16_384
+HANDED_OVER_LOCKS = 20_000
+LARGEST_TXNS = 33
+
+
+class Crowd:
+    """Three stores. One leads the region of all versioned keys, and another is the gateway."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.leader, self.gateway, self.third = cluster.serving()
+        cluster.configure(balance=False)
+        cluster.split("a", "kv")
+        self.region = cluster.region_of("k", "kv")["region_id"]
+        cluster.transfer_leader(self.region, self.leader.id)
+
+    def begin(self, keys):
+        return Txn(self.cluster, *map(lock, keys), node=self.gateway)
+
+    def fill(self, txn_count):
+        return [
+            self.begin(f"k{txn:02}{number:04}" for number in range(LOCKS_OF_A_TXN))
+            for txn in range(txn_count)
+        ]
+
+    def change(self, action, **body):
+        return self.leader.send("POST", f"/v1/regions/{self.region}/{action}", body)
+
+    def split(self):
+        """The keys below the border go to a new region."""
+        return self.change("split", space="kv", key="l")
+
+    def transfer(self):
+        return self.change("transfer-leader", store_id=self.third.id)
+
+    def require_short_turns(self):
+        require_short_turns({repr(node): node.busy.measure() for node in self.cluster.serving()})
+
+
+@pytest.fixture
+def crowd(new_cluster):
+    return Crowd(new_cluster(3, options=[]))
+
+
+@pytest.mark.parametrize("key_count", [1, WRITES_OF_A_BATCH])
+@pytest.mark.parametrize("event", ["commit", "timeout", "split", "transfer"])
+def test_the_most_waiters(event, key_count, crowd):
+    keys = [f"k{number % key_count}" for number in range(WRITES_OF_A_BATCH)]
+    txn = crowd.begin(set(keys))
+    body = encode({"ops": [put(key) for key in keys]})
+    headers = {
+        "Content-Type": "application/json",
+        "Request-Timeout": "8" if event == "timeout" else "600",
+    }
+    with contextlib.ExitStack() as closing:
+        batches = [
+            closing.enter_context(Client(crowd.leader.url)).connection
+            for _ in range(WAITERS // WRITES_OF_A_BATCH)
+        ]
+        for batch in batches:
+            batch.request("POST", "/v1/batch", body, headers)
+        until(lambda: txn.listed["waiter_count"] >= WAITERS, "all writes wait")
+        if event in ("split", "transfer"):
+            ok(getattr(crowd, event)())
+        if event != "timeout":
+            ok(txn.commit())
+        failed = sum(json.load(each.getresponse())["failed"] for each in batches)
+    assert failed == (WAITERS if event == "timeout" else 0)
+    crowd.require_short_turns()
+
+
+@pytest.mark.parametrize("event", ["split", "transfer"])
+def test_the_largest_handover_keeps_all_locks(event, crowd):
+    txns = crowd.fill(HANDED_OVER_LOCKS // LOCKS_OF_A_TXN)
+    ok(getattr(crowd, event)())
+    for txn in txns:
+        txn.await_listed(key_count=LOCKS_OF_A_TXN)
+        ok(txn.commit())
+    crowd.require_short_turns()
+
+
+def test_the_most_locks_are_listed_and_postpone_changes(crowd):
+    crowd.fill(LARGEST_TXNS)
+    assert len(holders(crowd.cluster)) == LARGEST_TXNS
+    ok(crowd.leader.send("POST", "/v1/delete-range", {"prefix": "z"}))
+    for response in crowd.split(), crowd.transfer():
+        assert "martlet txn list" in problem(response, 409, "membership_conflict")["detail"]
+    crowd.require_short_turns()
+
+
+def test_the_most_locks_end_with_their_gateway(crowd):
+    crowd.fill(LARGEST_TXNS)
+    crowd.gateway.kill()
+    crowd.cluster.until(lambda: not holders(crowd.cluster), "all leases end")
+    crowd.require_short_turns()
+
+
+def test_the_most_locks_end_with_their_leadership(crowd):
+    crowd.fill(LARGEST_TXNS)
+    with crowd.leader.frozen():
+        until(lambda: crowd.third.send("PUT", "/v1/kv/z", b"1").status < 300, "another leader")
+    until(lambda: crowd.leader.send("GET", "/v1/kv/z").status == 200, "the old leader follows")
+    crowd.require_short_turns()
+
+
+def test_a_stopping_leader_hands_over_the_small_transactions(crowd):
+    crowd.fill(LARGEST_TXNS)
+    small = crowd.begin(["small"])
+    crowd.leader.stop()
+    small.await_listed(key_count=1)
+    crowd.require_short_turns()
