@@ -1,27 +1,17 @@
 """A query through an index has the rows of a scan, reads few rows, and costs at most two scans."""
 
-import json
 import os
 import random
-import re
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
 
 import pytest
 from declared import declare
 from harness import Cluster, patience, until
+from numbered_rows import key, read_pages, write
 
 ROWS = int(os.environ.get("INDEX_ROWS", "100000"))
 TYPES = {"email": "text_lower", "city": "text", "likes": "int64", "tags": "json"}
 COLUMNS = [{"name": name, "type": kind} for name, kind in TYPES.items()]
-
-
-@dataclass
-class Answer:
-    rows: list = field(default_factory=list)
-    indexes: list = field(default_factory=list)
-    scanned: int = 0
-    work: int = 0
 
 
 def body_of(terms):
@@ -44,38 +34,7 @@ def body_of(terms):
 
 
 def ask(node, terms, limit=None, index=None):
-    """Follows the cursors until it has `limit` rows."""
-    answer, body = Answer(), body_of(terms) | ({"index": index} if index else {})
-    for _ in range(100):
-        if limit:
-            body["limit"] = limit - len(answer.rows)
-        response = node.send("POST", "/v1/query", body, {"Martlet-Timing": "true"})
-        assert response.status == 200, (terms, response)
-        page = response.json()
-        answer.rows += page["rows"]
-        answer.indexes.append(page.get("index"))
-        answer.scanned += page["scanned"]
-        answer.work += int(re.search(r"work;desc=(\d+)", response.headers["Server-Timing"])[1])
-        if not page.get("next_cursor") or len(answer.rows) == limit:
-            return answer
-        body["cursor"] = page["next_cursor"]
-    pytest.fail(f"{terms} has no last page")
-
-
-def key(number):
-    return f"r/{number:06}"
-
-
-def write(node, values):
-    """Takes pairs of a number and a value. None deletes the key."""
-    ops = [
-        {"key": key(number)}
-        | ({"op": "delete"} if value is None else {"op": "put", "value": json.dumps(value)})
-        for number, value in values
-    ]
-    for first in range(0, len(ops), 2000):
-        version = node.succeed("POST", "/v1/txn", {"then": ops[first : first + 2000]})["version"]
-    return version
+    return read_pages(node, body_of(terms) | ({"index": index} if index else {}), limit)
 
 
 def add_indexes(node, **indexes):
