@@ -22,7 +22,7 @@ class Recipes:
         self.url = url
         self.started = []
         programs = blocks("clients/recipes.md", "python", "sh")
-        assert len(programs) == 5
+        assert len(programs) == 6
         shutil.copytree(Path(__file__).with_name("programs"), folder, dirs_exist_ok=True)
         for program in programs:
             (folder / program.split()[1]).write_text(program)
