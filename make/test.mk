@@ -11,7 +11,7 @@ SERVICE_STAGES := test-cluster test-sockets test-program test-operations test-re
 # Those of them that `make test` runs: about two minutes of real nodes, with kills and restores.
 QUICK_STAGES := test-watch test-transactions test-backup test-endurance
 GATE_STAGES := test-contract $(QUICK_STAGES) test-durability test-access test-signin \
-    test-released test-deployment test-memory
+    test-released test-deployment test-memory test-index-uses
 TOOL_STAGES := test-python test-postgres test-clients test-failures test-signin-long test-provider
 RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
     '$(MAKE) --no-print-directory \
@@ -20,7 +20,7 @@ RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
 .PHONY: test test-all ci stress setup-test setup-tools build-tests test-pure test-sweeps \
     test-exchanges test-stalls test-runner $(SERVICE_STAGES) $(TOOL_STAGES) test-page \
     test-javascript test-instructions lint tidy fix openapi test-javascript-long test-many-cores \
-    test-memory-long
+    test-memory-long test-index-uses test-index-uses-long
 
 test: build-tests ## the pure tests, and about two minutes with real nodes
 ifdef GATE
@@ -35,7 +35,8 @@ ci: ## the gate: the linters, `make test`, and a few further stages
 
 # Chromium comes later, because it aborts its requests whenever a test adds a network interface.
 test-all: lint build-tests ## all tests of the service, the clients, the page, Spark and SQL
-	@$(RUN_STAGES) test-pure '$(TOOL_STAGES) $(SERVICE_STAGES) test-runner' \
+	@$(RUN_STAGES) test-pure \
+	    '$(TOOL_STAGES) test-index-uses-long $(SERVICE_STAGES) test-runner' \
 	    'test-page test-javascript test-exchanges' test-many-cores test-stalls \
 	    test-instructions test-sweeps sim-fixed
 
@@ -138,6 +139,14 @@ test-deployment test-memory: test-%: setup-test $(BUILT_PROGRAM)
 
 test-memory-long: setup-test $(BUILT_PROGRAM) ## the largest loads on nodes with the least memory
 	$(call pytest,.venv,memory,long) -rfEs --capture=no
+
+# SQLite judges the plans, and workers share a queue. test-indexes includes the short variants.
+INDEX_USES := indexes/test_judged_queries.py $(SUITES)/indexes/test_scheduled_jobs.py
+test-index-uses: setup-test $(BUILT_PROGRAM)
+	$(call pytest,.venv,$(INDEX_USES),not long)
+
+test-index-uses-long: setup-test $(BUILT_PROGRAM) ## 5,000 queries beside SQLite, and 30,000 jobs
+	$(call pytest,.venv,$(INDEX_USES),long)
 
 # It runs a Swift test too.
 test-runner: build-tests

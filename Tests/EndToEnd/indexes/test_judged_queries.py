@@ -1,0 +1,320 @@
+"""SQLite's planner judges ours, on the same skewed rows with the same indexes.
+
+The results are equal. Where SQLite visits under a hundredth of the rows, Martlet needs under a
+tenth of the work of a scan, unless the query has one of the `SLOW_FORMS`.
+"""
+
+import contextlib
+import functools
+import itertools
+import random
+import sqlite3
+from dataclasses import dataclass, field
+
+import pytest
+from declared import declare, remove
+from drawn_queries import TYPES, Queries, Query, draw_indexes, draw_rows
+from harness import SEED, Cluster, guarantee
+from numbered_rows import key, read_pages, write
+
+#: With fewer rows, the fixed work of 20 regions would take most of the permitted work.
+ROWS = 30_000
+PARTS = range(1, 11)
+#: A plan is wide from this estimated work on. It leaves a margin below a tenth of a scan, in which
+#: 16 rows count as one.
+WIDE = ROWS // 200
+WORK_PER_REGION = 4
+
+
+class Fit:
+    """How a query meets an index, by the rules of docs/reference/indexes.md."""
+
+    def __init__(self, index, case):
+        query, self.case = case.query, case
+        #: The leading columns that have one value, and the columns after them.
+        self.fixed = list(itertools.takewhile(case.fixed.__contains__, dict(index.columns)))
+        self.rest = index.columns[len(self.fixed) :]
+        self.next = self.rest[0].name if self.rest else None
+        on_next = [each for each in query.where if each.name == self.next]
+        self.ops = {each.op for each in on_next}
+        self.bounds = [each for each in on_next if each.op not in ("ne", "not_null")]
+        self.listed = {value for each in self.bounds if each.op == "in" for value in each.constants}
+        self.conditions = (*(each for each in query.where if each.name in self.fixed), *self.bounds)
+        self.order = tuple(each for each in query.order if each.name not in self.fixed)
+        self.has_order = bool(query.order) and self.order == self.rest
+        self.rank = (len(self.fixed), self.has_order, bool(self.bounds))
+
+    @functools.cached_property
+    def is_wide(self):
+        """Whether it is costly to read all rows that its conditions select."""
+        count = Query(self.conditions, aggregate=("count", None))
+        (rows,) = self.case.sqlite.execute(count.sql()).fetchone()
+        return rows + self.case.regions * (WORK_PER_REGION + len(self.listed)) >= WIDE
+
+    @property
+    def has_filter(self):
+        query = self.case.query
+        return bool(query.where_any) or len(self.conditions) < len(query.where)
+
+
+class Case:
+    """A query, its indexes, and the number of rows that SQLite has visited for it."""
+
+    def __init__(self, query, indexes, regions, visits, sqlite):
+        self.query, self.regions, self.visits, self.sqlite = query, regions, visits, sqlite
+        #: The columns that the conditions leave one value.
+        self.fixed = {each.name for each in query.where if each.op in ("eq", "is_null")}
+        self.restricted = {each.name for each in query.where}
+        self.fits = [Fit(index, self) for index in indexes]
+        self.usable = [fit for fit in self.fits if any(fit.rank)]
+
+    @property
+    def wide_fits(self):
+        """All fits, unless one of them makes the query cheap without a better planner."""
+        is_served = any(not f.is_wide or f.has_order and not f.has_filter for f in self.usable)
+        return [] if is_served else self.fits
+
+    def forms(self):
+        return [form.__name__ for form in SLOW_FORMS if form(self)]
+
+
+def rival_index(case):
+    """Several indexes fit, and one of the highest rank selects many rows."""
+    best = max(fit.rank for fit in case.fits)
+    return len(case.usable) > 1 and any(
+        fit.rank == best and fit.is_wide and (fit.has_filter or not fit.has_order)
+        for fit in case.usable
+    )
+
+
+def opposite_order(case):
+    """The order begins with the next column of an index, in the other direction."""
+    return any(
+        fit.order and fit.order[0].name == fit.next and fit.order[0] != fit.rest[0]
+        for fit in case.wide_fits
+    )
+
+
+def partial_order(case):
+    """The order begins like the rest of an index but differs later, or a filter fixes its start."""
+    return any(
+        fit.order[0].name in case.fixed or fit.order[:1] == fit.rest[:1] and not fit.has_order
+        for fit in case.wide_fits
+        if fit.order
+    )
+
+
+def extreme(case):
+    """A minimum or maximum is that of the next column of an index, or of a fixed column."""
+    function, name = case.query.aggregate or (None, None)
+    return function in ("min", "max") and any(
+        name == fit.next or name in case.fixed for fit in case.wide_fits
+    )
+
+
+def alternatives(case):
+    """Only `where_any` selects few rows."""
+    return bool(case.query.where_any and case.wide_fits)
+
+
+def not_null(case):
+    """The only condition on the next column of an index is `not_null`."""
+    return any(fit.ops == {"not_null"} for fit in case.wide_fits)
+
+
+def column_after_list(case):
+    """The next column of an index has `in`, and the one after it is restricted or sorted."""
+    used = case.restricted | {name for name, _ in case.query.order}
+    return any(fit.listed and fit.rest[1:] and fit.rest[1].name in used for fit in case.wide_fits)
+
+
+def skipped_column(case):
+    """The next column of an index has no condition, but a later one has."""
+    return any(
+        not fit.ops and any(name in case.restricted for name, _ in fit.rest[1:])
+        for fit in case.wide_fits
+    )
+
+
+def list_in_each_region(case):
+    """Each of many regions looks for each constant of an `in`."""
+    return case.regions > 1 and any(
+        fit.listed and (fit.is_wide or len(fit.listed) > 2 and case.query.is_in_key_order)
+        for fit in case.usable
+    )
+
+
+def page_in_each_region(case):
+    """Each of many regions fills a whole page in the order of an index."""
+    return case.regions > 1 and any(
+        fit.has_order
+        and fit.is_wide
+        and (fit.has_filter or case.regions * (WORK_PER_REGION + case.query.limit) >= WIDE)
+        for fit in case.usable
+    )
+
+
+def many_point_reads(case):
+    """SQLite visits nearly a hundredth too, and a point read costs as much as 16 scanned rows."""
+    return case.visits + case.regions * WORK_PER_REGION >= WIDE
+
+
+#: The queries that are known to be slow. Remove a form when the planner has learnt it.
+SLOW_FORMS = [
+    rival_index,
+    opposite_order,
+    partial_order,
+    extreme,
+    alternatives,
+    not_null,
+    column_after_list,
+    skipped_column,
+    list_in_each_region,
+    page_in_each_region,
+    many_point_reads,
+]
+
+
+@dataclass
+class Tally:
+    #: The number of queries that had to be fast.
+    required: int = 0
+    #: The forms and the description of each slow query.
+    slow: list[tuple[list[str], str]] = field(default_factory=list)
+
+
+class Judge:
+    """One table in both databases."""
+
+    def __init__(self, cluster, sqlite, seed, regions):
+        self.node, self.sqlite, self.seed, self.regions = cluster[0], sqlite, seed, regions
+        self.draw, self.indexes = random.Random(seed), []
+        rows = draw_rows(self.draw, ROWS)
+        self.queries = Queries(self.draw, rows)
+        for region in range(1, regions):
+            cluster.split(key(region * ROWS // regions), "kv")
+        write(self.node, enumerate(map(self.without_some_nulls, rows)))
+        sqlite.execute(f"CREATE TABLE r (number INTEGER PRIMARY KEY, _key, {', '.join(TYPES)})")
+        sqlite.executemany(
+            f"INSERT INTO r VALUES (?, ?{', ?' * len(TYPES)})",
+            ((number, key(number), *row.values()) for number, row in enumerate(rows)),
+        )
+        scan = Query(aggregate=("count", "created")).body() | {"index": "none"}
+        self.scan_work = read_pages(self.node, scan).work
+
+    @staticmethod
+    def without_some_nulls(row):
+        """A missing member is NULL too."""
+        return {name: v for name, v in row.items() if v is not None or row["created"] % 2}
+
+    def replace_indexes(self):
+        for index in self.indexes:
+            remove(self.node, index.name)
+            self.sqlite.execute(f"DROP INDEX {index.name}")
+        self.indexes = draw_indexes(self.draw)
+        for index in self.indexes:
+            assert declare(self.node, index.definition(), index.name)["state"] == "ready"
+            self.sqlite.execute(str(index))
+        self.sqlite.execute("ANALYZE")
+
+    def visits(self, query):
+        """Counts up to a hundredth of the rows. SQLite evaluates the first term first."""
+        visited = set()
+
+        def visit(number):
+            visited.add(number)
+            if len(visited) >= ROWS / 100:
+                raise OverflowError
+            return True
+
+        self.sqlite.create_function("visit", 1, visit)
+        try:
+            self.sqlite.execute(query.sql("visit(number)")).fetchall()
+        except sqlite3.Error:
+            if len(visited) < ROWS / 100:
+                raise
+        return len(visited)
+
+    def work(self, query):
+        """Also compares the rows."""
+        expected = self.sqlite.execute(query.sql()).fetchall()
+        answer = read_pages(self.node, query.body(), query.limit)
+        rows = [tuple(row.values()) for row in answer.rows]
+        if rows != expected:
+            pairs = itertools.zip_longest(rows, expected)
+            ours, theirs = next(pair for pair in pairs if pair[0] != pair[1])
+            guarantee(False, f"{ours} instead of {theirs}\n{self.describe(query)}")
+        return answer.work
+
+    def judge(self, query, tally):
+        work, visits = self.work(query), self.visits(query)
+        if visits >= ROWS / 100:
+            return
+        forms = Case(query, self.indexes, self.regions, visits, self.sqlite).forms()
+        tally.required += not forms
+        # The first run may have had to earn the credit for its index.
+        if work < self.scan_work / 10 or (work := self.work(query)) < self.scan_work / 10:
+            return
+        text = f"work {work} of {self.scan_work} for {visits} visits, {self.describe(query)}"
+        tally.slow.append((forms, text))
+
+    def describe(self, query):
+        statements = "".join(f"\n  {each};" for each in [*self.indexes, query.sql()])
+        return f"table of seed {self.seed} in {self.regions} regions{statements}"
+
+
+def run(folder, seed, regions, index_sets, queries):
+    """Judges that many queries with each set of indexes."""
+    tally = Tally()
+    with (
+        Cluster(1, folder=folder) as cluster,
+        contextlib.closing(sqlite3.connect(":memory:")) as sqlite,
+    ):
+        judge = Judge(cluster, sqlite, seed, regions)
+        for _ in range(index_sets):
+            judge.replace_indexes()
+            for _ in range(queries):
+                judge.judge(judge.queries.next(judge.indexes), tally)
+    return tally
+
+
+def require_known_forms(tally, count):
+    unknown = [text for forms, text in tally.slow if not forms]
+    guarantee(not unknown, "\n".join(["slow queries of no known form:", *unknown]))
+    assert tally.required >= count / 10, "the forms excuse nearly all queries"
+
+
+@pytest.mark.parametrize("regions", [1, 20])
+def test_some_queries(tmp_path, regions):
+    require_known_forms(run(tmp_path, SEED + regions * 100, regions, 2, 30), 60)
+
+
+@pytest.fixture(scope="module")
+def tally_of(tmp_path_factory):
+    """A function that runs a part of the long run, unless an earlier test has done so."""
+
+    @functools.cache
+    def run_part(part):
+        return run(tmp_path_factory.mktemp("judged"), SEED + part, 20 if part % 2 else 1, 5, 100)
+
+    return run_part
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("part", PARTS)
+def test_5000_queries(tally_of, part):
+    """With --capture=no it lists the slow queries."""
+    tally = tally_of(part)
+    for forms, text in tally.slow:
+        print(f"\n{forms}: {text}")
+    require_known_forms(tally, 500)
+
+
+@pytest.mark.long
+def test_each_form_is_still_slow(tally_of):
+    """A query with several forms counts for none, because it may be slow for another reason."""
+    unseen = {form.__name__ for form in SLOW_FORMS}
+    for part in PARTS:
+        if unseen:
+            unseen -= {forms[0] for forms, _ in tally_of(part).slow if len(forms) == 1}
+    assert not unseen, f"remove {sorted(unseen)} from SLOW_FORMS"
