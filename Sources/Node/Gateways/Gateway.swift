@@ -371,7 +371,7 @@ package struct Gateway {
                 return
             }
         }
-        if byteCount > TurnBudget.answerBytesInline,
+        if byteCount > TurnBudget.answerBytesInline / AnswerFormat.growthMax,
             encodesElsewhere(&outcomes, of: exchange, into: &effects)
         {
             return

@@ -50,7 +50,10 @@ extension Gateway {
         _ outcomes: inout [Outcome], of exchange: CommandExchange, into effects: inout Effects
     ) -> Bool {
         let byteCount = outcomes.reduce(0) { $0 + $1.byteCount }
-        guard byteCount > TurnBudget.answerBytesInline else { return false }
+        let room = TurnBudget.answerBytesInline - byteCount
+        guard room < 0 || room < exchange.request.answer.bytesAddedByEscapes(to: outcomes) else {
+            return false
+        }
         guard turn.beginEncoding(byteCount: byteCount, isRepeatable: exchange.onlyReads) else {
             dropReads(&outcomes, of: exchange)
             return false

@@ -12,7 +12,7 @@ package import Base
 internal import DequeModule
 
 package struct TurnBudget: Sendable {
-    /// Bytes of keys and values above which a thread encodes a response. A single value has less.
+    /// Bytes of keys, values and their escapes above which a thread encodes a response.
     package static let answerBytesInline = Limits.valueBytes + Limits.answerBytesPerTurn
 
     private let bytesMax: Int
