@@ -67,9 +67,10 @@ extension Region {
                 break
             }
             count += 1
+            let isLast = rules.groupsShareOneEntry && proposals.nextByteCount >= end
             proposals.add { [rules] batch in
                 if batch.count > start, rules.failuresWaitForGroup { round.sharesEntry = true }
-                if rules.membersSeePredecessors { round.changes.add(batch, from: start) }
+                if rules.membersSeePredecessors, !isLast { round.changes.add(batch, from: start) }
             }
             if !rules.groupsShareOneEntry { proposeNext(at: now, on: &shard) }
         }
