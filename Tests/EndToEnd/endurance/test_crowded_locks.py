@@ -5,7 +5,7 @@ import json
 
 import pytest
 from harness import Client, encode, until
-from harness.busy import require_short_turns
+from harness.busy import BUSY_SECONDS_MAX, require_short_turns
 from open_txns import Txn, holders, lock, ok, problem, put
 
 pytestmark = pytest.mark.long
@@ -14,8 +14,11 @@ LOCKS_OF_A_TXN = 10_000
 WRITES_OF_A_BATCH = 2_048
 #: The bounds of a region, from bounds.md.
 WAITERS = 16_384
+HANDED_OVER_WAITERS = 8_192
 HANDED_OVER_LOCKS = 20_000
 LARGEST_TXNS = 33
+#: At these bounds a slow processor needs about the usual limit. An unbounded step needs far more.
+CROWDED_SECONDS_MAX = 2 * BUSY_SECONDS_MAX
 
 
 class Crowd:
@@ -49,7 +52,8 @@ class Crowd:
         return self.change("transfer-leader", store_id=self.third.id)
 
     def require_short_turns(self):
-        require_short_turns({repr(node): node.busy.measure() for node in self.cluster.serving()})
+        turns = {repr(node): node.busy.measure() for node in self.cluster.serving()}
+        require_short_turns(turns, CROWDED_SECONDS_MAX)
 
 
 @pytest.fixture
@@ -61,6 +65,8 @@ def crowd(new_cluster):
 @pytest.mark.parametrize("event", ["commit", "timeout", "split", "transfer"])
 def test_the_most_waiters(event, key_count, crowd):
     keys = [f"k{number % key_count}" for number in range(WRITES_OF_A_BATCH)]
+    is_handover = event in ("split", "transfer")
+    waiters = HANDED_OVER_WAITERS if is_handover else WAITERS
     txn = crowd.begin(set(keys))
     body = encode({"ops": [put(key) for key in keys]})
     headers = {
@@ -70,12 +76,12 @@ def test_the_most_waiters(event, key_count, crowd):
     with contextlib.ExitStack() as closing:
         batches = [
             closing.enter_context(Client(crowd.leader.url)).connection
-            for _ in range(WAITERS // WRITES_OF_A_BATCH)
+            for _ in range(waiters // WRITES_OF_A_BATCH)
         ]
         for batch in batches:
             batch.request("POST", "/v1/batch", body, headers)
-        until(lambda: txn.listed["waiter_count"] >= WAITERS, "all writes wait")
-        if event in ("split", "transfer"):
+        until(lambda: txn.listed["waiter_count"] >= waiters, "all writes wait")
+        if is_handover:
             ok(getattr(crowd, event)())
         if event != "timeout":
             ok(txn.commit())

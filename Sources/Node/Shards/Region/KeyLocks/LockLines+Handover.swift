@@ -5,8 +5,8 @@ package import Replication
 package import Transactions
 
 extension LockLines {
-    /// Bytes that a lock or a waiter counts beside its key. It needs far fewer in the record, but
-    /// both leaders handle the whole record in one step, so their number has to stay near 20,000.
+    /// Bytes that a lock counts beside its key. It needs far fewer in the record, but both leaders
+    /// handle the whole record in one step, so their number has to stay near 20,000.
     private static let bytesPerHandedOver = 768
 
     /// What each transaction counts in a handover. Returns nil as soon as the sum exceeds `limit`.
@@ -26,7 +26,8 @@ extension LockLines {
         }
         for place in places.values where range.contains(place.key) {
             guard let id = place.id else { continue }
-            guard add(1, keyBytes: place.key.bytes.count, to: id) else { return nil }
+            // It counts twice, because its write returns to the next leader at once.
+            guard add(2, keyBytes: place.key.bytes.count, to: id) else { return nil }
         }
         return sizes
     }
