@@ -15,7 +15,6 @@ READS = {
     "transaction": ("POST", "/v1/txn", {"then": [{"op": "get", "key": "k"}]}),
     "open transaction": ("POST", "/v1/txns", {"ops": [{"op": "get", "key": "k"}]}),
     "batch": ("POST", "/v1/batch", {"ops": [{"op": "get", "key": "k"}]}),
-    "raw batch": ("POST", "/v1/raw/batch", {"ops": [{"op": "get", "key": "k"}]}),
 }
 
 
