@@ -46,7 +46,8 @@ struct Martlet: AsyncParsableCommand {
             CommandGroup(name: "Cluster", subcommands: CommandList.cluster),
             CommandGroup(name: "Backup", subcommands: CommandList.backup),
             CommandGroup(name: "Diagnosis", subcommands: CommandList.diagnosis),
-            CommandGroup(name: "Other", subcommands: [VersionCommand.self, CompletionCommand.self]),
+            CommandGroup(
+                name: "Other", subcommands: [VersionCommand.self, CompletionCommand.self]),
         ])
 
     /// What `martlet` alone prints: at most twelve lines.
