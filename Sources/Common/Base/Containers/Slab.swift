@@ -30,19 +30,44 @@ package struct Slab<Item: Sendable>: Sendable {
     @usableFromInline final class Places: @unchecked Sendable {
         @usableFromInline let items: UnsafeMutablePointer<Item?>
         @usableFromInline let capacity: Int
+        /// The initialised places. The system provides the memory of the others at their first use.
+        @usableFromInline var count = 0
 
-        @inlinable init(capacity: Int, copying other: Places? = nil) {
+        @inlinable init(capacity: Int) {
             self.capacity = capacity
             items = .allocate(capacity: capacity)
-            items.initialize(repeating: nil, count: capacity)
-            guard let other else { return }
-            withExtendedLifetime(other) { items.update(from: other.items, count: other.capacity) }
         }
 
-        @inlinable deinit { items.deinitialize(count: capacity).deallocate() }
+        @inlinable deinit { items.deinitialize(count: count).deallocate() }
+
+        @inlinable static func empty() -> Places {
+            let new = Places(capacity: 1)
+            new.append()
+            return new
+        }
+
+        @inlinable func append() {
+            (items + count).initialize(to: nil)
+            count += 1
+        }
+
+        @inlinable func copy() -> Places {
+            let new = Places(capacity: capacity)
+            withExtendedLifetime(self) { new.items.initialize(from: items, count: count) }
+            new.count = count
+            return new
+        }
+
+        /// Leaves these places without items.
+        @inlinable func doubled() -> Places {
+            let new = Places(capacity: 2 * capacity)
+            new.items.moveInitialize(from: items, count: count)
+            (new.count, count) = (count, 0)
+            return new
+        }
     }
 
-    @usableFromInline var places = Places(capacity: 1)
+    @usableFromInline var places = Places.empty()
     @usableFromInline var generations: [UInt32] = []
     @usableFromInline var free: [UInt32] = []
     @inlinable package var count: Int { generations.count - free.count }
@@ -52,15 +77,20 @@ package struct Slab<Item: Sendable>: Sendable {
     @inlinable package var isEmpty: Bool { count == 0 }
 
     @inlinable package mutating func insert(_ item: consuming Item) -> Handle {
-        let index = free.popLast() ?? UInt32(generations.count)
-        if index == generations.count { generations.append(0) }
-        if generations.count == places.capacity {
-            places = Places(capacity: 2 * places.capacity, copying: places)
-        }
+        let index = free.popLast() ?? addPlace()
         let handle = Handle(index: index, generation: generations[Int(index)])
         // A free place contains nil. An assignment would copy the item, and the old value too.
         ownAddress(of: handle).initialize(to: consume item)
         return handle
+    }
+
+    @inlinable @inline(never)
+    mutating func addPlace() -> UInt32 {
+        if !isKnownUniquelyReferenced(&places) { unshare() }
+        if places.count == places.capacity { places = places.doubled() }
+        places.append()
+        generations.append(0)
+        return UInt32(generations.count - 1)
     }
 
     /// A free place has a generation that no handle has received yet.
@@ -89,7 +119,7 @@ package struct Slab<Item: Sendable>: Sendable {
     }
 
     @inlinable @inline(never)
-    mutating func unshare() { places = Places(capacity: places.capacity, copying: places) }
+    mutating func unshare() { places = places.copy() }
 
     @inlinable @discardableResult
     package mutating func remove(_ handle: Handle) -> Item? {
