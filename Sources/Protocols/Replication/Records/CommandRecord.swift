@@ -10,15 +10,26 @@ package enum CommandRecord {
     /// Operations that a decoded batch has room for at once: the part of a commit, the finish of
     /// another, and the region's own records.
     private static let usualOperationCount = 12
+    /// Bytes of the field with the version.
+    static let versionBytes = 2
 
+    package static func encode(_ batch: WriteBatch, isSplit: Bool = false) -> Bytes {
+        var bytes = Bytes(capacity: versionBytes + byteCount(of: batch))
+        bytes.appendField(1, varint: isSplit ? RecordVersion.split : RecordVersion.current)
+        append(batch, to: &bytes)
+        return bytes
+    }
+
+    /// The size of the operations.
     // Hot path: every operation of every write. The sizes are computed first, so that the record is
     // written into memory that is allocated once.
-    package static func encode(_ batch: WriteBatch, isSplit: Bool = false) -> Bytes {
-        var total = 2
+    static func byteCount(of batch: WriteBatch) -> Int {
+        var total = 0
         for operation in batch.operations { total += Bytes.fieldByteCount(size(of: operation)) }
-        var bytes = Bytes()
-        bytes.reserveCapacity(total)
-        bytes.appendField(1, varint: isSplit ? RecordVersion.split : RecordVersion.current)
+        return total
+    }
+
+    static func append(_ batch: WriteBatch, to bytes: inout Bytes) {
         for operation in batch.operations {
             bytes.appendHeader(2, byteCount: size(of: operation))
             bytes.appendField(1, varint: UInt64(operation.kind.rawValue))
@@ -26,8 +37,6 @@ package enum CommandRecord {
             append(3, operation.key, of: batch, to: &bytes)
             append(4, operation.value, of: batch, to: &bytes)
         }
-        invariant(bytes.count == total, "a command is as long as it was counted")
-        return bytes
     }
 
     private static func size(of operation: WriteBatch.Operation) -> Int {

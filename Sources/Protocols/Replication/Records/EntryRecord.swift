@@ -2,9 +2,12 @@
 /// proposed, and then only copied. See `records.proto`.
 package import Base
 package import Raft
+internal import Storage
 
 package enum EntryRecord {
     private static let name: StaticString = "an entry"
+    /// More than the bytes around a command.
+    private static let framingBytes = 32
 
     private enum Kind {
         static let blank: UInt64 = 0
@@ -22,7 +25,7 @@ package enum EntryRecord {
     package static func encode(_ entry: Entry, command: Bytes = []) -> Bytes {
         invariant(entry.byteCount == command.count, "an entry tells the size of its command")
         var bytes = Bytes()
-        bytes.reserveCapacity(command.count + 32)
+        bytes.reserveCapacity(command.count + framingBytes)
         RecordVersion.append(to: &bytes)
         bytes.appendField(2, varint: entry.term)
         switch entry.content {
@@ -35,6 +38,26 @@ package enum EntryRecord {
             membership.append(5, to: &bytes)
         }
         return bytes
+    }
+
+    /// Encodes a command in its place, and returns its size too.
+    /// - Parameter split: what the leader adds to a split; nil for any other command.
+    static func encode(_ batch: WriteBatch, split: WriteBatch?, in term: Term)
+        -> (record: Bytes, commandBytes: Int)
+    {
+        var count = CommandRecord.versionBytes + CommandRecord.byteCount(of: batch)
+        if let split { count += CommandRecord.byteCount(of: split) }
+        var bytes = Bytes(capacity: count + framingBytes)
+        RecordVersion.append(to: &bytes)
+        bytes.appendField(2, varint: term)
+        bytes.appendField(3, varint: Kind.command)
+        bytes.appendHeader(4, byteCount: count)
+        let end = bytes.count + count
+        bytes.appendField(1, varint: split == nil ? RecordVersion.current : RecordVersion.split)
+        CommandRecord.append(batch, to: &bytes)
+        if let split { CommandRecord.append(split, to: &bytes) }
+        invariant(bytes.count == end, "a command is as long as it was counted")
+        return (bytes, count)
     }
 
     package static func decode(_ bytes: Bytes) throws(DecodeError) -> Decoded {

@@ -19,7 +19,7 @@ extension Replica {
                     effects.append(.failed(.corrupt("\(place) cannot be read: \(error)")))
                     return
                 }
-            } while handedOver < end && split == nil && batch.byteCount < Limits.mergedWriteBytes
+            } while handedOver < end && split == nil && isWorthMerging(after: batch)
             let record = AppliedRecord(group: group, snapshot: identity(at: handedOver))
             batch.put(.meta, AppliedRecord.key(of: group), record.encoded)
             if let split {
@@ -37,6 +37,12 @@ extension Replica {
             effects.append(.apply(apply))
         }
         forget()
+    }
+
+    /// A large entry begins a batch, because each growth of another would copy it.
+    private func isWorthMerging(after batch: WriteBatch) -> Bool {
+        batch.byteCount < Limits.mergedWriteBytes
+            && items[Int(handedOver + 1 - firstItem)].record.count < Limits.mergedWriteBytes / 4
     }
 
     /// Adds the command of an entry to the batch, and returns its split if it is one.

@@ -8,15 +8,11 @@ internal import Storage
 extension Replica {
     mutating func accepted(_ id: ProposalID, _ position: LogPosition) {
         // A membership change has no command. Its record is created when it is needed.
-        guard let proposed else {
-            proposals.append(Proposal(id: id, position: position))
-            return
+        if let item = proposed.take() {
+            invariant(item.term == position.term, "a proposal is accepted in its term")
+            put(item, at: position.index)
         }
-        let entry = Entry(term: position.term, .command(byteCount: proposed.command.count))
-        let record = EntryRecord.encode(entry, command: proposed.command)
-        put(Item(term: position.term, record: record, batch: proposed.batch), at: position.index)
         proposals.append(Proposal(id: id, position: position))
-        self.proposed = nil
     }
 
     /// Keeps the records of an append for entries that the core has accepted and that have no

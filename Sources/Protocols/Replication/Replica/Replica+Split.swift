@@ -40,9 +40,11 @@ extension Replica {
     }
 
     /// Adds the position that the split will have if the core accepts it as the next entry.
-    func addSplitRecord(to command: inout WriteBatch) {
+    var splitRecord: WriteBatch {
+        var record = WriteBatch()
         let position = LogPosition(index: raft.trail.lastIndex + 1, term: raft.term)
-        SplitRecords(of: group).add(position, to: &command)
+        SplitRecords(of: group).add(position, to: &record)
+        return record
     }
 
     /// Applies the log through the last split that both the log and the snapshot contain, before

@@ -66,8 +66,8 @@ package struct Replica: Sendable {
     struct Item: Sendable {
         var term: Term
         var record: Bytes
-        /// The batch of an entry that was proposed here. Other entries are decoded when they are
-        /// applied.
+        /// The batch of an entry that was proposed here. Splits and other entries are decoded when
+        /// they are applied.
         var batch: WriteBatch?
     }
 
@@ -104,8 +104,8 @@ package struct Replica: Sendable {
     /// Messages that wait for a log write.
     var held: Deque<(after: DurabilityToken, message: PeerMessage)> = []
     package internal(set) var freshness = Freshness()
-    /// The batch that is being proposed to the core.
-    var proposed: (command: Bytes, batch: WriteBatch)?
+    /// The entry that is being proposed to the core.
+    var proposed: Item?
     var raftEffects: RaftEffects = []
     package internal(set) var isRetired = false
 
@@ -189,12 +189,11 @@ package struct Replica: Sendable {
         let (urgency, concernsLease, commit) = (event.urgency, event.concernsLease, raft.commit)
         if urgency == .before { applyPostponed(into: &effects) }
         switch consume event {
-        case .propose(let id, var batch):
-            let isSplit = batch.isSplit
-            if isSplit { addSplitRecord(to: &batch) }
-            let command = CommandRecord.encode(batch, isSplit: isSplit)
-            proposed = (command, batch)
-            raft.step(.propose(id, byteCount: command.count), at: now, into: &raftEffects)
+        case .propose(let id, let batch):
+            let split = batch.isSplit ? splitRecord : nil
+            let (record, byteCount) = EntryRecord.encode(batch, split: split, in: raft.term)
+            proposed = Item(term: raft.term, record: record, batch: split == nil ? batch : nil)
+            raft.step(.propose(id, byteCount: byteCount), at: now, into: &raftEffects)
         case .persisted(let token):
             raft.step(.persisted(token), at: now, into: &raftEffects)
             release(through: token, into: &effects)
