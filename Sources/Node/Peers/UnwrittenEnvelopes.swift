@@ -14,8 +14,8 @@ package struct UnwrittenEnvelopes: Sendable {
     package static let smallBytesMax = 256 << 10
     /// Bytes above which the host writes without a wait, so that the limits of its streams apply.
     package static let bytesMax = 64 << 20
-    /// Bytes that an envelope counts beside its values.
-    private static let bytesPerEnvelope = 256
+    /// Bytes that an envelope, and each further command or outcome, counts beside its values.
+    fileprivate static let bytesPerEnvelope = 256
 
     private var waiting: Deque<(envelope: Envelope, byteCount: Int)> = []
     private var byteCount = 0
@@ -60,11 +60,13 @@ extension Envelope {
     fileprivate var valueBytes: Int {
         switch body {
         case .raft(let message): message.entryBytes
-        case .request(let request): request.valueBytes
-        case .reply(let reply): reply.valueBytes
+        case .request(let request): request.valueBytes + framing(of: request.commands.count)
+        case .reply(let reply): reply.valueBytes + framing(of: reply.outcomes.count)
         default: 0
         }
     }
+
+    private func framing(of count: Int) -> Int { (count - 1) * UnwrittenEnvelopes.bytesPerEnvelope }
 }
 
 extension RegionReply {

@@ -35,6 +35,7 @@ extension Region {
             return shard.send(.reply(reply), to: requester)
         }
         shard.replies.add(reply, from: shard.address, to: requester)
+        if shard.replies.isFull { shard.replies.send(into: &shard.effects) }
     }
 
     /// Without a replica a region is read only while the group's leader is alone, and on its store.
