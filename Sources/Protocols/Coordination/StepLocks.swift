@@ -4,48 +4,60 @@ internal import Commands
 package import Transactions
 
 struct StepLocks {
+    private struct Need {
+        var mode: LockMode
+        /// False for a write that can do without its lock.
+        var isRequired = false
+        var isRead = false
+
+        mutating func join(_ other: Need) {
+            mode = max(mode, other.mode)
+            isRequired = isRequired || other.isRequired
+            isRead = isRead || other.isRead
+        }
+    }
+
     /// Ascending. A lock that the transaction has is asked for again if its value is needed.
     let wanted: [LockedKey]
     let keysToRead: Set<Key>
 
     /// Returns nil if its reads need too many locks. Writes beyond the limit take none.
     init?(_ call: OpenCall, in buffer: borrowing OpenBuffer, limit: Int) {
-        var (named, modes) = (KeyList(), [LockMode]())
-        var (required, read, written) = (Set<Key>(), Set<Key>(), KeyList())
+        var (named, written, needs) = (KeyList(), KeyList(), [Need]())
         for (place, operation) in call.work.then.enumerated() {
             guard let key = operation.key else { continue }
-            var mode = operation.lockMode
+            var need = Need(mode: operation.lockMode)
             switch operation {
             case .get:
                 guard let locked = call.modeOfGet(at: place, in: buffer) else { continue }
-                mode = locked
-                required.insert(key)
-                if buffer.writes[key] == nil, !written.contains(key) { read.insert(key) }
+                (need.mode, need.isRequired) = (locked, true)
+                need.isRead = buffer.writes[key] == nil && !written.contains(key)
             case _ where operation.isWrite:
-                if operation.traits.reads, buffer.writes[key] == nil, !written.contains(key) {
-                    required.insert(key)
-                    read.insert(key)
-                }
+                need.isRead =
+                    operation.traits.reads && buffer.writes[key] == nil && !written.contains(key)
+                need.isRequired = need.isRead
                 written.add(key)
             default: continue
             }
-            if let known = named.add(key) {
-                modes[known] = max(modes[known], mode)
-            } else {
-                modes.append(mode)
-            }
+            if let known = named.add(key) { needs[known].join(need) } else { needs.append(need) }
         }
+        let all = zip(named.keys, needs).sorted { $0.0 < $1.0 }
         var room = max(0, limit - buffer.locks.count)
-        for key in required where buffer.lock(of: key) == nil { room -= 1 }
+        for (key, need) in all where need.isRequired && buffer.lock(of: key) == nil { room -= 1 }
         guard room >= 0 else { return nil }
-        var wanted: [LockedKey] = []
-        for (key, mode) in zip(named.keys, modes).sorted(by: { $0.0 < $1.0 }) {
+        var (wanted, read) = (
+            [LockedKey](), Set<Key>(minimumCapacity: needs.count(where: \.isRead))
+        )
+        for (key, need) in all {
+            if need.isRead { read.insert(key) }
             if let held = buffer.lock(of: key) {
-                if mode > held.mode || read.contains(key) { wanted.append(held.upgraded(to: mode)) }
-            } else if required.contains(key) {
-                wanted.append(LockedKey(key, mode))
+                if need.mode > held.mode || need.isRead {
+                    wanted.append(held.upgraded(to: need.mode))
+                }
+            } else if need.isRequired {
+                wanted.append(LockedKey(key, need.mode))
             } else if room > 0 {
-                wanted.append(LockedKey(key, mode))
+                wanted.append(LockedKey(key, need.mode))
                 room -= 1
             }
         }
