@@ -118,7 +118,15 @@ package struct WriteBatch: Hashable, Sendable {
         }
     }
 
-    /// The same with this number, big-endian, in the place of the last eight bytes of each key.
+    /// The same for a large batch. It copies the bytes of this one instead, and empties the other.
+    package mutating func append(taking other: inout WriteBatch) {
+        let otherCount = other.count
+        other.append(self)
+        self = exchange(&other, with: WriteBatch())
+        operations = Array(operations[otherCount...] + operations[..<otherCount])
+    }
+
+    /// Appends with this number, big-endian, in the place of the last eight bytes of each key.
     package mutating func append(_ other: WriteBatch, endingKeysWith number: UInt64) {
         let shift = arena.count - MemoryLayout<UInt64>.size
         append(other)

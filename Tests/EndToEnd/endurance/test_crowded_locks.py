@@ -5,7 +5,7 @@ import json
 
 import pytest
 from harness import Client, encode, until
-from harness.busy import BUSY_SECONDS_MAX, require_short_turns
+from harness.busy import require_short_turns
 from open_txns import Txn, holders, lock, ok, problem, put
 
 pytestmark = pytest.mark.long
@@ -14,11 +14,9 @@ LOCKS_OF_A_TXN = 10_000
 WRITES_OF_A_BATCH = 2_048
 #: The bounds of a region, from bounds.md.
 WAITERS = 16_384
-HANDED_OVER_WAITERS = 8_192
-HANDED_OVER_LOCKS = 20_000
 LARGEST_TXNS = 33
-#: At these bounds a slow processor needs about the usual limit. An unbounded step needs far more.
-CROWDED_SECONDS_MAX = 2 * BUSY_SECONDS_MAX
+#: Bytes that make the keys of one transaction fill 5 of the 16 MiB of a handover.
+LONG_KEY = 500
 
 
 class Crowd:
@@ -35,9 +33,9 @@ class Crowd:
     def begin(self, keys):
         return Txn(self.cluster, *map(lock, keys), node=self.gateway)
 
-    def fill(self, txn_count):
+    def fill(self, txn_count, width=0):
         return [
-            self.begin(f"k{txn:02}{number:04}" for number in range(LOCKS_OF_A_TXN))
+            self.begin(f"k{txn:02}{key:04}".ljust(width, "x") for key in range(LOCKS_OF_A_TXN))
             for txn in range(txn_count)
         ]
 
@@ -52,8 +50,7 @@ class Crowd:
         return self.change("transfer-leader", store_id=self.third.id)
 
     def require_short_turns(self):
-        turns = {repr(node): node.busy.measure() for node in self.cluster.serving()}
-        require_short_turns(turns, CROWDED_SECONDS_MAX)
+        require_short_turns({repr(node): node.busy.measure() for node in self.cluster.serving()})
 
 
 @pytest.fixture
@@ -65,10 +62,8 @@ def crowd(new_cluster):
 @pytest.mark.parametrize("event", ["commit", "timeout", "split", "transfer"])
 def test_the_most_waiters(event, key_count, crowd):
     keys = [f"k{number % key_count}" for number in range(WRITES_OF_A_BATCH)]
-    is_handover = event in ("split", "transfer")
-    waiters = HANDED_OVER_WAITERS if is_handover else WAITERS
     txn = crowd.begin(set(keys))
-    body = encode({"ops": [put(key) for key in keys]})
+    body = encode({"ops": [put(key, number) for number, key in enumerate(keys)]})
     headers = {
         "Content-Type": "application/json",
         "Request-Timeout": "8" if event == "timeout" else "600",
@@ -76,23 +71,27 @@ def test_the_most_waiters(event, key_count, crowd):
     with contextlib.ExitStack() as closing:
         batches = [
             closing.enter_context(Client(crowd.leader.url)).connection
-            for _ in range(waiters // WRITES_OF_A_BATCH)
+            for _ in range(WAITERS // WRITES_OF_A_BATCH)
         ]
         for batch in batches:
             batch.request("POST", "/v1/batch", body, headers)
-        until(lambda: txn.listed["waiter_count"] >= waiters, "all writes wait")
-        if is_handover:
+        until(lambda: txn.listed["waiter_count"] >= WAITERS, "all writes wait")
+        if event in ("split", "transfer"):
             ok(getattr(crowd, event)())
         if event != "timeout":
             ok(txn.commit())
         failed = sum(json.load(each.getresponse())["failed"] for each in batches)
     assert failed == (WAITERS if event == "timeout" else 0)
+    if not failed:
+        last = crowd.gateway.send("GET", f"/v1/kv/{keys[-1]}")
+        assert last.body == b"%d" % (WRITES_OF_A_BATCH - 1), "a batch keeps its order"
     crowd.require_short_turns()
 
 
+@pytest.mark.parametrize(("txn_count", "width"), [(LARGEST_TXNS, 0), (3, LONG_KEY)])
 @pytest.mark.parametrize("event", ["split", "transfer"])
-def test_the_largest_handover_keeps_all_locks(event, crowd):
-    txns = crowd.fill(HANDED_OVER_LOCKS // LOCKS_OF_A_TXN)
+def test_the_largest_handover_keeps_all_locks(event, txn_count, width, crowd):
+    txns = crowd.fill(txn_count, width)
     ok(getattr(crowd, event)())
     for txn in txns:
         txn.await_listed(key_count=LOCKS_OF_A_TXN)
@@ -100,10 +99,26 @@ def test_the_largest_handover_keeps_all_locks(event, crowd):
     crowd.require_short_turns()
 
 
-def test_the_most_locks_are_listed_and_postpone_changes(crowd):
+def test_the_largest_merge_keeps_all_locks(crowd):
+    txns = crowd.fill(3)
+    ok(crowd.change("split", space="kv", key="k015"))
+    merge = {"space": "kv", "key": "k015"}
+    until(lambda: crowd.leader.send("POST", "/v1/regions/merge", merge).status == 200, "a merge")
+    for txn in txns:
+        txn.await_listed(key_count=LOCKS_OF_A_TXN)
+        ok(txn.commit())
+    crowd.require_short_turns()
+
+
+def test_the_most_locks_are_listed(crowd):
     crowd.fill(LARGEST_TXNS)
     assert len(holders(crowd.cluster)) == LARGEST_TXNS
     ok(crowd.leader.send("POST", "/v1/delete-range", {"prefix": "z"}))
+    crowd.require_short_turns()
+
+
+def test_locks_beyond_a_handover_postpone_changes(crowd):
+    crowd.fill(4, LONG_KEY)
     for response in crowd.split(), crowd.transfer():
         assert "martlet txn list" in problem(response, 409, "membership_conflict")["detail"]
     crowd.require_short_turns()
@@ -125,7 +140,7 @@ def test_the_most_locks_end_with_their_leadership(crowd):
 
 
 def test_a_stopping_leader_hands_over_the_small_transactions(crowd):
-    crowd.fill(LARGEST_TXNS)
+    crowd.fill(4, LONG_KEY)
     small = crowd.begin(["small"])
     crowd.leader.stop()
     small.await_listed(key_count=1)

@@ -80,11 +80,11 @@ class BusyTime:
         return bool(found)
 
 
-def require_short_turns(seconds_by_cause, limit=BUSY_SECONDS_MAX):
+def require_short_turns(seconds_by_cause):
     """Fails with all causes above the limit."""
     long = [
         f"{seconds * 1000:.0f} ms in {cause}"
         for cause, seconds in seconds_by_cause.items()
-        if seconds > limit
+        if seconds > BUSY_SECONDS_MAX
     ]
     require(not long, f"an event loop has not polled for {', '.join(long)}")

@@ -29,6 +29,26 @@ import Transactions
         #expect(try holderAndSince(ids.map { .init($0, .shared, since: since) }) == [])
     }
 
+    @Test func theRecordsOfAMergeAreJoinedWithTheirIDs() throws {
+        let first = handover([.init(ids[1], since: since)])
+        let waiters = ids.map { LockHandover.Waiter($0, isTaker: true, wait: .seconds(1)) }
+        let second = LockHandover(
+            lines: [
+                .init(Key([1]), grants: [.init(ids[0], .update)], waiters: waiters),
+                .init(Key([2]), grants: ids.map { .init($0, .shared, since: since) }),
+                .init(Key([3]), waiters: waiters),
+            ],
+            reservations: [
+                RangeReservation(
+                    .all, by: ids[0], cutoff: WallTime(milliseconds: 1), stopsWrites: true)
+            ])
+        let records: [Lookup] = [.found(first.encoded), .missing, .found(second.encoded)]
+        let joined = try #require(try LockHandover.joined(records))
+        let all = LockHandover(lines: first.lines + second.lines, reservations: second.reservations)
+        #expect(try LockHandover(.found(joined)) == all)
+        #expect(try LockHandover.joined([.missing, .found(LockHandover().encoded)]) == nil)
+    }
+
     private func handover(_ grants: [LockHandover.Grant]) -> LockHandover {
         LockHandover(lines: [.init(Key([0x6B]), grants: grants)])
     }

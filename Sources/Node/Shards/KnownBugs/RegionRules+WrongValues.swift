@@ -102,16 +102,10 @@ extension RegionRules {
     }
 
     @inline(__always)
-    func injectBug(in handover: inout LockHandover) {
-        if mutations.has(.changesDropLocks) { handover = LockHandover() }
-        if mutations.has(.changesDropQueues) {
-            for place in handover.lines.indices { handover.lines[place].waiters = [] }
-        }
-        if mutations.has(.changesKeepOneHolder) {
-            for place in handover.lines.indices {
-                handover.lines[place].grants = handover.lines[place].grants.suffix(1)
-            }
-        }
+    func injectBug(in line: inout LockHandover.Line) {
+        if mutations.has(.changesDropLocks) { line = LockHandover.Line(line.key) }
+        if mutations.has(.changesDropQueues) { line.waiters = [] }
+        if mutations.has(.changesKeepOneHolder) { line.grants = line.grants.suffix(1) }
     }
 }
 

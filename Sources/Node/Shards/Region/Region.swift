@@ -43,7 +43,10 @@ struct Region {
     var leadership: Leadership?
     /// Stored for the same reason as `hasReplica`.
     private(set) var hasLeadership = false
+    /// Whether it has a leadership without a `HandoverDraft`.
+    private(set) var isDeciding = false
     var succession = Succession()
+    var inheritance: LockInheritance?
 
     /// What stays in the slot of a destroyed replica.
     init(vacating group: GroupID, core: Int, _ settings: ShardSettings) {
@@ -72,7 +75,17 @@ struct Region {
     @discardableResult
     mutating func replaceLeadership(by new: consuming Leadership?) -> Leadership? {
         hasLeadership = new != nil
+        isDeciding = hasLeadership
         return exchange(&leadership, with: new)
+    }
+
+    @discardableResult
+    mutating func replaceDraft(by new: HandoverDraft?) -> HandoverDraft? {
+        defer {
+            leadership?.draft = new
+            isDeciding = hasLeadership && new == nil
+        }
+        return leadership?.draft
     }
 
     // MARK: What the shard asks

@@ -36,6 +36,8 @@ extension Region {
         if leads { visit(PostponedWrites.self) }
         visit(Admission.self)
         visit(KeyLocks.self)
+        visit(LockInheritance.self)
+        if leads { visit(HandoverDraft.self) }
         if leads { visit(HandoverState.self) }
         if leads { visit(RangeIntent.self) }
         if leads { visit(SplitRequest.self) }

@@ -46,10 +46,7 @@ extension Shard {
         region: RegionDescriptor, term: Term, locks: LockHandover
     )] {
         table.regions.filter(\.hasLeadership).map {
-            (
-                $0.descriptor, $0.term,
-                $0.admission.keyLocks.handover(of: .all, at: now, on: state.work)
-            )
+            ($0.descriptor, $0.term, $0.admission.keyLocks.snapshot(at: now, on: state.work))
         }
     }
 

@@ -32,6 +32,7 @@ package struct ShardSettings: Sendable {
     package var sweepPause = Limits.regionSweepPause
     package var entryBytes = Limits.entryBytes
     package var lockWakesPerTurn = Limits.lockWakesPerTurn
+    package var handedOverPerTurn = Limits.handedOverPerTurn
     package var looksInline = Limits.looksInline
     package var conditionBytesPerTurn = Limits.conditionBytesPerTurn
     /// The host passes the same limits to the reads of its threads.

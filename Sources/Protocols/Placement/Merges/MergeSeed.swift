@@ -109,13 +109,8 @@ package struct MergeSeed: Hashable, Sendable {
     }
 
     private func addKeyLocks(to batch: inout WriteBatch) throws(StorageError) {
-        var joined = LockHandover()
-        for found in records(LockHandover.key(of:)) {
-            guard let handover = try LockHandover(found) else { continue }
-            joined.lines += handover.lines
-            joined.reservations += handover.reservations
-        }
-        if !joined.isEmpty { batch.put(.raw, LockHandover.key(of: group), joined.encoded) }
+        guard let joined = try LockHandover.joined(records(LockHandover.key(of:))) else { return }
+        batch.put(.raw, LockHandover.key(of: group), joined)
     }
 
     private func addVersionRecords(

@@ -44,12 +44,17 @@ package struct LockHandover: Hashable, Sendable {
         package init(_ key: Key, grants: [Grant] = [], waiters: [Waiter] = []) {
             (self.key, self.grants, self.waiters) = (key, grants, waiters)
         }
+
+        /// The work of writing or loading it, counted in locks with short keys.
+        package var weight: Int {
+            max(1, grants.count + waiters.count) + key.bytes.count / bytesPerWeight
+        }
     }
 
     /// Bytes of the record. It is one log entry, and no larger than that of the largest request.
     package static let bytesMax = Limits.bodyBytes
-    /// More than the tags, lengths and numbers of a line with one grant.
-    private static let framingBytes = 64
+    /// Bytes that take about as long to copy as a lock takes to handle.
+    static let bytesPerWeight = 512
 
     package var lines: [Line]
     package var reservations: [RangeReservation]
@@ -65,74 +70,21 @@ package struct LockHandover: Hashable, Sendable {
             ? SystemSpace.key("key-locks") : RegionDescriptor.ownKey("key-locks", of: group)
     }
 
-    /// Each id is written once, before its first use, and then named by its position from 1.
     package var encoded: Bytes {
-        var bytes = Bytes(capacity: lines.reduce(0) { $0 + $1.key.bytes.count + Self.framingBytes })
-        RecordVersion.append(to: &bytes)
-        var numbers: [OpenID: UInt64] = [:]
-        func list(_ id: OpenID) {
-            guard numbers[id] == nil else { return }
-            numbers[id] = UInt64(numbers.count + 1)
-            bytes.appendField(2, use: KeyUse(id, .least))
-        }
-        for line in lines { for grant in line.grants { list(grant.id) } }
-        for line in lines { for waiter in line.waiters { list(waiter.id) } }
-        for line in lines {
-            bytes.appendMessage(3) { bytes in
-                bytes.appendField(1, bytes: line.key.bytes)
-                let writer = line.grants.first { $0.mode >= .update }
-                bytes.appendField(2, varint: writer.flatMap { numbers[$0.id] } ?? 0)
-                bytes.appendField(3, optionalVarint: writer?.since?.rawValue)
-                for waiter in line.waiters {
-                    bytes.appendMessage(4) { bytes in
-                        bytes.appendField(1, varint: numbers[waiter.id] ?? 0)
-                        bytes.appendField(2, bool: waiter.isTaker)
-                        bytes.appendField(3, varint: waiter.wait.wholeNanoseconds)
-                        bytes.appendField(4, varint: waiter.mode.rawValue)
-                    }
-                }
-                if let writer, line.grants.count == 1 {
-                    return bytes.appendField(6, varint: writer.mode.rawValue)
-                }
-                for grant in line.grants {
-                    bytes.appendMessage(5) { bytes in
-                        bytes.appendField(1, varint: numbers[grant.id] ?? 0)
-                        bytes.appendField(2, varint: grant.mode.rawValue)
-                        bytes.appendField(3, optionalVarint: grant.since?.rawValue)
-                    }
-                }
-            }
-        }
-        for reservation in reservations { bytes.appendField(4, reservation: reservation) }
-        return RawRecord.encode(bytes, expiresAt: nil)
+        var writer = Writer(capacity: 0)
+        for line in lines { for grant in line.grants { writer.list(grant.id) } }
+        for line in lines { for waiter in line.waiters { writer.list(waiter.id) } }
+        for line in lines { writer.append(line) }
+        for reservation in reservations { writer.append(reservation) }
+        return RawRecord.encode(writer.bytes, expiresAt: nil)
     }
 
     /// Returns nil if the read has found no record.
     package init?(_ found: Lookup) throws(StorageError) {
-        guard case .found(let value) = found else { return nil }
-        do throws(DecodeError) {
-            try self.init(decoding: value)
-        } catch {
-            throw .corrupt("the locks that a leader has handed over: \(error)")
-        }
-    }
-
-    private init(decoding value: Bytes) throws(DecodeError) {
+        guard var reader = try Reader(found) else { return nil }
         self.init()
-        let plain = try RawRecord.value(of: value, at: WallTime(milliseconds: 0))
-        var reader = WireReader(plain?.value ?? [])
-        var version = RecordVersion(of: "a handover of locks")
-        var ids: [OpenID] = []
-        while let field = try reader.next() {
-            switch field.number {
-            case 1: try version.read(field, &reader)
-            case 2: ids.append(try reader.use(field).id)
-            case 3: lines.append(try reader.line(field, among: ids))
-            case 4: reservations.append(try reader.reservation(field))
-            default: try reader.skip(field)
-            }
-        }
-        try version.finish(reader)
+        while let line = try reader.next() { lines.append(line) }
+        reservations = reader.reservations
     }
 }
 
@@ -166,66 +118,5 @@ extension WireReader {
             throw DecodeError(expected: "the owner and the keys of a reservation", offset: offset)
         }
         return RangeReservation(range, by: owner, cutoff: cutoff, stopsWrites: stopsWrites)
-    }
-
-    fileprivate mutating func line(_ field: Field, among ids: [OpenID]) throws(DecodeError)
-        -> LockHandover.Line
-    {
-        var reader = try message(field)
-        var line = LockHandover.Line(.least)
-        var (writer, mode, since) = (OpenID?.none, LockMode.exclusive, Timestamp?.none)
-        while let field = try reader.next() {
-            switch field.number {
-            case 1: line.key = Key(try reader.copied(field))
-            case 2: writer = try id(reader.count(field), among: ids)
-            case 3: since = Timestamp(rawValue: try reader.varint(field))
-            case 4: line.waiters.append(try reader.waiter(field, among: ids))
-            case 5: line.grants.append(try reader.grant(field, among: ids))
-            case 6: mode = try lockMode(reader.varint(field))
-            default: try reader.skip(field)
-            }
-        }
-        if let writer, line.grants.isEmpty { line.grants = [.init(writer, mode, since: since)] }
-        return line
-    }
-
-    private mutating func grant(_ field: Field, among ids: [OpenID]) throws(DecodeError)
-        -> LockHandover.Grant
-    {
-        var reader = try message(field)
-        var (number, mode, since) = (0, LockMode.exclusive, Timestamp?.none)
-        while let field = try reader.next() {
-            switch field.number {
-            case 1: number = try reader.count(field)
-            case 2: mode = try lockMode(reader.varint(field))
-            case 3: since = Timestamp(rawValue: try reader.varint(field))
-            default: try reader.skip(field)
-            }
-        }
-        return LockHandover.Grant(try id(number, among: ids), mode, since: since)
-    }
-
-    private mutating func waiter(_ field: Field, among ids: [OpenID]) throws(DecodeError)
-        -> LockHandover.Waiter
-    {
-        var reader = try message(field)
-        var (number, isTaker, wait, mode) = (0, false, Duration.zero, LockMode.exclusive)
-        while let field = try reader.next() {
-            switch field.number {
-            case 1: number = try reader.count(field)
-            case 2: isTaker = try reader.bool(field)
-            case 3: wait = min(.nanoseconds(try reader.varint(field)), Limits.requestTimeoutMax)
-            case 4: mode = try lockMode(reader.varint(field))
-            default: try reader.skip(field)
-            }
-        }
-        return LockHandover.Waiter(try id(number, among: ids), mode, isTaker: isTaker, wait: wait)
-    }
-
-    private func id(_ number: Int, among ids: [OpenID]) throws(DecodeError) -> OpenID {
-        guard ids.indices.contains(number - 1) else {
-            throw DecodeError(expected: "the number of a listed transaction", offset: offset)
-        }
-        return ids[number - 1]
     }
 }

@@ -54,6 +54,7 @@ extension World {
         }
         // One waiter stands for the thousand that a turn wakes.
         if options.script == nil, options.seed % 7 == 3 { settings.lockWakesPerTurn = 1 }
+        if options.script == nil, options.seed % 5 == 2 { settings.handedOverPerTurn = 1 }
         // Small parts stand for those whose finish reads the intents.
         if options.script == nil, options.seed.isMultiple(of: 5) {
             settings.rules.keptIntentBytes = 0

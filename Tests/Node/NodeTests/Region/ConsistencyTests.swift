@@ -3,6 +3,7 @@ import Base
 import Node
 import Raw
 import Replication
+import Storage
 import Testing
 import Transactions
 
@@ -19,13 +20,16 @@ import Transactions
     }
 
     @Test(arguments: [(LockMode.shared, false), (.update, true)])
-    func theHoldersOfAKeyDoNotConflict(mode: LockMode, isReported: Bool) {
+    func theHoldersOfAKeyDoNotConflict(mode: LockMode, isReported: Bool) throws {
         let key = Part.key("k")
         let grants = [1, 2].map {
             LockHandover.Grant(OpenID(anchor: key, startedAt: Part.wall($0)), mode)
         }
         var locks = KeyLocks(lease: .seconds(2))
-        locks.inherit(LockHandover(lines: [.init(key, grants: grants)]), in: .all, at: .origin)
+        let record = LockHandover(lines: [.init(key, grants: grants)]).encoded
+        var found = try #require(try LockInheritance(.found(record), of: .all, in: 1))
+        try found.goOn(.max, at: .origin)
+        locks.inherit(found, at: .origin)
         #expect((locks.inconsistency != nil) == isReported)
     }
 

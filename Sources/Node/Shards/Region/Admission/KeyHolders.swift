@@ -54,7 +54,7 @@ extension Limits {
 
 extension Dictionary {
     /// A large table gets its final size at once, because growing it would stall the event loop.
-    mutating func reserve(_ more: Int, ofAtMost limit: Int) {
+    fileprivate mutating func reserve(_ more: Int, ofAtMost limit: Int) {
         guard count + more > capacity else { return }
         reserveCapacity(Swift.max(count + more, count > Limits.keysRehashed / 2 ? limit : 0))
     }

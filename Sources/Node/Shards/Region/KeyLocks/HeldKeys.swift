@@ -2,11 +2,13 @@
 ///
 /// They are sorted, so that a question about a range need not visit the locks of a whole region.
 internal import Base
+internal import Transactions
 
 struct HeldKeys: Sendable {
     /// Ascending.
     private(set) var all: [Key] = []
-    private var byteCount = 0
+    /// What they count towards the bound of the region.
+    private(set) var lockBytes = 0
 
     subscript(range: KeyRange) -> ArraySlice<Key> {
         let first = all.partitionPoint { $0 < range.start }
@@ -16,18 +18,13 @@ struct HeldKeys: Sendable {
 
     func contains(_ key: Key) -> Bool { index(of: key) != nil }
 
-    func byteCount(in range: KeyRange) -> Int {
-        let keys = self[range]
-        return keys.count == all.count ? byteCount : keys.byteCount
-    }
-
     /// Returns false if the transaction has the key already.
     mutating func insert(_ key: Key) -> Bool {
         let isLast = all.last.map { $0 < key } ?? true
         let index = isLast ? all.count : all.partitionPoint { $0 < key }
         guard isLast || all[index] != key else { return false }
         all.insert(key, at: index)
-        byteCount += key.bytes.count
+        lockBytes += key.lockBytes
         return true
     }
 
@@ -35,16 +32,24 @@ struct HeldKeys: Sendable {
     mutating func remove(_ keys: Set<Key>?) -> [Key] {
         guard let keys else { return exchange(&self, with: HeldKeys()).all }
         let removed = keys.compactMap(index(of:)).sorted(by: >).map { all.remove(at: $0) }
-        byteCount -= removed.byteCount
+        lockBytes -= removed.lockBytes
         return removed
     }
 
-    /// Returns the keys that it has removed.
-    mutating func keep(inside range: KeyRange) -> [Key] {
-        let kept = self[range]
-        let removed = Array(all[..<kept.startIndex]) + all[kept.endIndex...]
-        guard !removed.isEmpty else { return [] }
-        (all, byteCount) = (Array(kept), byteCount - removed.byteCount)
+    /// Removes keys until the bytes are spent, and returns them.
+    mutating func remove(outside range: KeyRange, spending bytes: inout Int) -> [Key] {
+        var removed: [Key] = []
+        let (start, end) = (self[range].startIndex, self[range].endIndex)
+        for part in [end..<all.count, 0..<start] {
+            var first = part.upperBound
+            while bytes > 0, first > part.lowerBound {
+                first -= 1
+                bytes -= all[first].lockBytes
+            }
+            removed += all[first..<part.upperBound]
+            all.removeSubrange(first..<part.upperBound)
+        }
+        lockBytes -= removed.lockBytes
         return removed
     }
 
@@ -55,5 +60,9 @@ struct HeldKeys: Sendable {
 }
 
 extension Sequence<Key> {
-    fileprivate var byteCount: Int { reduce(0) { $0 + $1.bytes.count } }
+    var lockBytes: Int { reduce(0) { $0 + $1.lockBytes } }
+}
+
+extension Key {
+    var lockBytes: Int { bytes.count + Limits.bytesPerOpenKey }
 }

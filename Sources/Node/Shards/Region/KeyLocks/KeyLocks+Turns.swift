@@ -24,7 +24,7 @@ extension KeyLocks {
     }
 
     /// The first key that an ordinary write or a commit may not pass.
-    func obstacle(to id: OpenID?, among demand: LockDemand, besides own: Key?) -> Key? {
+    func obstacle(to id: OpenID?, among demand: LockDemand, besides own: Key? = nil) -> Key? {
         func stops(_ key: Key, _ mode: LockMode) -> Bool {
             guard key != own else { return false }
             let claim: LockLines.Claim = lines.all[key]?.mode(of: id) == nil ? .passage : .upgrade

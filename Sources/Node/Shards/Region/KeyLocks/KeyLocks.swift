@@ -12,7 +12,7 @@
 /// waiter, and no lease ends. A woken write asks again, and so learns how its wait has ended.
 package import Base
 internal import DequeModule
-package import Replication
+internal import Replication
 package import Transactions
 
 package struct KeyLocks: Sendable {
@@ -32,6 +32,8 @@ package struct KeyLocks: Sendable {
     private var leases: [OpenID: Instant] = [:]
     private var waits: [WriteTask.Handle: Wait] = [:]
     private var sealed: KeyRange?
+    /// What a split has given away may stay in the lines for some turns, but nobody gets it.
+    private(set) var ownKeys = KeyRange.all
     /// No lease and no wait ends before this time.
     private var expiry = Instant.distantFuture
     private var backlog = LockBacklog()
@@ -126,6 +128,9 @@ package struct KeyLocks: Sendable {
         return enqueue(place(at: busy, until: end)) ? .waits : .noRoomToWait
     }
 
+    /// Lets a write ask again in a later turn, after the others that were postponed.
+    package mutating func postpone(_ write: WriteTask.Handle) { backlog.writes.append(write) }
+
     // MARK: Queues
 
     private mutating func enqueue(_ place: LockLines.Place) -> Bool {
@@ -163,7 +168,7 @@ package struct KeyLocks: Sendable {
 
     /// Gives a key to all waiters whose turn has come.
     private mutating func advance(_ key: Key, on work: inout CoreWork) {
-        guard !isSealed(key) else { return }
+        guard !isSealed(key), ownKeys.contains(key) else { return }
         while let (number, hasFailed) = next(at: key), let place = lines.places[number] {
             guard hasTime(work) else { return backlog.add(key) }
             if hasFailed {
@@ -197,7 +202,7 @@ package struct KeyLocks: Sendable {
     }
 
     private mutating func wakeEnded(on work: inout CoreWork) {
-        while hasTime(work), let write = backlog.endedWaits.popFirst() {
+        while hasTime(work), let write = backlog.writes.popFirst() {
             work.admitAgain([write])
             work.lockWakes += 1
         }
@@ -207,7 +212,7 @@ package struct KeyLocks: Sendable {
         _ write: WriteTask.Handle, with result: Turn, on work: inout CoreWork
     ) {
         waits[write]?.result = result
-        backlog.endedWaits.append(write)
+        backlog.writes.append(write)
         wakeEnded(on: &work)
     }
 
@@ -315,6 +320,7 @@ package struct KeyLocks: Sendable {
     /// the turn has no time for all of them, `expiry` stays due.
     package mutating func expire(at now: Instant, on work: inout CoreWork) {
         backlog.freeSomeMemory()
+        forgetStrays(on: &work)
         catchUp(on: &work)
         guard expiry <= now else { return }
         let lapsed = sealed == nil ? Set(leases.filter { $0.value <= now }.keys) : []
@@ -330,7 +336,7 @@ package struct KeyLocks: Sendable {
         }
         var freed = 0
         for id in lapsed.sorted() {
-            guard freed < LockBacklog.keysFreedPerTurn else { return }
+            guard freed < LockBacklog.keysLapsedPerTurn else { return }
             freed += lines.heldKeys[id]?.all.count ?? 0
             release(id, on: &work)
         }
@@ -345,7 +351,7 @@ package struct KeyLocks: Sendable {
     /// Seals these keys in the place of those before; nil seals none. All leases begin anew,
     /// because renewals may not have found the leader meanwhile.
     package mutating func seal(_ range: KeyRange?, at now: Instant, on work: inout CoreWork) {
-        guard exchange(&sealed, with: range) != nil, range != .all else { return }
+        guard let old = exchange(&sealed, with: range), old != range, range != .all else { return }
         for id in Array(leases.keys) { extendLease(of: id, at: now) }
         for (number, place) in lines.places where place.write == nil && !place.isTaker {
             lines.detach(number, until: now + lease)
@@ -354,41 +360,39 @@ package struct KeyLocks: Sendable {
         advanceAll(on: &work)
     }
 
-    /// Takes over the locks in the range from an earlier leader. They are sealed at first.
-    package mutating func inherit(_ handover: LockHandover, in range: KeyRange, at now: Instant) {
-        sealed = .all
-        lines.makeRoom(for: handover.lines)
-        for line in handover.lines where range.contains(line.key) {
-            for grant in line.grants { lines.add(grant, at: line.key) }
-            for waiter in line.waiters {
-                let isHolder =
-                    waiter.isTaker && lines.heldKeys[waiter.id]?.contains(line.key) == true
-                lines.append(
-                    LockLines.Place(
-                        key: line.key, id: waiter.id,
-                        claim: !waiter.isTaker ? .passage : isHolder ? .upgrade : .lock,
-                        mode: waiter.mode,
-                        end: now + waiter.wait))
-                if waiter.isTaker { extendLease(of: waiter.id, at: now) }
-            }
-        }
-        for id in lines.heldKeys.keys { extendLease(of: id, at: now) }
-        for one in handover.reservations { _ = reservations.set(one, until: now + lease) }
+    /// Takes over the locks of an earlier leader. They are sealed at first.
+    package mutating func inherit(_ found: LockInheritance, at now: Instant) {
+        (lines, sealed) = (found.lines, .all)
+        for id in lines.holdersAndTakers { extendLease(of: id, at: now) }
+        for one in found.reader.reservations { _ = reservations.set(one, until: now + lease) }
     }
+
+    mutating func discard(_ unused: consuming LockLines) { backlog.discard(unused) }
 
     /// Forgets the keys outside a range, or with nil everything. All queued writes are dismissed,
     /// because their requests may have keys on both sides. Those inside keep their places.
     package mutating func keep(inside range: KeyRange?, on work: inout CoreWork) {
+        (ownKeys, backlog.strays) = (range ?? .all, ([], []))
         for number in lines.places.keys.sorted() {
             guard let place = lines.places[number] else { continue }
-            if range?.contains(place.key) == false {
-                endWait(number, .dismissed, on: &work)
+            if !ownKeys.contains(place.key) {
+                backlog.strays.places.append(number)
             } else if let write = place.write, !lines.isCalled(number) {
                 wake(write, with: .dismissed, on: &work)
             }
         }
-        if let range { return lines.free(outside: range) }
-        backlog.discard(exchange(&lines, with: LockLines()))
+        guard range == nil else {
+            backlog.strays.holders = Array(lines.heldKeys.keys)
+            return forgetStrays(on: &work)
+        }
+        discard(exchange(&lines, with: LockLines()))
         (leases, reservations, sealed, expiry) = ([:], Reservations(), nil, .distantFuture)
+    }
+
+    private mutating func forgetStrays(on work: inout CoreWork) {
+        while hasTime(work), let number = backlog.strays.places.popFirst() {
+            endWait(number, .dismissed, on: &work)
+        }
+        backlog.freeStrays(in: &lines, outside: ownKeys)
     }
 }

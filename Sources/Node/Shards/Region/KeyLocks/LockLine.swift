@@ -26,6 +26,7 @@ struct LockLine: Sendable {
     private(set) var existsCount: Int32 = 0
 
     var hasWaiters: Bool { !queue.isEmpty || !called.isEmpty }
+    var isInUse: Bool { hasWaiters || !grants.isEmpty }
 
     /// Whether a waiter of this mode stops all behind it, so that a walk along the queue can end.
     func endsQueue(_ mode: LockMode) -> Bool {
@@ -69,10 +70,9 @@ struct LockLine: Sendable {
         if waiter.mode == .exists { existsCount += change }
     }
 
-    /// Removes a waiter, whether it is called or not. Returns whether the line is still in use.
-    mutating func remove(_ number: LockLines.Number) -> Bool {
+    /// Removes a waiter, whether it is called or not.
+    mutating func remove(_ number: LockLines.Number) {
         if called.removeValue(forKey: number) == nil { dequeue(number) }
-        return hasWaiters || !grants.isEmpty
     }
 
     /// The numbers ascend, except among called writes that have returned to the head of the queue.

@@ -46,7 +46,7 @@ struct LockLines: Sendable {
     /// Waiting writes of one region. Other stores need room for their renewals beside them.
     private static let placesMax = Limits.requestsFromPeers / 4
 
-    private(set) var all: [Key: LockLine] = [:]
+    private(set) var all = LineTable(countMax: bytesMax / Limits.bytesPerOpenKey)
     private(set) var places: [Number: Place] = [:]
     private(set) var heldKeys: [OpenID: HeldKeys] = [:]
     private(set) var vacant = VacantPlaces()
@@ -54,7 +54,7 @@ struct LockLines: Sendable {
     private var placesByWrite: [WriteTask.Handle: Number] = [:]
     private var lastNumber: Number = 0
     /// The memory of the held keys.
-    private var byteCount = 0
+    private(set) var byteCount = 0
     private var heldBytes = Holdings(beyond: LockLines.bytesMax)
     private var heldPlaces = Holdings(beyond: LockLines.placesMax)
 
@@ -76,29 +76,29 @@ struct LockLines: Sendable {
     /// In the order of arrival, and so with repetitions.
     var keysOfPlaces: [Key] { places.keys.sorted().compactMap { places[$0]?.key } }
 
-    /// Spares the tables their growth in steps.
-    mutating func makeRoom(for lines: [LockHandover.Line]) {
-        all.reserveCapacity(all.count + lines.count)
-        places.reserveCapacity(lines.reduce(places.count) { $0 + $1.waiters.count })
+    /// With repetitions.
+    var holdersAndTakers: [OpenID] {
+        heldKeys.keys + places.values.compactMap { $0.isTaker ? $0.id : nil }
     }
+
+    mutating func expect(keys count: Int) { all.expect(count) }
 
     // MARK: Holders
 
     /// The mode is stronger than any in which the transaction has the key.
     mutating func add(_ grant: LockHandover.Grant, at key: Key) {
-        all.reserve(1, ofAtMost: Self.bytesMax / Limits.bytesPerOpenKey)
-        all[key, default: LockLine()].grants.append(grant)
+        all.update(key) { $0.grants.append(grant) }
         guard heldKeys[grant.id, default: HeldKeys()].insert(key) else { return }
         heldBytes.add(key.lockBytes, of: grant.id.caller, fits: byteCount < Self.bytesMax)
         byteCount += key.lockBytes
     }
 
     mutating func confirm(_ key: Key, of id: OpenID, at version: Timestamp) {
-        all[key]?.confirm(id, at: version)
+        all.update(key) { $0.confirm(id, at: version) }
     }
 
     mutating func weaken(_ key: Key, of id: OpenID, to mode: LockMode) {
-        all[key]?.weaken(id, to: mode)
+        all.update(key) { $0.weaken(id, to: mode) }
     }
 
     /// Frees these keys if the transaction holds them, or with nil all. Returns those with waiters.
@@ -106,26 +106,31 @@ struct LockLines: Sendable {
         free(of: id) { $0.remove(keys) }
     }
 
-    mutating func free(outside range: KeyRange) {
-        for id in Array(heldKeys.keys) { _ = free(of: id) { $0.keep(inside: range) } }
+    /// Frees locks of about so many bytes, and removes the holders that have no further ones.
+    mutating func free(_ bytes: Int, outside range: KeyRange, of holders: inout [OpenID]) {
+        var left = bytes
+        while left > 0, let id = holders.last {
+            _ = free(of: id) { $0.remove(outside: range, spending: &left) }
+            guard left > 0 else { return }
+            holders.removeLast()
+            left -= Limits.bytesPerOpenKey
+        }
     }
 
     private mutating func free(of id: OpenID, _ remove: (inout HeldKeys) -> [Key]) -> [Key] {
         guard var held = heldKeys.removeValue(forKey: id) else { return [] }
         let freed = remove(&held)
         if !held.all.isEmpty { heldKeys[id] = held }
-        let freedBytes = freed.reduce(0) { $0 + $1.lockBytes }
+        let freedBytes = freed.lockBytes
         byteCount -= freedBytes
         heldBytes.release(freedBytes, of: id.caller)
-        var awaited: [Key] = []
-        for key in freed {
-            guard var line = all.removeValue(forKey: key) else { continue }
-            line.grants.removeAll { $0.id == id }
-            if line.hasWaiters { awaited.append(key) }
-            if line.hasWaiters || !line.grants.isEmpty { all[key] = line }
+        defer { shrinkIfEmpty() }
+        return freed.filter { key in
+            all.update(key) { line in
+                line.grants.removeAll { $0.id == id }
+                return line.hasWaiters
+            }
         }
-        shrinkIfEmpty()
-        return awaited
     }
 
     // MARK: Places
@@ -134,7 +139,7 @@ struct LockLines: Sendable {
         heldPlaces.add(1, of: place.caller, fits: places.count < Self.placesMax)
         lastNumber += 1
         places[lastNumber] = place
-        all[place.key, default: LockLine()].insert(place.waiter(lastNumber))
+        all.update(place.key) { [lastNumber] in $0.insert(place.waiter(lastNumber)) }
         if let id = place.id { placesByID[id, default: []].append(lastNumber) }
         guard let write = place.write else { return vacant.add(lastNumber, place) }
         placesByWrite[write] = lastNumber
@@ -142,8 +147,10 @@ struct LockLines: Sendable {
 
     mutating func call(_ number: Number) {
         guard let place = places[number] else { return }
-        all[place.key]?.dequeue(number)
-        all[place.key]?.called[number] = place.mode
+        all.update(place.key) { line in
+            line.dequeue(number)
+            line.called[number] = place.mode
+        }
     }
 
     /// Gives a vacant place to the write that has returned. An ordinary write returns as a taker if
@@ -154,11 +161,13 @@ struct LockLines: Sendable {
         }
         placesByWrite[write] = number
         vacant.remove(number, old)
-        if !isCalled(number) {
-            all[new.key]?.replace(with: new.waiter(number))
-        } else if new.isTaker || new.mode > old.mode {
-            all[new.key]?.called[number] = nil
-            all[new.key]?.insert(new.waiter(number), at: 0)
+        all.update(new.key) { line in
+            if line.called[number] == nil {
+                line.replace(with: new.waiter(number))
+            } else if new.isTaker || new.mode > old.mode {
+                line.called[number] = nil
+                line.insert(new.waiter(number), at: 0)
+            }
         }
     }
 
@@ -185,40 +194,40 @@ struct LockLines: Sendable {
             }
             if placesByID.values[own].isEmpty { placesByID.remove(at: own) }
         }
-        if let line = all.index(forKey: place.key), !all.values[line].remove(number) {
-            all.remove(at: line)
-            shrinkIfEmpty()
-        }
+        all.update(place.key) { $0.remove(number) }
+        shrinkIfEmpty()
         return place
     }
 
     /// A dictionary keeps the memory of its largest size.
     private mutating func shrinkIfEmpty() {
-        if all.isEmpty, max(all.capacity, places.capacity) > Limits.keysDecidedInline {
-            (all, places, heldKeys, placesByID, placesByWrite) = ([:], [:], [:], [:], [:])
+        guard all.isEmpty, max(all.capacity, places.capacity) > Limits.keysDecidedInline else {
+            return
         }
+        (all, places, heldKeys, placesByID, placesByWrite) = (Self().all, [:], [:], [:], [:])
     }
 }
 
 extension LockLines {
     /// See `Shard.inconsistency`. The least message is the same in every order of a dictionary.
     var inconsistency: String? {
-        if let found = all.compactMap(inconsistency(at:of:)).min() { return found }
-        guard all.values.reduce(0, { $0 + $1.queue.count + $1.called.count }) == places.count,
+        let entries = all.entries
+        if let found = entries.compactMap(inconsistency(at:of:)).min() { return found }
+        guard
+            entries.reduce(0, { $0 + $1.line.queue.count + $1.line.called.count }) == places.count,
             placesByWrite.count == places.values.count(where: { $0.write != nil }),
             placesByWrite.allSatisfy({ places[$0.value]?.write == $0.key }),
             vacant.all.sorted() == places.filter({ $1.write == nil && $1.id != nil }).keys.sorted(),
             placesByID.values.joined().count == places.values.count(where: { $0.id != nil }),
             placesByID.allSatisfy({ id, own in own.allSatisfy { places[$0]?.id == id } })
         else { return "the places of waiters differ from their indexes" }
-        guard heldKeys.values.flatMap(\.all).reduce(0, { $0 + $1.lockBytes }) == byteCount,
+        guard heldKeys.values.flatMap(\.all).lockBytes == byteCount,
             heldKeys.allSatisfy({ id, own in own.all.allSatisfy { all[$0]?.mode(of: id) != nil } })
         else { return "the held keys differ from their index" }
         return nil
     }
 
     private func inconsistency(at key: Key, of line: LockLine) -> String? {
-        guard line.hasWaiters || !line.grants.isEmpty else { return "\(key) has an empty line" }
         for grant in line.grants {
             if line.hasHolder(against: grant.mode, besides: grant.id) {
                 return "two holders of \(key) conflict"
@@ -235,10 +244,6 @@ extension LockLines {
             && line.called.keys.allSatisfy { places[$0]?.key == key }
         return hasPlaces ? nil : "a waiter for \(key) has no place"
     }
-}
-
-extension Key {
-    fileprivate var lockBytes: Int { bytes.count + Limits.bytesPerOpenKey }
 }
 
 extension KeyLocks {

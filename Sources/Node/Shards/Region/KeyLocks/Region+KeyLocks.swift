@@ -25,6 +25,7 @@ extension Region {
         }
         let end = mayWait ? Admission.endOfWait(before: task.deadline, at: now.instant) : nil
         var turn: KeyLocks.Turn
+        var isPostponed = false
         if isTaker, var hold = work.hold, var end {
             // A called write may itself wait for a stalled commit.
             if hold.wait == .zero, !hold.keys.contains(where: \.isGranted) {
@@ -35,8 +36,12 @@ extension Region {
                 hold, for: write, until: end, at: now.instant, on: &shard.work)
         } else {
             let keys = keysThatLocksStop(work)
-            turn = admission.keyLocks.pass(
-                write, keys, of: work.hold?.holder, until: end, on: &shard.work)
+            isPostponed = end != nil && postponesWait(write, task, for: keys, on: &shard)
+            turn =
+                isPostponed
+                ? .waits
+                : admission.keyLocks.pass(
+                    write, keys, of: work.hold?.holder, until: end, on: &shard.work)
             if let key = work.then.first?.key, rules.keepsOrderOfBatches {
                 let (request, position) = (task.place.request, task.place.index)
                 turn = shard.requests[request]?.order(turn, at: position, of: key) ?? turn
@@ -46,7 +51,7 @@ extension Region {
         case .passes: return nil
         case .waits:
             admission.stepAside(write, on: &shard.work)
-            shard.counters.lockWaits += 1
+            if !isPostponed { shard.counters.lockWaits += 1 }
             return .waits(.turn)
         case .held(let key):
             if isTaker, awaitsVerdict(write, on: key, at: now, shard: &shard) {
@@ -63,6 +68,22 @@ extension Region {
         case .noRoomToLock: return .refused(.overloaded(resource: .keyLocks))
         case .noRoomToWait: return .refused(.overloaded(resource: .lockWaits))
         }
+    }
+
+    /// The later writes of a large batch join their queues in later turns. They count as stopped
+    /// meanwhile (`StoppedWrites`). A write that could pass is not postponed, because an earlier
+    /// one of its key may be refused before it, and be sent again.
+    private mutating func postponesWait(
+        _ write: WriteTask.Handle, _ task: WriteTask, for keys: LockDemand,
+        on shard: inout ShardState
+    ) -> Bool {
+        guard task.place.index >= settings.lockWakesPerTurn, !task.wasPostponed,
+            !admission.keyLocks.hasWaited(write),
+            admission.keyLocks.obstacle(to: task.command.work?.hold?.holder, among: keys) != nil
+        else { return false }
+        shard.work.writes[write]?.wasPostponed = true
+        admission.keyLocks.postpone(write)
+        return true
     }
 
     /// A woken write stays behind the stopped writes of its batch, also if the last lock is gone.

@@ -30,11 +30,12 @@ struct VacantPlaces: Sendable {
     }
 
     mutating func remove(_ number: LockLines.Number, _ place: LockLines.Place) {
-        guard let id = place.id, let index = numbers[id]?[place.key]?.firstIndex(of: number) else {
-            return
-        }
-        numbers[id]?[place.key]?.remove(at: index)
-        if numbers[id]?[place.key]?.isEmpty == true { numbers[id]?[place.key] = nil }
-        if numbers[id]?.isEmpty == true { numbers[id] = nil }
+        guard let own = place.id.flatMap({ numbers.index(forKey: $0) }),
+            let line = numbers.values[own].index(forKey: place.key),
+            let index = numbers.values[own].values[line].firstIndex(of: number)
+        else { return }
+        numbers.values[own].values[line].remove(at: index)
+        if numbers.values[own].values[line].isEmpty { numbers.values[own].remove(at: line) }
+        if numbers.values[own].isEmpty { numbers.remove(at: own) }
     }
 }

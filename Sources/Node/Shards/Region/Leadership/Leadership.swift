@@ -31,6 +31,7 @@ struct Leadership: Sendable {
     var split: SplitRequest?
     var drain = MergeDrain()
     var handover = HandoverState.absent
+    var draft: HandoverDraft?
     /// The keys whose locks a split in progress gives away.
     var keysOfChild: KeyRange?
     /// In region 1, the last registry that this leader has proposed.

@@ -27,7 +27,9 @@ extension Region {
         do throws(StorageError) {
             let found = try TimeRecord(shard.readRecord(.raw, TimeRecord.key(of: group)))
             let record = found ?? TimeRecord()
-            guard !waitsForReserve(in: record, at: now) else { return }
+            guard !waitsForReserve(in: record, at: now), try loadHandover(at: now, on: shard) else {
+                return
+            }
             let hasVersions = range.mayHaveVersions(by: record)
             guard let locks = try storedLocks(hasVersions: hasVersions, at: now, on: &shard) else {
                 return
@@ -58,7 +60,7 @@ extension Region {
                 records: group.records)
             if let closing = succession.closing(in: term) { new.closing = closing }
             if isOracle { try new.loadPauses(at: now, on: shard) }
-            new.handover = try inheritLocks(at: now, on: shard)
+            new.handover = inheritLocks(at: now)
             let sections = try storedSections(on: shard)
             replaceLeadership(by: new)
             adopt(sections, at: now.instant)

@@ -37,8 +37,8 @@ package struct GroupChanges: Sendable {
         /// The table to propose before the change, so that no store id is assigned twice.
         var table: StoreTable?
         /// The shards of other cores have to know first that the group will be more than one
-        /// replica.
-        var waitsForReaders = true
+        /// replica, and a `HandoverDraft` has to be complete.
+        var isUnproposed = true
     }
 
     /// The proposal id of membership changes and splits; no slab handle reaches this value.
@@ -96,15 +96,18 @@ package struct GroupChanges: Sendable {
 
     /// Returns the change once, when no other core reads directly any more.
     package mutating func takeDue() -> (action: Action, table: StoreTable?)? {
-        guard let change = current, change.waitsForReaders else { return nil }
-        current?.waitsForReaders = false
+        guard let change = current, change.isUnproposed else { return nil }
+        current?.isUnproposed = false
         return (change.action, change.table)
     }
+
+    /// Makes the change due again, because it has not been proposed.
+    mutating func postpone() { current?.isUnproposed = true }
 
     /// The end of a leadership ends a transfer, and a change that was not proposed yet.
     package var resultOfStepDown: GroupChangeResult? {
         if transferTarget != nil { return .done }
-        return current?.waitsForReaders == true ? .notLeader(nil) : nil
+        return current?.isUnproposed == true ? .notLeader(nil) : nil
     }
 
     /// Returns who waits for the result, and whether the store is drained now; nil without a

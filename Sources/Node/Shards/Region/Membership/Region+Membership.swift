@@ -57,6 +57,7 @@ extension Region {
         case .describe(let next):
             stepReplica(.propose(GroupChanges.proposal, next.command), at: now, on: &shard)
         case .transfer(let target, _):
+            guard draftHandover(of: .all, at: now, on: &shard) else { return }
             returnReserve(at: now, on: &shard)
             if let obstacle = handOverAllLocks(at: now, on: &shard) {
                 return finishChange(obstacle, at: now, on: &shard)

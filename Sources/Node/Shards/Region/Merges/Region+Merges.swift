@@ -29,7 +29,9 @@ extension Region {
                 return shard.tellDirectory(.merge(.answer(route, obstacle)))
             }
             // The director repeats its order.
-            guard isWritingNothing(on: shard) else { return }
+            guard isWritingNothing(on: shard),
+                draftHandover(of: .all, for: step, at: now, on: &shard)
+            else { return }
             guard handOverAllLocks(at: now, on: &shard) == nil else {
                 return shard.tellDirectory(.merge(.answer(route, .inUse)))
             }

@@ -67,11 +67,11 @@ extension Region {
     /// Proposes records that no client waits for. Earlier writes of this turn get an entry of their
     /// own.
     mutating func proposeAlone(
-        _ records: WriteBatch, at now: Now, on shard: inout ShardState
+        _ records: consuming WriteBatch, at now: Now, on shard: inout ShardState
     ) -> ProposalID? {
         guard isServing, shard.failure == nil else { return nil }
         proposeNext(at: now, on: &shard)
-        proposals.add { $0.append(records) }
+        proposals.add { $0.append(taking: &records) }
         return proposeNext(at: now, on: &shard)
     }
 

@@ -119,6 +119,7 @@ extension Region {
         guard let halves = sections.divided(after: split.child.versionedRange) else {
             return finishChange(.underWay, at: now, on: &shard)
         }
+        guard draftHandover(of: split.child.versionedRange, at: now, on: &shard) else { return }
         range.beginSplit(split)
         // The writes that are already decided go first, with the time that the child inherits.
         leadership?.time.recordExpired()
@@ -131,7 +132,7 @@ extension Region {
         } else if let marks = leadership?.intent.recordOfChild {
             command.put(.raw, DeletionRecord.key(of: child), marks.encoded)
         }
-        if let obstacle = handOverLocks(to: split.child, in: &command, at: now, on: &shard) {
+        if let obstacle = handOverLocks(to: child, in: &command, at: now, on: &shard) {
             return finishChange(obstacle, at: now, on: &shard)
         }
         inheritRestores(of: split.child, in: &command)

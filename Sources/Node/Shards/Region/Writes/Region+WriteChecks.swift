@@ -21,7 +21,7 @@ extension Region {
     /// its key would be decided without it.
     @inline(__always)
     var mayDecide: Bool {
-        status.isServing && !status.isHandingOver && hasLeadership
+        status.isServing && !status.isHandingOver && isDeciding
             || !rules.appliesBeforeDeciding(status)
     }
 

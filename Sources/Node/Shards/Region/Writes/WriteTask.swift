@@ -28,6 +28,8 @@ package struct WriteTask: Sendable {
     var waitsWithoutTicket = false
     /// Whether its request has a `WriteGrant`.
     var hasGrant = false
+    /// Whether it has left its first wait for a lock to a later turn.
+    var wasPostponed = false
     var pass = Admission.Pass()
     /// Used only by versioned writes.
     var attempt = TransactionAttempt()

@@ -3,6 +3,7 @@ import Base
 import DequeModule
 import Node
 import Replication
+import Storage
 import Testing
 import Transactions
 
@@ -71,7 +72,7 @@ private final class Leader {
     /// Lets turns pass until nothing is due. Returns the clients that they wake.
     func finishTurns() -> [UInt64] {
         var all: [UInt64] = []
-        for _ in 0..<20 where locks.deadline <= now {
+        for _ in 0..<40 where locks.deadline <= now {
             work.lockWakes = 0
             all += pass(seconds: 0, renewing: [])
         }
@@ -91,13 +92,35 @@ private final class Leader {
         #expect(turn == .passes)
     }
 
-    func handover(without omitted: Set<OpenID> = []) -> LockHandover {
-        locks.handover(of: .all, without: omitted, at: now, on: work)
+    func handover() -> LockHandover { locks.snapshot(at: now, on: work) }
+
+    /// Writes the record, and returns it with the number of turns.
+    func draft(of range: KeyRange = .all) -> (record: Lookup, isCut: Bool, turns: Int) {
+        var (draft, turns) = (HandoverDraft(of: locks, in: range), 0)
+        while !draft.isComplete, turns < 100 {
+            draft.goOn(Limits.handedOverPerTurn, of: locks, at: now, on: work)
+            turns += 1
+        }
+        let put = draft.finish(for: .first)
+        return (.found(Bytes(put.arena[put.operations[0].value])), draft.isCut, turns)
     }
 
-    func successor() -> Leader {
+    /// Loads a record, and returns the number of turns.
+    @discardableResult
+    func inherit(_ record: Lookup) throws -> Int {
+        var found = try #require(try LockInheritance(record, of: .all, in: 1))
+        var turns = 0
+        while !found.isComplete, turns < 100 {
+            try found.goOn(Limits.handedOverPerTurn, at: now)
+            turns += 1
+        }
+        locks.inherit(found, at: now)
+        return turns
+    }
+
+    func successor() throws -> Leader {
         let next = Leader()
-        next.locks.inherit(handover(), in: .all, at: next.now)
+        try next.inherit(draft().record)
         #expect(next.take(99) == .dismissed)
         next.locks.seal(nil, at: next.now, on: &next.work)
         return next
@@ -161,17 +184,37 @@ private final class Leader {
         #expect(leader.finishTurns() == [])
     }
 
-    @Test(arguments: [(7_000, 0), (1_000, 4_000)])
-    func aHandoverThatIsTooLargeLosesOnlyItsLargestHolder(keyCount: Int, padding: Int) {
-        for client: UInt64 in 1...3 { leader.lock(keyCount, padding: padding, for: client) }
-        #expect(leader.locks.fitsHandover(of: .all))
-        leader.lock(keyCount + 1, padding: padding, for: 4)
-        #expect(!leader.locks.fitsHandover(of: .all))
-        #expect(leader.locks.fitsHandover(of: KeyRange(start: Key([2]))))
-        let omitted = leader.locks.tooLargeForHandover(of: .all)
-        #expect(omitted == [Leader.id(4)])
-        let rest = leader.handover(without: omitted)
-        #expect(rest.lines.count == 3 * keyCount && rest.encoded.count <= LockHandover.bytesMax)
+    @Test func theLocksThatASplitGivesAwayAreFreedOverSeveralTurnsAndGoToNobody() {
+        for client: UInt64 in 1...3 { leader.lock(Limits.openLocks, for: client) }
+        _ = leader.woken { $0.keep(inside: KeyRange(start: Key([3, 1])), on: &$1) }
+        #expect(leader.locks.deadline <= leader.now)
+        #expect(leader.handover().lines.count == Limits.openLocks - 256)
+        #expect(leader.finishTurns() == [] && leader.locks.inconsistency == nil)
+        #expect(leader.end(3) == [] && leader.locks.isEmpty)
+    }
+
+    @Test func aLargeHandoverIsWrittenAndLoadedOverSeveralTurns() throws {
+        for client: UInt64 in 2...4 { leader.lock(Limits.openLocks, for: client) }
+        #expect(leader.take(1) == .passes)
+        #expect((5...10_000).allSatisfy { leader.take($0) == .waits })
+        let (record, isCut, turns) = leader.draft()
+        #expect(!isCut && turns > 3 * Limits.openLocks / Limits.handedOverPerTurn)
+        let next = Leader()
+        #expect(try next.inherit(record) > 4 * Limits.openLocks / Limits.handedOverPerTurn)
+        #expect(next.handover() == leader.handover() && next.locks.inconsistency == nil)
+    }
+
+    @Test func aFullHandoverLacksOnlyLocksOfItsLargestHolder() throws {
+        for client: UInt64 in 2...4 { leader.lock(1_300, padding: 4_000, for: client) }
+        #expect(!leader.draft().isCut)
+        leader.lock(1_301, padding: 4_000, for: 1)
+        #expect(!leader.draft(of: KeyRange(start: Key([2]))).isCut)
+        let (record, isCut, _) = leader.draft()
+        let holders = try #require(try LockHandover(record)).lines.map { $0.grants[0].id }
+        let counts = [1, 2, 3, 4].map { client in holders.count { $0 == Leader.id(client) } }
+        #expect(isCut && counts[0] < 1_301 && counts.dropFirst() == [1_300, 1_300, 1_300])
+        guard case .found(let bytes) = record else { return }
+        #expect(bytes.count <= LockHandover.bytesMax)
     }
 
     @Test func aRangeWriteMeetsTheFirstKeyOfAnotherHolder() {
@@ -193,18 +236,18 @@ private final class Leader {
         #expect([2, 3, 4].map { leader.take($0) } == [.dismissed, .dismissed, .passes])
     }
 
-    @Test func waitersReturnToTheirPlacesInAnyOrder() {
+    @Test func waitersReturnToTheirPlacesInAnyOrder() throws {
         _ = [leader.take(1), leader.take(2), leader.put(3), leader.take(4)]
-        let next = leader.successor()
+        let next = try leader.successor()
         #expect(
             [next.take(5), next.take(4), next.put(3), next.take(2)].allSatisfy { $0 == .waits })
         #expect([1, 2, 3, 4].map(next.end) == [[2], [3], [4], [5]])
     }
 
-    @Test func theWritesOfABatchReturnToOnePlaceEach() {
+    @Test func theWritesOfABatchReturnToOnePlaceEach() throws {
         _ = [leader.take(1), leader.put(20, inBatchOf: 2), leader.put(21, inBatchOf: 2)]
         _ = leader.take(3)
-        let next = leader.successor()
+        let next = try leader.successor()
         #expect(next.take(3) == .waits)
         #expect([20, 21, 22].allSatisfy { next.put($0, inBatchOf: 2) == .waits })
         #expect(next.locks.inconsistency == nil)
@@ -212,28 +255,28 @@ private final class Leader {
         #expect(next.locks.inconsistency == nil)
     }
 
-    @Test func aWriteThatDoesNotReturnKeepsItsPlaceForOneLease() {
+    @Test func aWriteThatDoesNotReturnKeepsItsPlaceForOneLease() throws {
         _ = [leader.take(1), leader.put(2), leader.take(3)]
-        let next = leader.successor()
+        let next = try leader.successor()
         #expect(next.take(3) == .waits)
         #expect(next.end(1).isEmpty)
         #expect(next.pass(seconds: 2, renewing: [3]) == [3])
     }
 
-    @Test func aWaitDoesNotBeginAnewAtTheNextLeader() {
+    @Test func aWaitDoesNotBeginAnewAtTheNextLeader() throws {
         _ = [leader.take(1), leader.take(2)]
         #expect(leader.pass(seconds: 15, renewing: [1, 2]).isEmpty)
-        let next = leader.successor()
+        let next = try leader.successor()
         #expect(next.take(2) == .waits)
         #expect(next.pass(seconds: 5, renewing: [1, 2]) == [2])
         #expect(next.take(2) == .timedOut(Leader.key))
     }
 
-    @Test func aLockThatWasTakenAgainCountsAsInterrupted() {
+    @Test func aLockThatWasTakenAgainCountsAsInterrupted() throws {
         let told = Leader.hold(1, since: 5)
         _ = leader.take(1)
         _ = leader.locks.confirm(told, at: Timestamp(rawValue: 5))
-        #expect(leader.successor().locks.interrupted(of: told).isEmpty)
+        #expect(try leader.successor().locks.interrupted(of: told).isEmpty)
         _ = leader.pass(seconds: 2, renewing: [])
         #expect(leader.take(1) == .passes)
         _ = leader.locks.confirm(told, at: Timestamp(rawValue: 9))
@@ -250,12 +293,12 @@ private final class Leader {
         #expect([1, 6, 2].map(leader.end) == [[], [2], [3, 4]])
     }
 
-    @Test func anUpgradeWaitsOnlyForHoldersAlsoAtTheNextLeader() {
+    @Test func anUpgradeWaitsOnlyForHoldersAlsoAtTheNextLeader() throws {
         _ = [
             leader.take(1, .shared), leader.take(2, .shared), leader.take(3),
             leader.take(1, .update),
         ]
-        let next = leader.successor()
+        let next = try leader.successor()
         #expect([next.take(3), next.take(1, .update)] == [.waits, .waits])
         #expect([2, 1].map(next.end) == [[1], [3]])
     }

@@ -9,6 +9,7 @@
 /// A leader whose change fails erases its own record in the same way.
 internal import Base
 internal import Messages
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
@@ -24,33 +25,55 @@ enum HandoverState: Hashable, Sendable {
 }
 
 extension Region {
-    /// Seals the locks that a change gives away, and adds their record to its batch.
+    /// Begins the record of these keys. If it needs further turns, the region decides nothing
+    /// meanwhile, and then repeats the change in progress or the order of the merge.
+    /// - Returns: whether the record is complete.
+    mutating func draftHandover(
+        of keys: KeyRange, for merge: MergeStep? = nil, at now: Now, on shard: inout ShardState
+    ) -> Bool {
+        guard hasLeadership else { return true }
+        if leadership?.draft?.keys != keys {
+            releaseKeyLocksOfProposedCommits(on: &shard)
+            replaceDraft(by: HandoverDraft(of: admission.keyLocks, in: keys))
+            goOnWithDraft(at: now, on: shard)
+        }
+        leadership?.draft?.merge = merge
+        guard leadership?.draft?.isComplete == false else { return true }
+        if merge == nil { changes.postpone() }
+        updateSeal(at: now, on: &shard)
+        return false
+    }
+
+    fileprivate mutating func goOnWithDraft(at now: Now, on shard: borrowing ShardState) {
+        let (weight, rules, locks) = (settings.handedOverPerTurn, rules, admission.keyLocks)
+        leadership?.draft?.goOn(weight, of: locks, at: now.instant, on: shard.work) {
+            rules.injectBug(in: &$0)
+        }
+    }
+
+    /// Seals the locks that a change gives away, and adds their complete draft to its batch.
     /// - Parameter child: the new region of a split; nil if all locks go to the next leader.
     /// - Returns: the result of the change if the locks are too large.
     mutating func handOverLocks(
-        to child: RegionDescriptor? = nil, in batch: inout WriteBatch, at now: Now,
+        to child: GroupID? = nil, in batch: inout WriteBatch, at now: Now,
         on shard: inout ShardState
     ) -> GroupChangeResult? {
-        guard let state = leadership?.handover else { return nil }
-        releaseKeyLocksOfProposedCommits(on: &shard)
-        let keys = child?.versionedRange ?? .all
-        var omitted = Set<OpenID>()
-        if !admission.keyLocks.fitsHandover(of: keys) {
-            // A refusal would lose all locks with the process.
-            guard child == nil, shard.store.demands.isStopping else {
-                return .impossible(
-                    "open transactions have locked too many keys of the region; "
-                        + "wait for them, or roll some back (martlet txn list)")
-            }
-            omitted = admission.keyLocks.tooLargeForHandover(of: keys)
+        guard var draft = replaceDraft(by: nil) else { return nil }
+        defer { updateSeal(at: now, on: &shard) }
+        // A refusal would lose all locks with the process.
+        guard !draft.isCut || child == nil && shard.store.demands.isStopping else {
+            return .impossible(
+                "open transactions have locked more than \(LockHandover.bytesMax) bytes of keys; "
+                    + "wait for them, or roll some back (martlet txn list)")
         }
-        var handover = admission.keyLocks.handover(
-            of: keys, without: omitted, at: now.instant, on: shard.work)
-        rules.injectBug(in: &handover)
-        guard !handover.isEmpty || child == nil && state != .absent else { return nil }
-        batch.put(.raw, LockHandover.key(of: child?.route.region ?? group), handover.encoded)
-        if child == nil { leadership?.handover = .needed } else { leadership?.keysOfChild = keys }
-        updateSeal(at: now, on: &shard)
+        guard !draft.isEmpty || child == nil && leadership?.handover != .absent else { return nil }
+        var record = draft.finish(for: child ?? group)
+        batch.append(taking: &record)
+        if child == nil {
+            leadership?.handover = .needed
+        } else {
+            leadership?.keysOfChild = draft.keys
+        }
         return nil
     }
 
@@ -60,7 +83,8 @@ extension Region {
     mutating func handOverAllLocks(at now: Now, on shard: inout ShardState) -> GroupChangeResult? {
         var record = WriteBatch()
         if let obstacle = handOverLocks(in: &record, at: now, on: &shard) { return obstacle }
-        if record.isEmpty || proposeAlone(record, at: now, on: &shard) != nil { return nil }
+        guard !record.isEmpty else { return nil }
+        if proposeAlone(consume record, at: now, on: &shard) != nil { return nil }
         endHandover(at: now, on: &shard)
         return .overloaded
     }
@@ -71,23 +95,33 @@ extension Region {
             leadership?.handover = .obsolete(eraseAt: now.instant)
         }
         leadership?.keysOfChild = nil
+        replaceDraft(by: nil)
         updateSeal(at: now, on: &shard)
-    }
-
-    /// Loads the locks that the last leader has left.
-    mutating func inheritLocks(at now: Now, on shard: borrowing ShardState) throws(StorageError)
-        -> HandoverState
-    {
-        guard let found = try LockHandover(shard.readRecord(.raw, LockHandover.key(of: group)))
-        else { return .absent }
-        admission.keyLocks.inherit(found, in: range.keys.versioned, at: now.instant)
-        return .obsolete(eraseAt: now.instant)
     }
 
     fileprivate mutating func updateSeal(at now: Now, on shard: inout ShardState) {
         guard let state = leadership?.handover else { return }
-        let keys = state == .absent ? leadership?.keysOfChild : KeyRange.all
+        let keys = state == .absent ? leadership?.draft?.keys ?? leadership?.keysOfChild : .all
         admission.keyLocks.seal(keys, at: now.instant, on: &shard.work)
+    }
+}
+
+extension HandoverDraft: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? { region.isDeciding ? nil : .origin }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        guard region.hasLeadership, !region.isDeciding else { return }
+        guard region.leadership?.draft?.isComplete == true else {
+            return region.goOnWithDraft(at: now, on: shard)
+        }
+        if let step = region.leadership?.draft?.merge {
+            region.obey(step, for: region.descriptor.route, at: now, on: &shard)
+        } else {
+            region.goOnWithChange(at: now, on: &shard)
+        }
+        // An obstacle may have appeared meanwhile.
+        region.replaceDraft(by: nil)
+        region.updateSeal(at: now, on: &shard)
     }
 }
 
