@@ -124,6 +124,19 @@ def test_locks_beyond_a_handover_postpone_changes(crowd):
     crowd.require_short_turns()
 
 
+def test_a_drain_that_locks_postpone_lets_them_end(crowd):
+    # A drain is refused unless the first region can move.
+    ok(crowd.split())
+    crowd.cluster.transfer_leader(crowd.cluster.region_of("k", "kv")["region_id"], crowd.leader.id)
+    crowd.fill(4, LONG_KEY)
+    drain = crowd.leader.send("POST", f"/v1/stores/{crowd.leader.id}/drain")
+    problem(drain, 504, "deadline_exceeded")
+    for number in range(100):
+        ok(crowd.third.send("PUT", f"/v1/kv/b{number}", b"1"))
+    crowd.gateway.kill()
+    crowd.cluster.until(lambda: not holders(crowd.cluster), "all leases end")
+
+
 def test_the_most_locks_end_with_their_gateway(crowd):
     crowd.fill(LARGEST_TXNS)
     crowd.gateway.kill()

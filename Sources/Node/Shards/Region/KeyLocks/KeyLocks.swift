@@ -348,12 +348,14 @@ package struct KeyLocks: Sendable {
 
     // MARK: Changes of the leader and of the range
 
-    /// Seals these keys in the place of those before; nil seals none. All leases begin anew,
-    /// because renewals may not have found the leader meanwhile.
-    package mutating func seal(_ range: KeyRange?, at now: Instant, on work: inout CoreWork) {
+    /// Seals these keys in the place of those before; nil seals none.
+    /// - Parameter renews: all leases begin anew, because renewals may not have found the leader.
+    package mutating func seal(
+        _ range: KeyRange?, renews: Bool = true, at now: Instant, on work: inout CoreWork
+    ) {
         guard let old = exchange(&sealed, with: range), old != range, range != .all else { return }
-        for id in Array(leases.keys) { extendLease(of: id, at: now) }
-        for (number, place) in lines.places where place.write == nil && !place.isTaker {
+        for id in Array(leases.keys) where renews { extendLease(of: id, at: now) }
+        for (number, place) in lines.places where renews && place.write == nil && !place.isTaker {
             lines.detach(number, until: now + lease)
         }
         expiry = now
@@ -381,10 +383,8 @@ package struct KeyLocks: Sendable {
                 wake(write, with: .dismissed, on: &work)
             }
         }
-        guard range == nil else {
-            backlog.strays.holders = Array(lines.heldKeys.keys)
-            return forgetStrays(on: &work)
-        }
+        backlog.strays.holders = range == nil ? [] : Array(lines.heldKeys.keys)
+        guard range == nil else { return forgetStrays(on: &work) }
         discard(exchange(&lines, with: LockLines()))
         (leases, reservations, sealed, expiry) = ([:], Reservations(), nil, .distantFuture)
     }

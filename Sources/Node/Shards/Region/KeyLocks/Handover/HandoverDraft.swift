@@ -42,10 +42,11 @@ package struct HandoverDraft: Sendable {
             }
             left -= line.weight
             change(&line)
-            guard !line.isEmpty, !writer.appendIfItFits(line) else { continue }
-            (isComplete, isCut) = (true, true)
+            if !line.isEmpty, !writer.appendIfItFits(line) { cut() }
         }
     }
+
+    mutating func cut() { (isComplete, isCut) = (true, true) }
 
     package mutating func finish(for group: GroupID) -> WriteBatch { writer.finish(for: group) }
 }

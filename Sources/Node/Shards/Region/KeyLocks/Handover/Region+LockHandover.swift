@@ -24,6 +24,18 @@ enum HandoverState: Hashable, Sendable {
     case erasing(entry: UInt64)
 }
 
+/// Keys whose record was too large. History without it: (1) a drain asks for a transfer every 50
+/// ms, (2) each draft stops the writes for longer than that, (3) no transaction can end.
+struct HandoverRefusal: Sendable {
+    /// Far longer than a draft takes.
+    fileprivate static let duration = Duration.seconds(2)
+
+    fileprivate let keys: KeyRange
+    /// The bytes of all locks. With fewer, the record may fit.
+    fileprivate let lockBytes: Int
+    fileprivate let end: Instant
+}
+
 extension Region {
     /// Begins the record of these keys. If it needs further turns, the region decides nothing
     /// meanwhile, and then repeats the change in progress or the order of the merge.
@@ -34,14 +46,22 @@ extension Region {
         guard hasLeadership else { return true }
         if leadership?.draft?.keys != keys {
             releaseKeyLocksOfProposedCommits(on: &shard)
-            replaceDraft(by: HandoverDraft(of: admission.keyLocks, in: keys))
+            var draft = HandoverDraft(of: admission.keyLocks, in: keys)
+            if isRefused(keys, at: now), !shard.store.demands.isStopping { draft.cut() }
+            replaceDraft(by: consume draft)
             goOnWithDraft(at: now, on: shard)
         }
         leadership?.draft?.merge = merge
         guard leadership?.draft?.isComplete == false else { return true }
         if merge == nil { changes.postpone() }
-        updateSeal(at: now, on: &shard)
+        updateSeal(renews: false, at: now, on: &shard)
         return false
+    }
+
+    private mutating func isRefused(_ keys: KeyRange, at now: Now) -> Bool {
+        guard let last = leadership?.refusal else { return false }
+        return last.keys == keys && now.instant < last.end
+            && admission.keyLocks.lines.byteCount >= last.lockBytes
     }
 
     fileprivate mutating func goOnWithDraft(at now: Now, on shard: borrowing ShardState) {
@@ -59,9 +79,15 @@ extension Region {
         on shard: inout ShardState
     ) -> GroupChangeResult? {
         guard var draft = replaceDraft(by: nil) else { return nil }
-        defer { updateSeal(at: now, on: &shard) }
+        defer { updateSeal(renews: false, at: now, on: &shard) }
         // A refusal would lose all locks with the process.
         guard !draft.isCut || child == nil && shard.store.demands.isStopping else {
+            if !isRefused(draft.keys, at: now) {
+                let (bytes, end) = (
+                    admission.keyLocks.lines.byteCount, now.instant + HandoverRefusal.duration
+                )
+                leadership?.refusal = HandoverRefusal(keys: draft.keys, lockBytes: bytes, end: end)
+            }
             return .impossible(
                 "open transactions have locked more than \(LockHandover.bytesMax) bytes of keys; "
                     + "wait for them, or roll some back (martlet txn list)")
@@ -95,14 +121,17 @@ extension Region {
             leadership?.handover = .obsolete(eraseAt: now.instant)
         }
         leadership?.keysOfChild = nil
-        replaceDraft(by: nil)
-        updateSeal(at: now, on: &shard)
+        let hadDraft = replaceDraft(by: nil) != nil
+        updateSeal(renews: !hadDraft, at: now, on: &shard)
     }
 
-    fileprivate mutating func updateSeal(at now: Now, on shard: inout ShardState) {
+    /// - Parameter renews: false for a draft, or its repetitions would keep abandoned locks alive.
+    fileprivate mutating func updateSeal(
+        renews: Bool = true, at now: Now, on shard: inout ShardState
+    ) {
         guard let state = leadership?.handover else { return }
         let keys = state == .absent ? leadership?.draft?.keys ?? leadership?.keysOfChild : .all
-        admission.keyLocks.seal(keys, at: now.instant, on: &shard.work)
+        admission.keyLocks.seal(keys, renews: renews, at: now.instant, on: &shard.work)
     }
 }
 
@@ -121,7 +150,7 @@ extension HandoverDraft: RegionPart {
         }
         // An obstacle may have appeared meanwhile.
         region.replaceDraft(by: nil)
-        region.updateSeal(at: now, on: &shard)
+        region.updateSeal(renews: false, at: now, on: &shard)
     }
 }
 
