@@ -155,7 +155,7 @@ extension Region {
         if view == nil, hasReplica, !hasLeadership, replica?.status.isSettled == false {
             view = shard.engine.view()
         }
-        let time = readTime(of: handle, at: now, on: shard)
+        let time = readTime(of: handle, at: now, on: &shard)
         for (index, command) in request.commands.enumerated() {
             let place = CommandPlace(request: handle, index: index)
             if !isCold, let outcome = readInline(command, of: view, by: time, on: &shard) {
@@ -231,7 +231,7 @@ extension Region {
         else { return false }
         let pending = PendingRead.answer(place, .transaction(read))
         do {
-            let time = readTime(of: place.request, at: now, on: shard)
+            let time = readTime(of: place.request, at: now, on: &shard)
             let workBefore = shard.unbilledWork
             let found = try shard.readCached(.atVersion(read, version), view, at: time)
             guard let found else {
@@ -262,7 +262,7 @@ extension Region {
         switch pending {
         case .collect, .expire, .locks, .build: break
         case .answer(let place, _):
-            time = readTime(of: place.request, at: now, on: shard)
+            time = readTime(of: place.request, at: now, on: &shard)
             shard.requests[place.request]?.commands[place.index] = .reading(handle)
         case .decide(let write), .countRange(let write):
             time.mayBeClosed = false

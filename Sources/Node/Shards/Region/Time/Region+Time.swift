@@ -150,8 +150,9 @@ extension Region {
     }
 
     /// The time by which the reads of a request decide expiry.
-    func readTime(
-        of request: PendingRequest.Handle, at now: Now, on shard: borrowing ShardState
+    // Hot path: every read. It is `mutating` only so that callers copy neither region nor shard.
+    mutating func readTime(
+        of request: PendingRequest.Handle, at now: Now, on shard: inout ShardState
     ) -> ReadTime {
         var time = shard.requests[request]?.time ?? firstTime(at: now)
         time.mayBeClosed = mayBeClosed
