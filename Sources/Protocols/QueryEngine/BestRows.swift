@@ -34,7 +34,7 @@ struct BestRows {
     /// If `_key` is the first sorting column, the number of keys so far. It serves as their head,
     /// because they arrive in their order and usually begin alike.
     private var keyCount: Int128?
-    /// What each key adds to that number: -1 if they arrive backwards.
+    /// What each key adds to `keyCount`: 1, or -1 if the keys arrive backwards.
     private let keyStep: Int128
     /// The `SortedRow.order` at which the previous page has ended.
     private let after: Bytes?

@@ -140,7 +140,8 @@ package struct Groups: Sendable {
         for group in step.groups {
             key.bytes = group.key
             let known = places[key]
-            // A new group keeps the memory of its step. Only a merge checks a `FloatSum`.
+            // A new group is taken over without a copy, unless an accumulator has bytes: those may
+            // be a `FloatSum`, which only a merge checks.
             if known == nil, group.accumulators.count == aggregates.count,
                 group.accumulators.allSatisfy({ $0.bytes.isEmpty })
             {

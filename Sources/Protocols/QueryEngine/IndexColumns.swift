@@ -38,11 +38,11 @@ package struct IndexCells: Hashable, Sendable {
 
 /// It is a class, so that a copy of a section retains one object instead of thirty arrays.
 package final class IndexColumns: Hashable, Sendable {
-    /// The types have their usual spelling.
+    /// The declared columns, with the name of each type in its usual spelling.
     package let declared: [IndexColumn]
     /// The place of the `json` column, whose elements are indexed.
     package let list: Int?
-    /// It selects the declared columns.
+    /// A query that selects the declared columns.
     let query: Query
     private let layout: RowReader.Layout
 

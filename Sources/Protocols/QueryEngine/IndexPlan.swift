@@ -53,7 +53,7 @@ package struct IndexPlan {
 
     /// The cells that may follow the fixed ones, in ascending order.
     package var bounds: [KeyRange] {
-        // Only an odd row has longer cells.
+        // A row whose cells exceed the limit is odd, so no entry has such cells.
         guard fixed.count <= Limits.indexCellBytes else { return [] }
         guard !bounding.isEmpty else { return [.all] }
         let each = bounding.map { $0.cells(isDescending: index.declared[fixedCount].isDescending) }
@@ -74,7 +74,8 @@ package struct IndexPlan {
         return (cells, Key(Bytes(rest)))
     }
 
-    /// A fixed column changes no order. Nor does a final `_key`, unless it may be NULL.
+    /// Whether a sorting column affects the order of the entries. A fixed column does not. Nor does
+    /// a final ascending `_key`, unless it may be NULL.
     private func decidesOrder(_ order: Query.Order) -> Bool {
         let column = query.columns[order.column]
         guard column.source == .key else {
@@ -156,7 +157,8 @@ extension Condition {
             return [KeyRange(prefix: Key(constant.bytes.dropLast(GroupKey.textEndCount)))]
         }
         let isUpper = operation == .less || operation == .atMost
-        // The cell of 0.5 is that of 0, which is within an upper bound and outside a lower one.
+        // A constant such as 0.5 gets the cell of 0. That cell is within an upper bound of 0.5, and
+        // outside a lower one.
         let isIncluded =
             numbers.first?.isExact == false
             ? isUpper : operation == .atMost || operation == .atLeast

@@ -26,7 +26,7 @@ package struct ScanProgress: Sendable {
     package var excludedCount = 0
     /// The cost of the passed records, which a plain scan would have as well.
     package var sharedCost = 0
-    /// The rows with values among them.
+    /// The number of passed rows that have a value.
     package var passedRows = 0
     /// All other work, in looks.
     package var extraLooks = 0

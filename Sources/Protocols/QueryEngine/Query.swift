@@ -103,7 +103,8 @@ package struct Query: Hashable, Sendable {
 
     package var usedMembers: [Int] { usedColumns.filter { columns[$0].source == .member } }
 
-    /// A query that looks for some used members in every row. As `bool`, none makes a page large.
+    /// A query that looks for some used members in every row. It reads them as `bool`, so that no
+    /// member makes a page large.
     package func probe(forMembers members: [Int]) -> Query {
         var probe = QueryText()
         (probe.columns, probe.isInvalidNull) = (text.columns, true)

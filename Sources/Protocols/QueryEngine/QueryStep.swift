@@ -158,7 +158,7 @@ package struct QueryResult: Hashable, Sendable {
     package var isPositionLost = false
     /// The `SortedRow.order` that ends a full sorted page. Only a gateway sets it.
     package var lastOrder: Bytes?
-    /// Only a short read returns this, and then nothing else.
+    /// The progress of a short read that has paused. The result then contains nothing else.
     package var paused: PausedScan?
     package var failure: QueryFailure?
 

@@ -79,7 +79,8 @@ package struct RuleLimits: Hashable, Sendable {
     /// The written keys of a part that keeps the limits above, and their size.
     var keysPerPart: Int { keysPerRangeDelete + Limits.operationsPerBatch }
     var keyBytesPerPart: Int { keyBytesPerRangeDelete + Limits.bodyBytes }
-    /// The entries after which an undo or a restore leaves the rest to its next request. Those of
-    /// one more row still fit, and an event loop logs them all in about ten milliseconds.
+    /// The bytes of index entries after which an undo or a restore leaves the rest to its next
+    /// request. The entries of one more row still fit into the part, and an event loop logs them
+    /// all in about ten milliseconds.
     var indexEntryBytesPerUndo: Int { indexEntryBytesPerPart / 8 }
 }

@@ -15,7 +15,7 @@ package struct WriteCost: Hashable, Sendable {
 
     package init(bytes: Int = 0, keys: Int = 0) { (self.bytes, self.keys) = (bytes, keys) }
 
-    /// What it takes from an allowance.
+    /// The bytes that the write takes from an allowance.
     package var total: Int { bytes + keys * Limits.allowanceBytesPerKey }
 }
 

@@ -15,7 +15,8 @@ struct RowReader {
         var row = 0
     }
 
-    /// What follows from the query alone. An index keeps it, because each write needs a reader.
+    /// The part of a reader that depends only on the query. An index keeps its layout, because each
+    /// write needs a reader.
     struct Layout: Sendable {
         fileprivate let slots: [Slot]
         fileprivate let members: MemberTable

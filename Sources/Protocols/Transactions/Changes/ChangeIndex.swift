@@ -165,7 +165,8 @@ extension ChangeIndex {
             of parent: RegionRecords, above safePoint: Timestamp, byteLimit: Int,
             in view: any EngineView
         ) throws(StorageError) {
-            // Seconds of commits. The event loop needs about 2 µs for even the shortest record.
+            // This many records hold seconds of commits. Their number is limited because the event
+            // loop needs about 2 µs for even the shortest record.
             let recordsMax = 4_096
             var mark = try ChangeIndex.mark(of: parent, in: view, tier: .disk) ?? .zero
             var meter = ReadMeter()

@@ -8,7 +8,8 @@ internal import Storage
 struct ChangePageBuilder {
     private let query: ChangeQuery
     private let reader: VersionReader
-    /// It ends a page whose changes leave out their values, which are read all the same.
+    /// The bytes read after which a page ends. This bounds a page whose changes leave out their
+    /// values, which are read all the same.
     private let readBytesMax: Int
     private var meter = ReadMeter()
     private var stored = Key.least

@@ -97,8 +97,8 @@ struct ChangePositions: Hashable, Sendable {
 
     private struct Walk {
         let versions: ClosedRange<Timestamp>
-        /// The bytes of changes that it may still find. Only one version can have such a limit,
-        /// because its positions are found in their order.
+        /// The bytes of changes that the walk may still find. Only a walk over a single version can
+        /// have such a limit, because only then are the positions found in their order.
         var room: Int
         /// What the versions of the present key share.
         var prefix = Bytes()

@@ -37,7 +37,7 @@ package struct ChangeSearch {
     private var page: ChangePageBuilder
     private var scan: ScannedChanges?
     private var scanMeter = ReadMeter()
-    /// It counts each item as a record.
+    /// Measures the reading of the index, and counts each item as a record.
     private var indexMeter = ReadMeter()
     /// The bytes of the items that are outside of the range.
     private var foreignBytes = 0
@@ -118,7 +118,8 @@ package struct ChangeSearch {
 
     // MARK: The index
 
-    /// The records of a millisecond have no order, so it ends only between two of those.
+    /// Finds the next positions in the index. The records of one millisecond have no order, so the
+    /// lookup ends only between two milliseconds.
     private mutating func lookUp(
         _ positions: inout ChangePositions
     ) throws(StorageError) -> VersionReader.Ending {

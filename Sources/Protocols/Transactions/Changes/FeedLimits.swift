@@ -58,9 +58,9 @@ package struct FeedLimits: Hashable, Sendable {
 
     /// Age from which on a search also scans the keys of its range, beside the index.
     package var oldAfter = Duration.seconds(1)
-    /// Number of records that this scan visits for one page: 1,000 keys with a few versions each.
+    /// Records that the scan beside the index visits for one page: 1,000 keys with a few versions.
     package var recordsScanned = 4_000
-    /// Bytes of the index for other keys after which it gets its first turn: a block of a table.
+    /// Bytes of the index for other keys after which the scan first runs: a block of a table.
     var scanTurnBytes: Int { pageBytes / 256 }
     /// Number of indexed changes after which a page ends, even if none was in its range: about
     /// twenty milliseconds of a reader thread.

@@ -1,8 +1,8 @@
 /// The positions that a scan has found so far, so that the next pages do not repeat it.
 ///
-/// No commit joins the versions of a page later, so they stay true across elections and splits.
-/// History without them: (1) a region splits, and the child has no index of older changes, (2) a
-/// watch resumes, (3) each of its pages reads the whole region.
+/// No commit joins the versions of a page later, so the positions stay valid across elections and
+/// splits. History without them: (1) a region splits, and the child has no index of older changes,
+/// (2) a watch resumes, (3) each of its pages reads the whole region.
 package import Base
 internal import Storage
 
@@ -11,7 +11,7 @@ package struct ScannedChanges: Hashable, Sendable {
     /// The stored keys that the scan has not passed.
     private var unread: KeyRange
 
-    /// - Parameter byteLimit: of the positions that it keeps.
+    /// - Parameter byteLimit: the limit for the positions that the scan keeps.
     init(_ query: ChangeQuery, byteLimit: Int) {
         var wide = query
         wide.byteLimit = max(query.byteLimit, byteLimit)
@@ -27,7 +27,8 @@ package struct ScannedChanges: Hashable, Sendable {
         return positions.query.from..<max(end, positions.query.from)
     }
 
-    /// Only a view with all commits of the scan can continue it.
+    /// Whether this scan can serve the query. An incomplete scan can be continued only in a view
+    /// that has all commits of the scan.
     func covers(_ query: ChangeQuery) -> Bool {
         let own = positions.query
         guard span.contains(query.from) else { return false }

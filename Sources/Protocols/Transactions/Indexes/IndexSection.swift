@@ -14,7 +14,7 @@ package import Storage
 package enum IndexStage: UInt64, Hashable, Comparable, Sendable {
     /// Writes add their entries.
     case maintained
-    /// They must also keep the cells unique.
+    /// Writes add their entries, and must also keep the cells unique.
     case enforced
     /// Nothing adds or reads entries any more.
     case removing
@@ -23,7 +23,7 @@ package enum IndexStage: UInt64, Hashable, Comparable, Sendable {
 }
 
 package struct IndexEntry {
-    /// A part of the stored key, and valid as long as that.
+    /// Points into the stored key, and is valid only as long as the memory of that key.
     package let cells: UnsafeRawBufferPointer
     package let row: Key
     /// `newest` for an intent.
@@ -33,7 +33,7 @@ package struct IndexEntry {
 package struct IndexSection: Hashable, Sendable {
     /// The first byte of all entries.
     package static let space: UInt8 = 0x69
-    /// What an odd value has in the place of its cells. It precedes all of them.
+    /// What an odd value has in the place of its cells. It sorts before all real cells.
     package static let oddCells: Bytes = [0]
     private static let recordCount = 3
 
@@ -42,7 +42,7 @@ package struct IndexSection: Hashable, Sendable {
     package var stage: IndexStage
     /// The stored key from which on versions may lack their entries; nil after the build.
     package var backlog: Key?
-    /// Known from the first step of the build to its last.
+    /// The versions that the build has to pass; set from its first step to its last.
     var extent: BuildExtent?
     /// The stored key from which on entries may have to be deleted; nil if none has.
     package var sweep: Key?

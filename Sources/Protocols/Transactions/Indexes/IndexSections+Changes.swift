@@ -30,9 +30,9 @@ extension IndexSections {
         all += added + upperHalves(of: added)
     }
 
-    /// The built thousandths of each index that cannot serve yet, or has entries left to remove.
+    /// The progress, in thousandths, of each index that cannot serve yet or has entries to remove.
     package var unfinished: [Timestamp: UInt64] {
-        // An upper half follows the section that serves.
+        // The section that serves precedes the upper half that is built for a split.
         let first = Dictionary(all.map { ($0.definition.id, $0) }) { first, _ in first }
         return first.filter { !$0.value.isComplete }.mapValues(\.builtPermille)
     }

@@ -145,7 +145,7 @@ extension RegionRecords {
         return records
     }
 
-    /// The same for a reader thread, which cannot ask the leader for them.
+    /// The records with the stored sections, for a reader thread, which cannot ask the leader.
     package func withSections(in view: any EngineView) throws(StorageError) -> RegionRecords {
         with(try .stored(of: self, in: view))
     }

@@ -21,7 +21,8 @@ extension Limits {
     /// Bytes of entries after which a step of a build, a sweep or the cleanup ends. Applying them
     /// delays the writes of the region by about ten milliseconds.
     package static let indexEntryBytesPerStep = 256 << 10
-    /// The same for a cleanup that lags: as many as one commit of an undo or a restore writes.
+    /// The most bytes of entries in a step of a cleanup that lags: as many as one commit of an undo
+    /// or a restore writes.
     static let garbageEntryBytesMax = 2 << 20
     /// Records that a step of a build or a sweep reads, so that it ends within tens of
     /// milliseconds. Each KiB of a value counts as one more.

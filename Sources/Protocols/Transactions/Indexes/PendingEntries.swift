@@ -7,9 +7,10 @@ internal import Storage
 
 struct PendingEntries: Hashable, Sendable {
     let sections: IndexSections
-    /// Every key ends with the version of intents, which the commit replaces.
+    /// The entries of indexes that are not unique. Every key ends with the version of intents,
+    /// which the commit replaces.
     private(set) var plain = WriteBatch()
-    /// Those of unique indexes, which a prewrite stores as they are.
+    /// The entries of unique indexes, which a prewrite stores as they are.
     private(set) var unique = WriteBatch()
     /// The bytes of the values, once for each section.
     private(set) var parsedBytes = 0

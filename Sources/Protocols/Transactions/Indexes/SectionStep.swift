@@ -17,10 +17,11 @@ package struct SectionStep: Hashable, Sendable {
 
 /// The versions that were stored when a build began.
 struct BuildExtent: Hashable, Sendable {
-    /// The stored key behind the last one. History without it: (1) an import appends keys faster
-    /// than the build reads them, (2) the build never ends, although these keys have their entries.
+    /// The stored key behind the last of these versions. History without it: (1) an import appends
+    /// keys faster than the build reads them, (2) the build never ends, although these keys have
+    /// their entries.
     let end: Key
-    /// An estimate.
+    /// The estimated size of the versions.
     let byteCount: UInt64
     var passedBytes: UInt64 = 0
 }
@@ -28,7 +29,7 @@ struct BuildExtent: Hashable, Sendable {
 extension IndexSection {
     fileprivate var isBuilding: Bool { backlog != nil && stage != .removing }
 
-    /// The progress of the build in thousandths. Only a finished one has them all.
+    /// The progress of the build in thousandths. Only a finished build reports 1,000.
     package var builtPermille: UInt64 {
         guard backlog != nil else { return 1_000 }
         return extent.map { min(999, $0.passedBytes * 1_000 / max($0.byteCount, 1)) } ?? 0

@@ -21,7 +21,8 @@ struct EntryWalk {
     private let isNamed: Bool
     private var entriesMax: Int
     private var meter = ReadMeter()
-    /// The last entry, the earlier ones with its cells and its row, and whether one was old enough.
+    /// The last entry, the number of earlier entries with the same cells and row, and whether that
+    /// row is decided: it is out of range, or has had its candidate.
     private var last = Bytes()
     private var adjacentCount = 0
     private var isDecided = false

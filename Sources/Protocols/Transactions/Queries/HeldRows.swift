@@ -36,7 +36,8 @@ struct HeldRows {
         return Candidate.Reading(visible: row.version, goesOn: goesOn)
     }
 
-    /// Returns false if a row has failed the query. They are too few to end a step otherwise.
+    /// Returns false if a row has failed the query. The held rows are too few to end a step for any
+    /// other reason.
     func evaluateAll(in evaluation: inout QueryEvaluation) -> Bool {
         rows.allSatisfy { add($0, to: &evaluation) }
     }

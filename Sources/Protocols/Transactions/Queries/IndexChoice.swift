@@ -33,7 +33,8 @@ struct IndexChoice {
         }
     }
 
-    /// History: (1) a tenant queries its own part of the prefix, (2) the step walks through the
+    /// Why the section cannot serve these keys; nil if it can. History without the checks of the
+    /// keys: (1) a tenant queries its own part of the prefix, (2) the step walks through the
     /// entries of all tenants, (3) its work reveals their values.
     private func obstacle(to request: KeyRange) -> String? {
         let keys = section.definition.keys

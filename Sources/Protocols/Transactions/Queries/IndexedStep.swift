@@ -17,8 +17,8 @@ struct IndexedStep {
     private static let batchFactor = 8
     /// The memory of a remembered row, besides the bytes of its key.
     private static let bytesPerRow = 48
-    /// The entries for which point reads leave credit. Otherwise they would use up that of a small
-    /// table, whose rows are soon held anyway.
+    /// The number of entries for which point reads leave credit. Otherwise the point reads would
+    /// use up the credit of a small table, whose rows are soon held anyway.
     private static let reservedEntries = 128
 
     init(
@@ -105,7 +105,7 @@ struct IndexedStep {
             return .lostPosition
         }
         let limit = choice.plan.givesOrder ? blank.rowLimit : .max
-        // A pause would lose the rows found so far.
+        // A short read cannot take a large limit, because a pause would lose the rows found so far.
         if reader.limits.isShortRead, limit > Limits.looksOfShortQueryStep {
             throw .ruling(.notCached)
         }
@@ -149,7 +149,8 @@ struct IndexedStep {
         /// The counted rows that have met the conditions.
         var foundCount: Int
         let reserve: Int
-        /// The visible versions of rows with replaced entries, of which a counter has thousands.
+        /// The visible version of each row with replaced entries. A row that is a counter has
+        /// thousands of such entries.
         var versions: [Key: Timestamp] = [:]
         var byteCount = 0
 

@@ -9,7 +9,8 @@ extension Limits {
     /// The work of a scan of no rows: a read, its operation and a seek. An index may always add as
     /// much, which is enough for a lookup.
     static let looksOfEmptyScan = 3
-    /// An index may double so many further looks of a scan, and add three quarters of the rest.
+    /// For this many looks of a scan beyond `looksOfEmptyScan`, an index may add one look each. For
+    /// every further look it may add three quarters.
     static let looksDoubled = 64
     /// How many ordinary steps the scan of sorted rows or groups may last beside an index. The
     /// index loses its progress when that scan pauses.

@@ -14,7 +14,7 @@ struct QueryScan {
     private let range: KeyRange
     private var evaluation: QueryEvaluation
     var progress: ScanProgress
-    /// While there are such, the scan adds its rows to them instead of evaluating them.
+    /// While this is not nil, the scan adds its rows to it instead of evaluating them.
     private var held: HeldRows?
     private var isStopped = false
     /// The cost that the scan may still pass without skipping, before the step ends.
@@ -23,19 +23,20 @@ struct QueryScan {
     private var freeLooks: Int?
     /// The `RowFloor` of earlier steps, once it applies.
     private var knownRows: Int?
-    /// A step that ranks groups may end before the floor, whose rows would then earn credit twice.
+    /// Whether the `RowFloor` of earlier steps may give credit. A step that ranks groups may end
+    /// before the floor, whose rows would then earn credit twice.
     private let mayRecall: Bool
 
     /// The rows that one seek passes in search of further candidates.
     private static let windows = 2 * Limits.costPerSeek...64 * Limits.costPerSeek
-    /// So few candidates are not worth a window.
+    /// Up to this many candidates are read one by one, because they are not worth a window.
     private static let pointReadsMin = 4
     /// The rows of a slice that earns credit, if they are evaluated or only held.
     private static let sliceMin = 4 * Limits.costPerSeek
     private static let heldSlices = 16 * Limits.costPerSeek...128 * Limits.costPerSeek
     /// The credit that the windows between point reads usually take.
     private static let looksOfWindows = 6
-    /// The records that a slice may pass for its rows. With fewer it would never report a run.
+    /// The least budget of records for a slice. With less it would never report a deleted run.
     private static let sliceRecordsMin = 2 * Limits.recordsPerDeletedRun
 
     init(
@@ -82,7 +83,7 @@ struct QueryScan {
     }
 
     private mutating func pause() -> QueryResult {
-        // The fixed work of a read is charged again.
+        // The read that continues the step is charged the fixed work of a read again.
         progress.extraLooks += Limits.looksOfEmptyScan - 1
         var result = QueryResult()
         result.paused = PausedScan(evaluation, progress)
@@ -91,7 +92,8 @@ struct QueryScan {
 
     // MARK: Credit
 
-    /// Makes the index pay. One step of a request may also spend the work of the request itself.
+    /// Limits the work in the index to the credit. The first step of a request may also spend the
+    /// work of the request itself.
     mutating func limitCredit(isFirst: Bool) {
         freeLooks = Limits.looksOfEmptyScan + (isFirst ? Limits.workPerRequest : 0)
     }
@@ -128,7 +130,7 @@ struct QueryScan {
         return true
     }
 
-    /// Scans a slice. Each one needs a seek, so they grow.
+    /// Earns credit by scanning a slice. Each slice needs a seek, so the slices grow.
     private mutating func earn() throws(Interruption) {
         let least = held == nil ? Self.sliceMin : Self.heldSlices.lowerBound
         let belowFloor = max(0, (knownRows ?? 0) - progress.sharedCost)
@@ -149,7 +151,7 @@ struct QueryScan {
 
     // MARK: Candidates in the order of an index
 
-    /// Only for a forward scan that would pass the whole range.
+    /// Begins to hold the passed rows. Only for a forward scan that would pass the whole range.
     mutating func holdRows() { if rest == range { held = HeldRows() } }
 
     private mutating func release() {
@@ -192,7 +194,8 @@ struct QueryScan {
         {
             recallRows()
         }
-        // The credit for all candidates is earned first, so that its floor suffices next time.
+        // The credit for all candidates is earned first, so that the reported `RowFloor` suffices
+        // for the next query.
         let needsFloor = knownRows != nil && left.count > credit + reserve
         var goal = needsFloor ? left.count + Self.looksOfWindows : 0
         var (window, pointReads, nextPointReads) = (Self.windows.lowerBound, 0, Self.pointReadsMin)
@@ -251,7 +254,8 @@ struct QueryScan {
 
     // MARK: Passing keys
 
-    /// Returns the cost. A large row counts as several.
+    /// Scans the span, evaluates the chosen rows and returns the cost. A large row counts as
+    /// several.
     // Hot path: every row of a query without an index.
     @inline(__always)
     private mutating func pass(

@@ -24,12 +24,12 @@ package struct CleanupProgress: Hashable, Sendable {
     /// The garbage that a leader leaves, as long as it is not worth a pass over all keys. A wrong
     /// debt only changes the time of that pass.
     package struct Debt: Hashable, Sendable {
-        /// The term of that leader. The debt says nothing about the writes of later terms.
+        /// The term of the leader that left the garbage. The debt says nothing about later terms.
         package var term: UInt64
         /// The reading that the garbage justifies, and the reading that the pass would need.
         package var bytes: Int
         package var regionBytes: Int
-        /// Since when it waits, by the time of region 1.
+        /// Since when the garbage has been waiting, by the time of region 1.
         package var since: WallTime
 
         package init(term: UInt64, bytes: Int, regionBytes: Int, since: WallTime) {

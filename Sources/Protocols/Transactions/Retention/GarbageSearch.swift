@@ -57,7 +57,7 @@ package struct GarbageSearch {
     package struct Finding: Hashable, Sendable {
         /// Stored keys, to be deleted together, with their entries in all indexes.
         package var keys: [Key] = []
-        /// The sections whose entries are among them.
+        /// The sections whose entries are among `keys`.
         package var sections = IndexSections()
         /// Number of versions among them.
         package var versionCount = 0
@@ -126,7 +126,7 @@ private struct GarbageWalk {
     /// The place of the present range in `Scope.written`.
     private var rangeIndex = 0
     private var bytes = 0
-    /// Entries of sections have a limit of their own, so that a step takes as many versions.
+    /// Index entries have a limit of their own, so that they do not reduce the versions per step.
     private var entryBytes = 0
     private let entryByteLimit: Int
     private(set) var meter = ReadMeter()
@@ -140,14 +140,15 @@ private struct GarbageWalk {
 
     init(_ search: GarbageSearch, sections: IndexSections) {
         self.search = search
-        // It grows with a pass that lags, or batches could write entries faster than they go.
+        // The limit for entries grows with a pass that lags. Otherwise batches could write entries
+        // faster than the cleanup deletes them.
         let grown = min(search.scope.byteLimit, Limits.garbageEntryBytesMax / 4) * 4
         entryByteLimit = max(Limits.indexEntryBytesPerStep, grown)
         finding.sections = sections
         finding.allowance = search.scope.allowance
     }
 
-    /// - Parameter isResumed: whether an earlier step has taken its credit.
+    /// - Parameter isResumed: whether an earlier step has taken the credit of this range.
     mutating func beginRange(_ index: Int, isResumed: Bool) {
         rangeIndex = index
         guard !isResumed, let credit = search.scope.written?.credit(ofRange: index) else { return }

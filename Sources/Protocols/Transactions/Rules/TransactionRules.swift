@@ -73,7 +73,7 @@ package enum TransactionRuling: Hashable, Sendable {
     indirect case garbage(GarbageSearch.Finding)
     /// The same for expired values.
     indirect case expiries(ExpiryIndex.Finding)
-    /// The same for the entries of an index.
+    /// A step of the build or the sweep of an index section, which belongs to no transaction.
     indirect case section(SectionStep)
     /// The stored locks of a region, for its new leader.
     case locks([PartLock])

@@ -52,9 +52,9 @@ package struct CommitPlan: Sendable {
     private let alias: TransactionIdentity?
     /// The place in `parts` that the name can join.
     private let home: Int?
-    /// The same while the name has joined it, and its anchor before that.
+    /// While the name has joined a part: the place of that part, and its previous anchor.
     private var joined: (place: Int, anchor: Key)?
-    /// The anchor of the name, and the least key of each other part. Those ascend.
+    /// The anchor of the name, then the least key of each other part in ascending order.
     package private(set) var anchors: [Key]
     /// The size of all keys and values.
     package let byteCount: Int
@@ -119,7 +119,7 @@ package struct CommitPlan: Sendable {
             + parts.map { $0.sorted { ($0.list, $0.index) < ($1.list, $1.index) } }
         anchors = named + parts.map { $0[0].range.start }
         let place = isSmall ? Self.home(ofNameOf: transaction, among: parts, borders) : nil
-        // A lock has only one name, and that of the least key has the alias.
+        // A lock has only one name, and the lock of the least key already has the alias.
         home = alias != nil && place == 0 ? nil : place.map { $0 + 1 }
     }
 

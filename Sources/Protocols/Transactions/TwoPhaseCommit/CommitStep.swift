@@ -150,7 +150,7 @@ package struct PreparedPart: Hashable, Sendable {
     package var excess: Excess?
     /// The `minCommit` of the part's lock.
     package var minCommit: Timestamp?
-    /// The coordinator must probe them before it commits.
+    /// The part's claims in unique indexes, which the coordinator must probe before it commits.
     package var claims: [IndexClaims] = []
 
     package init() {}

@@ -4,7 +4,7 @@ package import Storage
 
 package struct CellListing: Hashable, Sendable {
     package let index: Timestamp
-    /// The step goes to the region of the first one.
+    /// The keys whose rows are listed. The step goes to the region of the first key.
     package var keys: KeyRange
     /// The last entry that an earlier page has passed.
     package var after: Claim?
@@ -15,7 +15,7 @@ package struct CellListing: Hashable, Sendable {
         (self.index, self.keys, self.after, self.limit) = (index, keys, after, limit)
     }
 
-    /// It is `undecided` if the section cannot answer.
+    /// Reads one page. The outcome is `undecided` if the section cannot answer.
     package func page(
         of view: any EngineView, records: RegionRecords = .first, isWanted: () -> Bool = { true }
     ) throws(StorageError) -> TransactionRuling {
@@ -46,7 +46,8 @@ package struct CellListing: Hashable, Sendable {
 }
 
 package struct CellPage: Hashable, Sendable {
-    /// The rows whose newest committed value has these cells or is odd. It may have expired.
+    /// The rows whose newest committed value has the listed cells or is odd, even if it has
+    /// expired.
     package var rows: [Claim]
     /// Where the next page continues; nil at the end of the section.
     package var last: Claim?

@@ -15,7 +15,7 @@ package struct ClaimTable: Sendable {
         var isProbing = false
     }
 
-    /// The transaction for each digest of claimed cells. A collision only costs an attempt.
+    /// The oldest claimant for each digest of claimed cells. A collision only costs an attempt.
     private var oldest: [UInt64: Timestamp] = [:]
     private var claimants: [Timestamp: Claimant] = [:]
 
@@ -43,7 +43,7 @@ package struct ClaimTable: Sendable {
     /// Whether the transaction is known to have all its locks.
     package func isProbing(_ start: Timestamp) -> Bool { claimants[start]?.isProbing == true }
 
-    /// A lock of the transaction has ended, so its others are about to.
+    /// Forgets a transaction's claims when one of its locks ends, because the others soon follow.
     package mutating func remove(_ start: Timestamp) {
         guard let ended = claimants.removeValue(forKey: start) else { return }
         for digest in ended.digests where oldest[digest] == start { oldest[digest] = nil }
@@ -60,7 +60,8 @@ extension StepDecision {
         for (place, put) in all.operations.enumerated() where !intentEntries.contains(place) {
             batch.put(put.family, Key(Bytes(all.arena[put.key])), Bytes(all.arena[put.value]))
         }
-        // Nor does the finish delete entries, because probes would have to skip the tombstones.
+        // The finish of a hidden part deletes no entries, because probes would have to skip the
+        // tombstones.
         guard let kept = intents, let sections = kept.writes.entries?.sections else { return }
         var writes = kept.writes
         writes.entries = PendingEntries(noneIn: sections)

@@ -22,7 +22,8 @@ package struct IndexClaims: Hashable, Sendable {
     /// The rows among which the claims must be unique.
     package var keys: KeyRange
     package var all: [Claim]
-    /// Whether no probe can find them, so that their attempt must not commit (`ClaimTable`).
+    /// Whether no probe can find these claims, so that their attempt must not commit
+    /// (`ClaimTable`).
     package var isHidden = false
 
     package init(_ all: [Claim], index: Timestamp, name: String, keys: KeyRange) {
@@ -58,7 +59,7 @@ extension PendingWrites {
 }
 
 extension Evaluation {
-    /// Follows the last write. Only the final value of each key counts.
+    /// Collects the claims after the last write, because only the final value of each key counts.
     mutating func claimCells(in sections: IndexSections) throws(Interruption) {
         guard writes.entries?.unique.isEmpty == false else { return }
         for section in sections.enforcing {
@@ -79,7 +80,8 @@ extension Evaluation {
         }
     }
 
-    /// Whether the stored value has these cells. The decision then holds only until that expires.
+    /// Whether the stored value has these cells. If so, the decision holds only until that value
+    /// expires.
     private mutating func keeps(
         _ cells: Bytes, at key: Key, in index: IndexDefinition
     ) throws(Interruption) -> Bool {
@@ -103,8 +105,9 @@ extension Evaluation {
         noteDiscarded(byteCount: previous.value.count, reader.isWanted)
         guard index.uniqueCells(of: previous.value) == cells else { return false }
         guard let end = previous.expiresAt else { return true }
-        // History: (1) an undo rewrites 100,000 sessions, (2) one expires before each commit
-        // timestamp, and becomes a new claim, (3) the undo begins again until its timeout.
+        // A large transaction claims the cells of values that expire soon. History otherwise: (1)
+        // an undo rewrites 100,000 sessions, (2) one expires before each commit timestamp, and
+        // becomes a new claim, (3) the undo begins again until its timeout.
         let isLarge = writes.count > Limits.keysDecidedInline && reader.version == .newest
         if isLarge, end < reader.wall.adding(seconds: Limits.earlyClaimSeconds) { return false }
         validUntil = min(validUntil ?? end, end)

@@ -14,8 +14,9 @@ extension Limits {
     /// A loser that has given way repeatedly pauses for at least this many times the duration of
     /// its probes, which is about what the winner needs for its remaining steps.
     package static let roundsPerPause = 4
-    /// How much longer than its own prewrites took an attempt waits for a rival that still
-    /// prewrites. That may wait for a lock of the attempt, and only this limit ends such a cycle.
+    /// How long an attempt waits for a rival that still prewrites, in addition to the time that its
+    /// own prewrites took. The rival may be waiting for a lock of the attempt, and only this limit
+    /// ends such a cycle.
     package static let probePatience = Duration.milliseconds(500)
     /// A large transaction claims cells anew if they expire within this time, which is longer
     /// than its commit.

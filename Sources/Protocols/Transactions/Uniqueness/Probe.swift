@@ -13,7 +13,8 @@ package struct Probe: Hashable, Sendable {
         package var locks: [LockID] = []
         /// Rows that have expired. A touch from before the expiry may still be on its way.
         package var expired: [Key] = []
-        /// Whether the leader knows that none of them waits for a lock of the probing transaction.
+        /// Whether the leader knows that none of these writes waits for a lock of the probing
+        /// transaction.
         package var willEnd = false
 
         package init(locks: [LockID] = [], expired: [Key] = []) {
@@ -25,11 +26,11 @@ package struct Probe: Hashable, Sendable {
         }
     }
 
-    /// The probe goes to the region of the first of their keys.
+    /// The claims to check. The probe goes to the region of the first key of `claims.keys`.
     package var claims: IndexClaims
     /// Identifies the transaction. Expiries are judged at this time, which precedes its commit.
     package let start: Timestamp
-    /// nil before the first search.
+    /// The doubts that the first search has reported; nil before that search.
     package var doubts: Doubts?
 
     package init(_ claims: IndexClaims, of start: Timestamp) {
@@ -38,7 +39,8 @@ package struct Probe: Hashable, Sendable {
 
     package var byteCount: Int { claims.byteCount + (doubts?.byteCount ?? 0) }
 
-    /// The first half, on a reader thread. It is `undecided` if the section cannot answer.
+    /// The first half of a probe, which finds the rivals on a reader thread. The outcome is
+    /// `undecided` if the section cannot answer.
     package func search(
         in view: any EngineView, records: RegionRecords = .first, isWanted: () -> Bool = { true }
     ) throws(StorageError) -> TransactionRuling {
@@ -65,14 +67,15 @@ package struct Probe: Hashable, Sendable {
         return .stepped(StepDecision(.probed(report)))
     }
 
-    /// The second half, at the leader, because an intent does not name its transaction.
+    /// The second half of a probe. It runs at the leader, because an intent does not name its
+    /// transaction.
     /// - Parameter lock: returns the lock that may write a row; nil if it has ended meanwhile.
     package func judge(_ found: ProbeReport, lock: (Key) -> LockID?) -> ProbeReport {
         var report = ProbeReport(rest: found.rest)
         for rival in found.rivals.reversed() {
             let owner = rival.willHold == nil ? nil : lock(rival.row)
             if owner?.start == start {
-                // Its own intents commit together with the claim, so two rows can swap.
+                // The transaction's own intents commit with the claim, so two rows can swap cells.
                 if rival.willHold == true { return ProbeReport(refused: rival.claimant) }
             } else if rival.holds, rival.willHold != false || doubts != nil {
                 return ProbeReport(refused: rival.claimant)
@@ -93,9 +96,9 @@ package struct ProbeReport: Hashable, Sendable {
     package struct Rival: Hashable, Sendable {
         package let row: Key
         let claimant: Key
-        /// Whether its committed value has them, and has not expired.
+        /// Whether its committed value has the claimed cells, and has not expired.
         package let holds: Bool
-        /// Whether its intent has them; nil without an intent.
+        /// Whether its intent has the claimed cells; nil without an intent.
         package let willHold: Bool?
     }
 

@@ -25,7 +25,7 @@ struct SectionRows {
         return KeyRange(start: end, end: keys.end)
     }
 
-    /// Returns the first entry of a stored range, which then begins behind its other versions.
+    /// Returns the first entry of `stored`, and advances that range past all versions of the entry.
     func take(from stored: inout KeyRange) throws(StorageError) -> Claim? {
         guard !stored.isEmpty else { return nil }
         var found: Result<Claim, DecodeError>?

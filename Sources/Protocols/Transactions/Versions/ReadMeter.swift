@@ -18,7 +18,7 @@ package struct ReadMeter: Hashable, Sendable {
     static let bytesPerRecord = Limits.bytesPerLook / Limits.visitsPerLook
 
     @usableFromInline package internal(set) var recordCount = 0
-    /// The size of their keys and values.
+    /// The size of the keys and values of the counted records.
     @usableFromInline package internal(set) var byteCount = 0
     /// Whether a look has found that no client waits for the result any more.
     package private(set) var isUnwanted = false

@@ -139,8 +139,8 @@ package struct VersionReader {
 
     /// Ends a scan, also within a long run of deleted keys that its visitor never sees.
     struct Budget {
-        /// The stored versions that the scan may still pass. It exceeds them rather than end
-        /// where it began, among the later versions of its first key.
+        /// The stored versions that the scan may still pass. The scan exceeds this number rather
+        /// than end where it began, among the later versions of its first key.
         var versionCount: Int
         /// The first key that was not visited, once the budget is spent.
         var next: Key?
@@ -234,7 +234,7 @@ package struct VersionReader {
         if let error = walk.error { throw .corrupt("a version: \(error)") }
     }
 
-    /// The same within a scan. Returns nil if that goes on.
+    /// Visits the value of one key within a scan. Returns nil if the scan goes on.
     private func show(
         _ key: Key, _ meter: inout ReadMeter,
         _ visit: (_ key: UnsafeRawBufferPointer, _ entry: Entry) -> ScanStep
