@@ -33,7 +33,7 @@ package func leave(bySignal number: Int32) -> Never {
 
 package func raiseWithDefaultAction(_ number: Int32) {
     signal(number, SIG_DFL)
-    // A handler runs with its signal blocked, and Dispatch's threads block all.
+    // A handler runs with its signal blocked, and Dispatch's threads block all signals.
     var unblocked = sigset_t()
     sigemptyset(&unblocked)
     sigaddset(&unblocked, number)

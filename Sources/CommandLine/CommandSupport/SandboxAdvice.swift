@@ -21,7 +21,7 @@ package func sandboxAdvice(for path: String) -> String? {
         + "the disk itself is read-only: findmnt -T \(shellQuoted(existing))"
 }
 
-/// A service's control group has its name.
+/// The name of the systemd unit, taken from the control group of this process.
 private var unitName: String {
     guard case .success(let bytes) = readFile("/proc/self/cgroup", limit: 64 << 10) else {
         return "martlet"

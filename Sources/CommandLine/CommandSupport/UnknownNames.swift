@@ -17,7 +17,7 @@ package enum UnknownNames {
 
     package static func warnings(about environment: [String: String]) -> [Diagnosis] {
         let prefix = SettingName.variablePrefix
-        // The common prefix would make all names similar.
+        // Names are compared without their common prefix, which would make all of them similar.
         let known = Set(SettingName.allCases.map(\.variable) + SettingName.otherVariables)
             .map { String($0.trimmingPrefix(prefix)) }.sorted()
         return environment.keys.filter { $0.hasPrefix(prefix) }.sorted().compactMap { variable in

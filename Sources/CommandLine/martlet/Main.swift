@@ -108,11 +108,11 @@ enum Program {
     private static func warnOfIgnoredInput(
         _ arguments: [String], to command: any ParsableCommand
     ) throws {
-        // These report the settings of a node themselves, in the format of their output.
+        // These commands report the settings of a node themselves, in the format of their output.
         let readers: [any ParsableCommand.Type] = [
             ServeCommand.self, DoctorCommand.self, ConfigCommand.self,
         ]
-        // A guarded watch is the child of one that has warned.
+        // A guarded watch is the child of a command that has already warned.
         guard !readers.contains(where: { $0._commandName == arguments.first }),
             !arguments.prefix(while: { $0 != "--" }).contains("--guarded")
         else { return }

@@ -82,7 +82,7 @@ extension Archive {
         return (segmentCount, ends.count, summary)
     }
 
-    /// - Returns: the keys of the segments.
+    /// - Returns: the ids of the keys that encrypt the segments.
     private func verify(
         _ timeline: ArchiveTimeline, of catalog: ArchiveCatalog, _ failures: inout FoundFailures,
         _ bar: inout ProgressBar
@@ -131,7 +131,7 @@ extension Archive {
         of catalog: ArchiveCatalog, skipsDamage: Bool
     ) throws(CommandFailure) -> BackupReader.Progress {
         while let backup = timeline.backup(of: space, at: moment) {
-            // A missing segment is reported before the hours that a large backup takes.
+            // The plan reports a missing segment before hours are spent on a large backup.
             if space == .versioned, backup.damage == nil {
                 _ = try ArchivePlan(timeline, of: catalog, at: moment, spaces: [space])
             }
@@ -175,7 +175,7 @@ private struct FoundFailures {
 
     var all: [CommandFailure] = []
 
-    /// Throws the failure with which the verification has to end.
+    /// Records a damaged object. Throws any other failure, and the one that reaches `countMax`.
     mutating func add(_ failure: CommandFailure) throws(CommandFailure) {
         guard !all.contains(where: { $0.diagnosis == failure.diagnosis }) else { return }
         guard failure.isDamage, all.count + 1 < Self.countMax else { throw failure }

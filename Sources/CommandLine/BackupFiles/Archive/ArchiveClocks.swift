@@ -21,9 +21,9 @@ struct ArchiveClocks: Sendable {
 
     /// The earlier of both times, from which `keep` counts back.
     ///
-    /// Once they have differed for that whole period, everything from before is old by any clock.
-    /// History without this end: (1) the cluster's time jumps ten years ahead, (2) it never goes
-    /// back, (3) the archive fills its volume.
+    /// Once the clocks have differed for all of `keep`, the cluster's time counts: everything from
+    /// before is then old by any clock. History otherwise: (1) the cluster's time jumps ten years
+    /// ahead, (2) it never goes back, (3) the archive fills its volume.
     func present(
         cluster: Timestamp, own: WallTime, keep: Duration, at now: ContinuousClock.Instant
     ) -> Timestamp {

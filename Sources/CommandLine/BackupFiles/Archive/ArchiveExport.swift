@@ -19,7 +19,7 @@ package final class ArchiveExport: BackupSource {
     package private(set) var configuration = MomentConfiguration()
     /// Whether the stream lacks the versioned keys, from the next `rewind` on.
     package var hasOnlyRawKeys = false
-    /// Both, unless one is damaged and the caller can do without it.
+    /// The exported key spaces: both, unless one is damaged and the caller can do without it.
     private var spaces: [KeySpace]
     /// The indexes of the full backup, if the archive lacks those of the moment.
     private var indexesOfBackup: [SavedIndex] = []
@@ -32,7 +32,7 @@ package final class ArchiveExport: BackupSource {
     /// A block whose range has further changes.
     private var unfinished: (block: BackupReader.Block, rest: KeyRange)?
     private var mergedCount = 0
-    /// What the first line gains, until that is written.
+    /// The members to add to the first line; nil once that line is written.
     private var unwrittenMembers: JSONObject?
 
     /// - Parameters:

@@ -75,8 +75,9 @@ struct ArchiveFollower {
         }
     }
 
-    /// The newest version that the node may call restorable. History without the key file: (1) it
-    /// is overwritten, (2) only this process has the key, (3) the archive looks fresh for months.
+    /// The newest version that the node may call restorable; nil if the key file lacks the key.
+    /// History otherwise: (1) the file is overwritten, (2) only this process has the key, (3) the
+    /// archive looks fresh for months.
     private var stored: Timestamp? {
         reportsToNode && keyFileState != .lacksKey ? writer.current?.stored : nil
     }
@@ -91,11 +92,12 @@ struct ArchiveFollower {
         return [ClientHeader("martlet-archive", members)]
     }
 
-    /// The metric would otherwise be one more flush behind.
+    /// Sends the stored version to the node, whose metric would otherwise lag one more flush.
     private func reportStored() async throws(CommandFailure) {
         guard let stored else { return }
         do { _ = try await server.segment(stored: stored, headers: headers) } catch {
-            // The segment may have used up the token. The request for the next one reports it too.
+            // The segment may have used up the token's rate. The request for the next segment
+            // reports the version too.
             guard error.retryAfter != nil else { throw error }
         }
     }

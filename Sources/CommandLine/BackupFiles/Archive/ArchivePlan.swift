@@ -16,7 +16,7 @@ struct ArchivePlan: Sendable {
     let raw: ArchivedBackup
     let chain: [(segment: ArchivedSegment, through: Timestamp)]
 
-    /// - Parameter spaces: those whose objects have to exist.
+    /// - Parameter spaces: the key spaces whose objects have to exist.
     init(
         _ timeline: ArchiveTimeline, of catalog: ArchiveCatalog, at version: Timestamp,
         spaces: [KeySpace] = KeySpace.allCases

@@ -22,7 +22,7 @@ package struct ArchiveSummary {
 
     package var keys: [String] { keyIDs.sorted().map(\.hex) }
 
-    /// nil if the archive has no complete backup that could show it.
+    /// Describes how the archive is encrypted; nil if it has no complete backup to show that.
     package var encryption: String? {
         let hasBackup = catalog.timelines.contains { $0.backups.contains { $0.record != nil } }
         return hasBackup ? Archive.describeEncryption(keys) : nil

@@ -29,7 +29,7 @@ struct ArchivedBackup: Sendable {
     var parts: Set<Int> = []
     /// nil while it is unfinished.
     var end: Result<BackupEnd, CommandFailure>?
-    /// The key of its objects, if its end was read and is encrypted.
+    /// The id of the key that encrypts the backup; nil if its end is unread or not encrypted.
     var keyID: UInt64?
 
     var endName: String { "\(folder)/end" }

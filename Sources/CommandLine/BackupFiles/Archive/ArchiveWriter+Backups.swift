@@ -52,8 +52,8 @@ extension ArchiveWriter {
         return reach
     }
 
-    /// A backup in a misspelled place protects nothing, and one without the tokens would replace
-    /// one that has them.
+    /// Requires an existing archive, because a backup in a misspelled place protects nothing. Also
+    /// refuses a backup without tokens that would replace one with them.
     private func checkContinuation(of cluster: String) async throws(CommandFailure) {
         guard let newest = try await timelines(of: cluster).max(by: { $0.head < $1.head }) else {
             throw CommandFailure(
@@ -126,7 +126,7 @@ extension ArchiveWriter {
         await wait(Outage.limitPauseMax) { askingBackups.withLock { $0.isEmpty } }
     }
 
-    /// The pauses go on during a stop, whose last segments have to pass too.
+    /// Paces a backup, even during a stop, whose last segments must pass the token's limits too.
     private func pause(forBlock byteCount: Int, within limits: WriterLimits) async {
         if let rate = limits.bytesPerSecond {
             let delay = pace.withLock {
@@ -140,7 +140,8 @@ extension ArchiveWriter {
 }
 
 extension NodeClient {
-    /// Outlasts an election and the debt of the token, which would otherwise cost a whole backup.
+    /// Retries a request through an election or a debt of the token, either of which would
+    /// otherwise cost a whole backup.
     func patiently<Value>(
         _ request: () async throws(CommandFailure) -> Value
     ) async throws(CommandFailure) -> Value {

@@ -73,7 +73,7 @@ extension ArchiveWriter {
 
     private func signOfSecrecy() async throws(CommandFailure) -> String? {
         let server = try connect()
-        // The role `backup` may not read the status, so this sign comes first.
+        // The role `backup` may not read the status, so the check for tokens comes first.
         if try await server.limitsOfWriter() != nil { return "the cluster requires tokens" }
         let status = try await server.patiently { () async throws(CommandFailure) in
             try await server.call("GET", server.target("status")).body

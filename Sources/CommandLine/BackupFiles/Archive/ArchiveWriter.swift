@@ -23,7 +23,7 @@ package final class ArchiveWriter: Sendable {
     /// The spaces whose backups need an answer to a request, and do not only read a stream.
     let askingBackups = Mutex<Set<KeySpace>>([])
     private let clocks = Mutex(ArchiveClocks())
-    /// What the last line says, once the commits from before a stop are restorable.
+    /// What is restorable, for the last log line. It is set once a stop has stored the commits.
     private let reachAtStop = Mutex<String?>(nil)
     private let stopRequested = Atomic(false)
     /// Whether the last check of the newest backups has failed. Only the first failure is logged.
@@ -77,7 +77,7 @@ package final class ArchiveWriter: Sendable {
             log("archive_failed", "the last backup of raw has failed", error)
             endUnfinished()
         }
-        // A backup counts from the segment that follows it.
+        // A backup becomes restorable only with the segment that follows it.
         guard try await follower.run(), let last = current, last.timeline == known.timeline,
             let reach = last.reach
         else { endUnfinished() }

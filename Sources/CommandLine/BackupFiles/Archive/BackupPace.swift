@@ -9,8 +9,8 @@ internal import CommandSupport
 internal import HTTPCore
 
 struct BackupPace: Sendable {
-    /// The part of `bytes_per_second` that backups take. Segments get the rest, and more by
-    /// `yieldMax`.
+    /// The part of `bytes_per_second` that backups take. Segments get the rest, and more while a
+    /// backup waits for them (see `yieldMax`).
     private static let share = 0.8
     /// How long a block of a backup waits for a segment that the node has refused. It is far below
     /// the 20 minutes for which a page holds its version.
@@ -31,7 +31,7 @@ struct BackupPace: Sendable {
 
 /// The limits of the writer's token; each is nil if it is not set.
 struct WriterLimits: Sendable {
-    /// One for the segments, and one for the backup of each space.
+    /// A writer needs one stream for the segments, and one for the backup of each space.
     static let streamsNeeded: UInt64 = 3
 
     let bytesPerSecond: UInt64?

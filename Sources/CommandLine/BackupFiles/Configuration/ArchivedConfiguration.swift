@@ -12,7 +12,7 @@ internal import Transactions
 
 struct ArchivedConfiguration: Equatable, Sendable {
     let saved: SavedConfiguration
-    /// nil if the writer does not save them.
+    /// nil if the writer does not save tokens.
     let tokens: [SavedToken]?
 
     static let folder = "configuration"
@@ -37,7 +37,8 @@ struct ArchivedConfiguration: Equatable, Sendable {
     }
 }
 
-/// The first member of a segment. It is found without parsing the commits again. Frozen.
+/// Names the configuration of a segment. It is the segment's first member, so it is found without
+/// parsing the commits again. Its format is frozen.
 struct ConfigurationMark: Sendable {
     /// The name of the object within its folder.
     let object: String

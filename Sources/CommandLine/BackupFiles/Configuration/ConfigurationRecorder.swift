@@ -34,7 +34,7 @@ struct ConfigurationRecorder {
         let (cursor, backups) = (segment.content.cursor, known.newestEnds)
         await refresh(for: segment.content, backups: backups)
         guard let newest else { return segment.body }
-        // New backups may replace lost objects, so they get a new copy too.
+        // New backups may replace lost objects, so the configuration is stored again with them.
         if let stored, cursor.version <= stored.until, stored.backups == backups {
             return ConfigurationMark(object: stored.object, checked: newest.checked)
                 .added(to: segment.body)

@@ -14,11 +14,11 @@ package struct FirstLine {
     package let tokenNames: [String]?
     /// nil if the backup lacks the raw keys.
     package let rawRange: KeyRange?
-    /// The same for the versioned keys.
+    /// nil if the backup lacks the versioned keys.
     package let versionedRange: KeyRange?
     /// For a moment of an archive: the time of its raw keys.
     package let rawTime: String?
-    /// For such a moment: the time of its indexes, if they are those of its full backup.
+    /// For a moment of an archive: the time of its indexes, if they come from its full backup.
     package let indexesTime: String?
     package let time: String?
 

@@ -35,7 +35,7 @@ package struct MomentConfiguration {
         }
     }
 
-    /// - Parameter header: that of the raw backup. It gets the tokens of the moment.
+    /// - Parameter header: the header of the raw backup, which gets the tokens of the moment.
     mutating func load(
         _ plan: ArchivePlan, of archive: Archive, into header: inout BackupHeader
     ) throws(CommandFailure) {
@@ -72,8 +72,8 @@ package struct MomentConfiguration {
             advice: "--at \(before.checked.rawValue)   # has the state before")
     }
 
-    /// The segment that ends at the full backup has the mark before those of the plan. The moment
-    /// does not need it, so only `martlet archive verify` reports its damage.
+    /// Notes the mark of the segment that ends at the full backup, just before the plan's segments.
+    /// The moment does not need that segment, so only `martlet archive verify` reports its damage.
     private mutating func noteBase(_ plan: ArchivePlan, of archive: Archive) throws(CommandFailure)
     {
         let timeline = plan.timeline

@@ -5,8 +5,8 @@ package import CommandSupport
 internal import HTTPCore
 
 extension NodeClient {
-    /// How long these reads wait for the limits of their token where others would not. A segment
-    /// is unstored meanwhile.
+    /// How long `readPatiently` waits for the token's limits, even on a client that otherwise does
+    /// not. The wait is short, because a fetched segment stays unstored meanwhile.
     private static let limitPatience = Duration.seconds(3)
 
     /// Sends a GET, and returns the response whatever its status.

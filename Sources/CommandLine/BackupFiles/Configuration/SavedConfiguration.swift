@@ -23,10 +23,10 @@ package struct SavedConfiguration: Equatable, Sendable {
     package let quotas: [Item]
     /// Whether requests needed a token. It is known even if the tokens are not saved.
     package let needsTokens: Bool
-    /// Only an archive sets them, because a node lists those of a backup itself.
+    /// Only an archive saves the indexes here, because a node lists those of a backup itself.
     var indexes: [SavedIndex] = []
 
-    /// In the order of a restore: `replicas` begins moves, which should obey the others.
+    /// A restore sets these in order: `replicas` starts moves, which should obey earlier settings.
     private static let settingNames = [
         "history_seconds", "balance", "move_bytes_per_second", "replace_after_seconds",
         "merge_after_seconds", "spread_by", "replicas", "leader_zone", "async_outcomes",
@@ -50,7 +50,7 @@ package struct SavedConfiguration: Equatable, Sendable {
         if needsTokens { _ = try server.document(token) }
     }
 
-    /// It keeps the members that only a later program knows, for the node to judge.
+    /// Keeps even the members that only a later release knows, for the node to judge.
     init(saved: AnswerObject, indexes: [SavedIndex]) {
         self.indexes = indexes
         func items(_ name: String) -> [Item] {
@@ -75,10 +75,10 @@ package struct SavedConfiguration: Equatable, Sendable {
         return Item(name: listed.text("name") ?? "", json: body.text)
     }
 
-    /// What the first line of a backup gains.
+    /// The members to add to the first line of a backup.
     var members: JSONObject {
         var own = JSONObject()
-        // In all output, `replicas` is a list.
+        // The setting is renamed, because `replicas` is a list in all other output.
         let shown = settings.map { $0.renaming("replicas", to: "replica_count") }
         for (name, items) in [("settings", shown), ("quotas", quotas)] {
             own.addRaw(name, items.reduce(into: JSONObject()) { $0.addRaw($1.name, $1.json) }.text)

@@ -8,7 +8,7 @@ package struct SavedIndex: Hashable, Sendable {
     package let item: SavedConfiguration.Item
     package let keys: KeyRange
     package let isUnique: Bool
-    /// The element of a backup.
+    /// The definition as an element of the member `indexes` of a backup.
     let json: String
 
     private static let progress = ["state", "built_ratio", "violations"]

@@ -60,7 +60,7 @@ struct AWSEnvironment: Sendable {
                 + "--s3-credential-process \(shellQuoted(Self.exporter))")
     }
 
-    /// Looks only at this file, which may be of either kind.
+    /// Looks only at this file, which may be a credentials file or a config file.
     func provider(in file: AWSFile) throws(CommandFailure) -> S3CredentialSource.Provider {
         if let found = try provider(of: sections(credentials: file, config: file)) { return found }
         throw .s3NotConfigured(

@@ -6,7 +6,7 @@ struct CredentialRenewal {
     typealias Time = ContinuousClock.Instant
 
     private var held: S3Credentials?
-    /// Both are nil for credentials that do not expire.
+    /// `expiresAt` and `renewsAt` are nil for credentials that do not expire.
     private var expiresAt: Time?
     private var renewsAt: Time?
     private var failure: (cause: CommandFailure, until: Time)?
@@ -40,7 +40,8 @@ struct CredentialRenewal {
         return (usable.map { .success($0) }, shouldRun)
     }
 
-    /// A session can be revoked, and this machine's clock can be late.
+    /// Makes a renewal due before the expiry, because a session can be revoked, and this machine's
+    /// clock can be late.
     /// - Returns: whether the next request may get other credentials.
     mutating func noteRefusal(of credentials: S3Credentials, at now: Time) -> Bool {
         guard credentials == held else { return true }
@@ -51,7 +52,7 @@ struct CredentialRenewal {
     }
 
     mutating func noteSuccess(_ credentials: S3Credentials, life: Duration?, at now: Time) {
-        // The waiting requests get even the shortest-lived credentials.
+        // Credentials count as valid for at least this long, so that the waiting requests get them.
         let shortest = Self.pauses.lowerBound
         expiresAt = life.map { now + max($0, shortest) }
         renewsAt = life.map { now + max($0 - Self.margin, $0 / 2, shortest) }

@@ -14,7 +14,8 @@ struct S3Credentials: Equatable, Sendable {
     let origin: String
     private(set) var expiry: WallTime?
 
-    /// - Parameter names: those of the key's id, its secret, and then each name of its token.
+    /// - Parameter names: the names of the key's id, of its secret, and then all names of its
+    ///   token.
     private init(
         names: [String], origin: String, value: (String) -> String?
     ) throws(CommandFailure) {

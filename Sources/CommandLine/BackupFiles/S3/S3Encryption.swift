@@ -13,8 +13,8 @@ final class S3Encryption: Sendable {
     private static let methods = ["AES256", "aws:kms", "aws:kms:dsse"]
     private static let field = "x-amz-server-side-encryption"
 
-    /// Returns nil if neither is given. An empty text is refused, because it may come from a
-    /// misspelled variable of a script.
+    /// Returns nil without a method and a key id. An empty text is refused, because it may come
+    /// from a misspelled variable of a script.
     init?(method given: String?, keyID: String?) throws(CommandFailure) {
         guard given != nil || keyID != nil else { return nil }
         let method = given ?? "aws:kms"

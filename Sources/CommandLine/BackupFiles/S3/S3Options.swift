@@ -74,7 +74,8 @@ struct S3Options: ParsableArguments {
             bucket: bucket, prefix: folder.map { $0 + "/" } ?? "")
     }
 
-    /// Variables and the file also serve the writer, so only flags cause this warning.
+    /// Warns of encryption flags on a command that only reads. Variables and the file cause no
+    /// warning, because they also serve the writer.
     func warnOfReading() {
         warnOfIgnored(
             ["--s3-sse": s3Sse != nil, "--s3-sse-kms-key-id": s3SseKmsKeyId != nil],
@@ -152,7 +153,7 @@ struct S3Options: ParsableArguments {
 
     // MARK: Flags, variables and the file
 
-    /// The first one wins.
+    /// The sources of a setting, in the order of their precedence.
     private enum Layer: Comparable { case flag, variable, file }
 
     private func flag(_ setting: ClientSetting) -> String? {

@@ -20,7 +20,8 @@ package enum ClientFile {
         }
     }()
 
-    /// Its first use warns of all that is ignored. A command that refuses the file has ended then.
+    /// The parsed file. Its first use warns of all that is ignored. A command that refuses an
+    /// invalid file has ended before that use.
     private static let file: SettingsFile? = {
         switch content {
         case .success(let file):
@@ -30,7 +31,7 @@ package enum ClientFile {
             return file
         case .failure(let error):
             var reason = error.fact
-            // The description of the mistake may quote a value.
+            // Only the line is named, because the description of a syntax error may quote a value.
             if case .syntax(_, let line, _) = error { reason = "line \(line) is invalid" }
             let fact = TextTable.printable("the file in MARTLET_CONFIG is ignored: \(reason)")
             report(Diagnosis(.warning, error.code, fact, advice: error.advice), format: .text)

@@ -38,7 +38,8 @@ package enum LimitWaits {
 }
 
 extension NodeClient {
-    /// For a caller that paces its requests itself, or can do without them.
+    /// A copy that does not wait for the token's limits, for a caller that paces its requests
+    /// itself or can do without them.
     package var withoutLimitWaits: NodeClient {
         var copy = self
         copy.waitsForLimits = false

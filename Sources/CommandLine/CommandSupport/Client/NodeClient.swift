@@ -22,7 +22,7 @@ package struct NodeClient {
     /// The URL that the user gave. Advice uses it instead of an address from `/v1/stores`, which
     /// may be the one that fails.
     package var asked: String?
-    /// The store whose advertised address this is, which may only work for other stores.
+    /// The store that advertises this client's address, which may work only for other stores.
     package var advertiser: StoreID?
     /// The space whose keys `target` names.
     package var space = KeyRoutes.raw
@@ -122,8 +122,8 @@ package struct NodeClient {
         return try await exchange(request, changes: changes)
     }
 
-    /// Lets the node end the request at the timeout. It can tell that nothing was written, whereas
-    /// a client that leaves never learns the outcome.
+    /// Lets the node end the request at the timeout. The node can tell that nothing was written,
+    /// whereas a client that leaves never learns the outcome.
     package func exchangeUntilNodeGivesUp(
         _ request: ClientRequest, changes: Change
     ) async throws(CommandFailure) -> ClientResponse {

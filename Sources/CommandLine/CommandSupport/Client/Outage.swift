@@ -21,9 +21,9 @@ package struct Outage {
     private var hasSucceeded = false
     /// When the failures since the last success began.
     private var since: ContinuousClock.Instant?
-    /// The time from then to the end of the last wait for the token's limits, which is no outage.
+    /// The time from `since` to the end of the last wait for the token's limits. It is no outage.
     private var limitWait = Duration.zero
-    /// Until when it waits for a debt that the command's earlier requests may have left.
+    /// The end of the wait for a token's debt that the command's earlier requests may have left.
     private var ownDebtEnd: ContinuousClock.Instant?
 
     private static let pauses = RetryPauses(within: nil, first: .milliseconds(50))

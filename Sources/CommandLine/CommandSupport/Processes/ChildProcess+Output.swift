@@ -14,7 +14,7 @@ extension ChildProcess {
     ) throws(SystemError) -> (state: State, output: Bytes) {
         var ends: [Int32] = [0, 0]
         guard pipe(&ends) == 0 else { throw .last }
-        // The end of the program ends its output, because an agent that it starts keeps the pipe.
+        // Reading ends when the program exits, because an agent that it starts keeps the pipe open.
         defer { for end in ends { close(end) } }
         for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
         _ = fcntl(ends[0], F_SETFL, O_NONBLOCK)
@@ -38,7 +38,7 @@ extension ChildProcess {
     }
 
     private static func killTree(of child: pid_t) {
-        // A shell would otherwise start its next command.
+        // The child is stopped first, because a shell would otherwise start its next command.
         kill(child, SIGSTOP)
         Descendants.kill(below: child)
         kill(child, SIGKILL)

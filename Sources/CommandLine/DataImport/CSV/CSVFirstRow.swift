@@ -11,7 +11,8 @@ struct CSVFirstRow {
     /// Whether the row begins with a usual name of a column, as `id,10,20,50` does. No number of
     /// cells that resemble data removes the doubt then.
     private var beginsWithName = false
-    /// Whether only this row is a scale, such as `product,36,38,40,42`. The doubt remains then too.
+    /// Whether only this row is a scale, such as `product,36,38,40,42`. As with `beginsWithName`,
+    /// cells that resemble data do not remove the doubt then.
     private var isOnlyScale = false
 
     /// Strong evidence, such as a word above numbers, suffices alone. Weak evidence does not.

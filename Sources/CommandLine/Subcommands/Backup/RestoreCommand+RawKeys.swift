@@ -1,5 +1,5 @@
-/// The warning before `--replace` changes raw keys. They have no history, so nothing takes that
-/// back. An archive even lacks those that were written between their backup and the moment.
+/// The warning before `--replace` changes raw keys. They have no history, so the change has no
+/// undo. An archive even lacks the raw keys that were written between their backup and the moment.
 internal import API
 internal import BackupFiles
 internal import Base
@@ -13,7 +13,8 @@ extension RestoreCommand {
         space == "kv" || withoutKeys ? nil : backup.rawRange
     }
 
-    /// - Parameter export: its raw keys are compared first. Those of a file lie behind all others.
+    /// - Parameter export: the export of an archive, whose raw keys are compared with the cluster's
+    ///   first. A file is not compared, because its raw keys lie behind all other keys.
     func warnOfReplacedRawKeys(
         by backup: FirstLine, _ export: ArchiveExport?, at server: NodeClient
     ) async throws(CommandFailure) {

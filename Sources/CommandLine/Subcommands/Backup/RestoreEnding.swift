@@ -21,7 +21,7 @@ struct RestoreEnding {
     /// The cluster's tokens before the restore added any.
     private var namesInUse: Result<Set<String>, CommandFailure> = .success([])
 
-    /// It is created before the last file is sent.
+    /// Must be called before the last file is sent, to see the tokens from before the restore.
     init(
         of command: RestoreCommand, _ backup: FirstLine, at server: NodeClient,
         pinnedMoment: String?
@@ -32,7 +32,7 @@ struct RestoreEnding {
         do { namesInUse = .success(try await tokenNames()) } catch { namesInUse = .failure(error) }
     }
 
-    /// It fails only for indexes, or a configuration that was asked for: the keys are restored.
+    /// Fails only for the indexes or a requested configuration, because the keys are restored.
     func run() async throws(CommandFailure) {
         var failure: CommandFailure?
         var unfinished = command.withConfiguration ? "indexes, settings and quotas" : "indexes"
@@ -87,8 +87,8 @@ struct RestoreEnding {
         }
     }
 
-    /// They need no option, because an application may rely on a unique one.
-    /// - Returns: the names of the unique ones, also of those from an interrupted command.
+    /// Indexes are restored without an option, because an application may rely on a unique one.
+    /// - Returns: the names of the unique indexes, also of those from an interrupted command.
     private func declareIndexes() async throws(CommandFailure) -> [String] {
         let saved = try ofRestoredKeys(backup.indexes)
         guard !saved.isEmpty else { return [] }
@@ -113,9 +113,9 @@ struct RestoreEnding {
         return uniqueNames
     }
 
-    /// History without it: (1) the command ends, (2) a script starts the application, (3) that
-    /// writes a duplicate during the build. A violation is only a warning, because the saved
-    /// cluster may have had it too.
+    /// Waits until a unique index is built. History otherwise: (1) the command ends, (2) a script
+    /// starts the application, (3) the application writes a duplicate during the build. A violation
+    /// is only a warning, because the saved cluster may have had it too.
     private func awaitEnforcement(of name: String) async throws(CommandFailure) {
         let call = IndexCall(name, at: server, hasDeadline: false)
         let index = try AnswerObject(await call.wait(while: "building").body, of: server.origin)
@@ -137,7 +137,8 @@ struct RestoreEnding {
 
     // MARK: Settings and quotas
 
-    /// Each has a request of its own, so that a `leader_zone` without stores refuses no other.
+    /// Sends each setting and quota in its own request, so that a refused one, such as a
+    /// `leader_zone` without stores, blocks no other.
     private func apply(_ saved: SavedConfiguration) async throws(CommandFailure) {
         let present = try await outlastingElections { () async throws(CommandFailure) in
             try await SavedConfiguration(of: server)

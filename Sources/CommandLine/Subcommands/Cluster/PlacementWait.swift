@@ -22,7 +22,7 @@ struct PlacementWait {
     private static let pause = Duration.milliseconds(250)
     /// The time without progress after which the command ends.
     private static let stallMax = Duration.seconds(120)
-    /// The same while regions move. Nodes before 0.5.0 do not report the progress of a copy.
+    /// Replaces `stallMax` while regions move. Nodes before 0.5.0 do not report a copy's progress.
     private static let copyMax = Duration.seconds(1_200)
     /// How long a node waits for the end of a change, in seconds, before progress is shown.
     private static let requestSeconds = "4"

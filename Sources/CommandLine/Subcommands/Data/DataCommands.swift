@@ -58,7 +58,8 @@ struct TextForm: ParsableArguments {
     /// Bytes as this command prints them.
     func text(_ bytes: Bytes) -> Bytes { base64 ? Base64.encode(bytes) : bytes }
 
-    /// Warns for a command that takes no key, and prints the node's document unchanged.
+    /// Warns that `--base64` has no effect on a command that takes no key and prints the node's
+    /// document unchanged.
     func warnIfIgnored(by output: OutputOptions) {
         warnOfIgnored(["--base64": base64 && output.isDocument], "on this command's JSON or YAML")
     }
@@ -303,8 +304,8 @@ struct DeleteCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         request.add("prefix_base64", String(decoding: Base64.encode(bytes), as: UTF8.self))
         if dryRun { request.add("dry_run", true) }
         var response = try await server.deleteRange(request, changes: dryRun ? .nothing : .key)
-        // Like every versioned write, it gets a second timeout. Parts would not be atomic, and
-        // the first attempt has filled the caches.
+        // Like every versioned write, the deletion gets a second timeout. Parts would not be
+        // atomic, and the first attempt has filled the caches.
         if Space.space == .versioned, !dryRun,
             ServerProblem(response).code == ProblemCode.deadlineExceeded.rawValue
         {

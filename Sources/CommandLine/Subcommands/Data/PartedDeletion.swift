@@ -11,7 +11,7 @@ internal import Settings
 internal import Terminal
 
 struct PartedDeletion {
-    /// By this factor the parts shrink after a timeout, so that the fifth one ends the command.
+    /// The parts shrink by this factor after a timeout, so that the fifth timeout ends the command.
     private static let divisor = 10
 
     private let server: NodeClient
@@ -36,7 +36,8 @@ struct PartedDeletion {
         ServerProblem(response).code == ProblemCode.requestTooLarge.rawValue || isTooSlow(response)
     }
 
-    /// A wait for a lock or for a token's limit ends with the same code, but parts would wait too.
+    /// Whether the deletion itself has timed out. A wait for a lock or for a token's limit ends
+    /// with the same code, but does not count, because parts would wait too.
     fileprivate static func isTooSlow(_ response: ClientResponse) -> Bool {
         let problem = ServerProblem(response)
         return problem.code == ProblemCode.deadlineExceeded.rawValue

@@ -99,7 +99,7 @@ struct RequestList: ParsableArguments {
         if requests.isEmpty, output.isAligned { return printLine(ifEmpty) }
         var table = TextTable(
             "ms", "mostly", "store", "region", "work", "token", "client", "method", "route", "key")
-        // It comes last, so that scripts find all other columns in their places.
+        // The column `subject` comes last, so that scripts find all other columns in their places.
         let subject = requests.contains { $0.text("subject") != nil } ? ["subject"] : []
         table.header = columns.map(\.key) + table.header + subject
         for request in requests {

@@ -52,7 +52,7 @@ struct CheckTokenCommand: AsyncParsableCommand {
     }
 
     private func read() throws(CommandFailure) -> Bytes {
-        // A JWT that is a little too long gets the node's reason.
+        // The limit is doubled, so that a JWT that is a little too long gets the node's reason.
         let limit = 2 * Limits.jwtBytes
         switch file == "-" ? readAll(STDIN_FILENO, limit: limit) : readFile(file, limit: limit) {
         case .success(let bytes):
@@ -78,7 +78,7 @@ private struct JWTCheck {
         verdict = Result { () throws(JWTFault) in
             try table.caller(for: JWTVerifier.verify(text, by: table, at: wall).get(), at: wall)
         }
-        // The verdict has the fault of a malformed JWT.
+        // If the JWT is malformed, `verdict` already has that fault.
         guard let jwt = try? SignedJWT(text) else { return }
         for token in tokens {
             rows.append((token.name, Self.objection(of: token, to: jwt, at: wall) ?? rank(token)))

@@ -27,7 +27,7 @@ extension NodeClient {
         return tokens
     }
 
-    /// Follows a change that has succeeded, so a failure is only a warning too.
+    /// Runs after a token has been changed, so a failure of this check is only a warning too.
     func warnOfSharedSubjects(with name: String) async {
         func warn(_ code: String, _ fact: String, advice: String) {
             report(Diagnosis(.warning, code, fact, advice: advice), format: .text)

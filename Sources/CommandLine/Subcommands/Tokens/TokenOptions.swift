@@ -54,7 +54,8 @@ struct TokenOptions: ParsableArguments {
 
     static let adviceOnRights = "--read, --write or --role, as in --read kv:shop/"
 
-    /// A token for JWTs that allows nothing is a ban, and another one probably a mistake.
+    /// Whether the token allows nothing, probably by mistake. A token for JWTs does not count,
+    /// because without rights it is a ban.
     var lacksRights: Bool { role == nil && read.isEmpty && write.isEmpty && jwt.issuer == nil }
 
     func validate() throws {
@@ -95,7 +96,7 @@ struct TokenOptions: ParsableArguments {
         return body
     }
 
-    /// Follows a change that has succeeded.
+    /// Warns of probable mistakes in a token after it has been changed successfully.
     func warnOfMistakes(in name: String, at server: NodeClient) async {
         if jwt.anySubject, !write.isEmpty, writeBytesPerDay == nil {
             let fact =

@@ -4,7 +4,7 @@ internal import Base
 internal import CommandSupport
 internal import Settings
 
-/// The command decides by itself, so that it also warns beside a node of an earlier release.
+/// The command checks the prefixes itself, so that it also warns with a node of an earlier release.
 func warnOfVariable(
     in prefixes: [Bytes], advice: String = "end the prefix before the braces to cover all users"
 ) {

@@ -15,7 +15,7 @@ internal import Terminal
 extension RecoverCommand {
     /// The description of a store with all the replicas that it may have is smaller.
     private static let descriptionBytesMax = 256 << 20
-    /// It does not name the given path, which may be that of another file.
+    /// The advice does not name the given path, which may be that of another file.
     private static let descriptionAdvice =
         "martlet recover --data-dir DIR --describe > FILE   # then --plan FILE"
 

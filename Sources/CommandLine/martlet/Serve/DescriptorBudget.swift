@@ -22,8 +22,8 @@ struct DescriptorBudget {
     /// The lowest limit with which a node starts.
     static let least = reserved + RocksOptions.storeOpenFiles(under: 0) + connectionsMin
 
-    /// The tables take half of each increase of the limit. Further loops leave a fifth of the rest
-    /// to connections.
+    /// The number of event loops. Table files take half of each increase of the limit. Loops beyond
+    /// `loopsReserved` leave a fifth of the other half to connections.
     var loops: Int {
         min(loopsWanted, Self.loopsReserved + max(0, limit - Self.least) / 5 * 2 / Self.perLoop)
     }

@@ -7,7 +7,7 @@ extension LayeredSettings {
 
     /// The settings that need another one, which is missing.
     private var incomplete: [Diagnosis] {
-        // As a variable or in the file, `token_file` also serves the client commands.
+        // `token_file` counts only as a flag: otherwise it also serves the client commands.
         let needs: [(names: [SettingName], needed: SettingName)] = [
             ([.otlpHeaderFile, .otlpCA, .traceRatio], .otlpEndpoint),
             (flags[.tokenFile] == nil ? [] : [.tokenFile], .join),
