@@ -34,7 +34,7 @@ enum {
     demangling_seconds = 1,
 };
 
-// A pipe takes so many bytes at once, so the line is not mixed with those of other threads.
+// A pipe writes PIPE_BUF bytes atomically, so the line is not mixed with those of other threads.
 struct line {
     char text[PIPE_BUF];
     size_t count;
@@ -52,7 +52,7 @@ static char time_text[32];
 static struct frame frames[frames_max];
 static int frame_count;
 static atomic_int cause;
-// Each is more useful than the one before it.
+// Three versions of the report, from the least to the most useful.
 static struct line without_names, with_mangled_names, with_names;
 static struct line *_Atomic best;
 
@@ -68,7 +68,7 @@ static void keep_symbol(void *data, uintptr_t pc, const char *name, uintptr_t at
     frame->name = name, frame->start = name ? at : 0;
 }
 
-// The text of a field needs no escapes afterwards.
+// Replaces each character that would need an escape in a log field by a question mark.
 static void append_plain(struct line *line, const char *text) {
     for (; *text; text++) {
         bool is_plain = *text >= ' ' && *text <= '~' && *text != '"' && *text != '\\';
@@ -144,7 +144,7 @@ static void finish(int number) {
     _exit(128 + cause);
 }
 
-// Each enters `report`, and stays there.
+// Sends SIGILL to every other thread, which then enters `report` and pauses there.
 static void stop_other_threads(void) {
     int folder = open("/proc/self/task", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     _Alignas(struct dirent64) char entries[PIPE_BUF];

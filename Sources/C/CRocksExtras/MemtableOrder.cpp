@@ -121,8 +121,8 @@ private:
     BytewiseOrder order_;
 };
 
-/// Each kind of record has its own first byte. A commit writes ascending versions between its
-/// intents, and would otherwise search for each.
+/// Gives each kind of record, known by its first byte, its own insertion hint. A commit writes
+/// ascending versions between its intents, and would otherwise search for the place of each.
 class RecordKinds final : public rocksdb::SliceTransform {
 public:
     /// Only the options file has this name, and RocksDB opens a database without reading that file.

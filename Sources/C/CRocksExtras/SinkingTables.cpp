@@ -16,8 +16,8 @@
 namespace {
 
 constexpr char name[] = "martlet.sinker";
-/// The inverse of the share of a full table below which one stays, so that the last level does
-/// not fill with small tables.
+/// A table smaller than a full one divided by this number is never marked, so that the last level
+/// does not fill with small tables.
 constexpr uint64_t least_share = 8;
 
 class SinkerFactory : public rocksdb::TablePropertiesCollectorFactory {

@@ -67,8 +67,8 @@ extension Bytes {
         self[start - 1] = UInt8(count - start)
     }
 
-    /// The same for a message of at least `leastBytes`. It is moved only if its length needs a
-    /// longer varint than that number.
+    /// Appends a nested message of at least `leastBytes`. The message is moved only if its length
+    /// needs a longer varint than `leastBytes` does.
     package mutating func appendMessage(
         _ number: UInt32, leastBytes: Int, _ write: (inout Bytes) -> Void
     ) {

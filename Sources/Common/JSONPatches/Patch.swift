@@ -36,7 +36,7 @@ package struct Patch: Hashable, Sendable {
     }
 
     /// Whether a step that creates its parents has a path that ends with `/-`. Only the steps of
-    /// RFC 6902 read that as the end of an array, so this one can succeed only with a member `-`.
+    /// RFC 6902 read `-` as the end of an array; for the other steps it names a member `-`.
     package var namesDashMember: Bool {
         steps.contains { step in
             switch step.operation {

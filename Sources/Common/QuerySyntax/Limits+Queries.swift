@@ -19,7 +19,8 @@ extension Limits {
     package static let groupBytesPerQuery = 8 << 20
     /// Maximum number of groups at a time if only the best are wanted, which need no full sort.
     package static let rankedGroupsAtOnce = 25_000
-    /// More of them are divided into four times as many shares, each of which reads the range.
+    /// With too many groups, such a query restarts with this many times as many shares of the
+    /// groups. Each share reads the whole range.
     package static let groupSharesFactor = 4
     package static let groupSharesMax = 16
     /// Maximum size of the cursor of a sorted page, which has the sorting columns of its last row.
@@ -31,7 +32,8 @@ extension Limits {
     /// Maximum number of listings and of queries with `group_by` or `order_by` on one core. They
     /// hold up to 256 MiB.
     package static let groupingQueriesPerCore = 32
-    /// Memory of the queries that wait for such a place on one core: about 2,000 ordinary ones.
+    /// Memory of the queries that wait on one core because `groupingQueriesPerCore` is reached:
+    /// about 2,000 ordinary ones.
     package static let waitingQueryBytesPerCore = 16 << 20
 
     /// Maximum number of parts of a path. Each may scan most of a value again.

@@ -60,7 +60,7 @@ package struct Scrape: Hashable, Sendable {
     /// on the order in which the units reported.
     package func merged() -> [Sample] {
         var result: [Sample] = []
-        // Adding precedes sorting, because 63 cores report most series 63 times.
+        // Values are added before they are sorted, because every core reports most series.
         var places: [Series: Int] = [:]
         for sample in samples {
             let series = Series(name: sample.metric.name, labels: sample.labels)

@@ -12,7 +12,7 @@ package enum ThreadPoolName: String, CaseIterable, Sendable {
     /// The main thread and the shared workers of Swift's runtime.
     case other
 
-    /// How the names of its threads begin. Linux keeps 15 bytes of a name, including its number.
+    /// The prefix of this pool's thread names. Linux keeps 15 bytes of a name, with its number.
     package var prefix: String {
         switch self {
         case .loops: "NIO-ELT-"

@@ -27,7 +27,8 @@ extension String {
         return String(decoding: shown, as: UTF8.self)
     }
 
-    /// Spares most lines of a log the search: a password needs `@`, a secret `ml`, and a JWT `yJ`.
+    /// A quick test that lets most log lines skip the search for secrets: a password needs `@`, a
+    /// secret `ml`, and a JWT `yJ`.
     private var mayHaveSecrets: Bool {
         var previous: UInt8 = 0
         return utf8.contains { byte in

@@ -27,7 +27,8 @@ package enum JWTVerifier {
         }
     }
 
-    /// Tries the keys with the JWT's `kid` first. If either has no `kid`, they may fit too.
+    /// Tries the keys with the JWT's `kid` first, and then the keys without a `kid`. For a JWT
+    /// without a `kid`, any key may fit.
     package static func verify(
         _ jwt: SignedJWT, by keys: some Sequence<JWTKey>
     ) throws(JWTFault) -> VerifiedJWT {

@@ -17,8 +17,8 @@ package struct SignedJWT: Sendable {
 
     /// The end of the year 9999. Later times become this one, so that no sum overflows.
     private static let millisecondsMax = 253_402_300_799_000.0
-    /// A time from this one on is meant as milliseconds, as `Date.now()` of JavaScript returns
-    /// them. It is in the year 2001 then, and in 33658 as seconds.
+    /// A time claim of at least this value is meant as milliseconds, as `Date.now()` of JavaScript
+    /// returns them. The value is in the year 2001 as milliseconds, and in 33658 as seconds.
     private static let millisecondsMin = 1e12
     private static let logoutEvent = "http://schemas.openid.net/event/backchannel-logout"
 
@@ -45,8 +45,8 @@ package struct SignedJWT: Sendable {
         claims = try Self.read(parts[1], called: "payload", Self.claims(in:))
         message = Bytes(text[..<parts[1].endIndex])
         signature = try Self.decode(parts[2], called: "signature")
-        // An issuer signs these with the keys, the audience and the subject of an ID token. The
-        // type is optional in a logout token, but the event is not.
+        // Event and logout tokens are refused, because they have the keys, the audience and the
+        // subject of an ID token. The type is optional in a logout token, but the event is not.
         guard !Self.isEventType(header["typ"]?.text ?? []),
             claims.members[Bytes("events".utf8)]?[Self.logoutEvent] == nil
         else { throw .purpose }
@@ -89,7 +89,7 @@ package struct SignedJWT: Sendable {
         guard case .object(let members) = try JWTClaim(payload) else {
             throw Problem(.invalidArgument, "its payload is no object")
         }
-        // These claims need their types, or the subjects 7 and "7" would be one user.
+        // `iss` and `sub` must be strings, or the subjects 7 and "7" would be one user.
         guard let issuer = payload["iss"]?.text else { throw needs("iss", "a string") }
         guard let subject = payload["sub"]?.text, 1...Limits.subjectBytes ~= subject.count else {
             throw needs("sub", "a string of 1 to \(Limits.subjectBytes) bytes")

@@ -62,7 +62,7 @@ struct NodeThreads: Sendable {
 
 private func startPool(_ name: ThreadPoolName, threads: Int = 1) -> NIOThreadPool {
     let pool = NIOThreadPool(numberOfThreads: threads)
-    // `start` makes the same call, with one prefix for all pools.
+    // NIO's `start` calls `_start` too, but with the same prefix for all pools.
     pool._start(threadNamePrefix: name.prefix)
     return pool
 }

@@ -31,7 +31,7 @@ long ccurl_send(void *handle, const char *method, const char *url, const char *f
                 const uint8_t *body, size_t body_bytes, ccurl_receiver receive, void *head_context,
                 void *body_context, long *tunnel_status, char *error);
 
-/// Both write CCURL_SHA256_BYTES, and fail only without memory.
+/// The next two functions write CCURL_SHA256_BYTES bytes, and fail only without memory.
 bool ccurl_sha256(const uint8_t *bytes, size_t count, uint8_t *digest);
 bool ccurl_hmac(const uint8_t *key, size_t key_bytes, const uint8_t *bytes, size_t count,
                 uint8_t *digest);

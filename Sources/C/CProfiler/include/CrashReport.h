@@ -1,7 +1,7 @@
 // Writes one line to standard error when a fault ends the process.
 #pragma once
 
-// The places in the line. The space in the last one makes logfmt put it in quotation marks.
+// Placeholders in the prepared line. The space in the last one makes logfmt quote it.
 #define CRASH_TIME "@time"
 #define CRASH_SIGNAL "@signal"
 #define CRASH_STACK "@the stack"

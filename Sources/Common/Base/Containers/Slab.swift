@@ -58,7 +58,7 @@ package struct Slab<Item: Sendable>: Sendable {
             return new
         }
 
-        /// Leaves these places without items.
+        /// Moves all items into new places of twice the capacity, and leaves `self` empty.
         @inlinable func doubled() -> Places {
             let new = Places(capacity: 2 * capacity)
             new.items.moveInitialize(from: items, count: count)

@@ -4,8 +4,8 @@
 /// on 63 cores as on one. It may always take its minimum, so no other core can starve it. Together
 /// the cores can therefore exceed the limit by their minimums, if one has borrowed first.
 package struct CoreShare: Sendable {
-    /// Other cores learn of the use in steps of this part of an even share, so that small requests
-    /// touch no shared memory.
+    /// A core reports its use in steps of an even share divided by this number, so that small
+    /// requests touch no shared memory.
     private static let stepsPerShare = 16
 
     package let total: Int

@@ -56,7 +56,7 @@ package struct Holdings: Sendable {
         headroom.admits(more, to: caller, holding: self[caller], excess: excess)
     }
 
-    /// - Parameter fits: whether it is within the limit.
+    /// - Parameter fits: whether the added amount is within the limit.
     package mutating func add(_ more: Int, of caller: Headroom.Caller, fits: Bool) {
         if !fits { excess += more }
         if caller != .withoutToken, more > 0 { held[caller, default: 0] += more }

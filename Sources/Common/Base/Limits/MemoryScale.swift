@@ -1,4 +1,4 @@
-/// The share of their sizes that the limits of memory have on a small machine.
+/// The factor by which the memory limits are reduced on a small machine.
 ///
 /// It applies to what many requests hold together. The limits of one request are the same on every
 /// machine, so each scaled limit keeps room for the largest one.

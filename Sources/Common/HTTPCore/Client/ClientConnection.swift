@@ -204,8 +204,8 @@ package final class ClientConnection: ChannelInboundHandler {
 
     // MARK: From the channel
 
-    /// NIO adds this handler to one channel for each address of a name, and closes the others when
-    /// one connects. Only that one gets a TLS handler, which would delay their closing.
+    /// NIO adds this handler to one channel per address of a name, and closes the others when one
+    /// connects. TLS is added only here, because its handler would delay closing the others.
     package func channelActive(context: ChannelHandlerContext) {
         // The connect timeout may have passed during the name lookup.
         guard case .connecting = session else { return context.close(promise: nil) }

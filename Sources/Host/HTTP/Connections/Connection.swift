@@ -46,7 +46,7 @@ final class Connection: ChannelDuplexHandler {
     /// share their memory with NIO's buffers of this connection.
     @exclusivity(unchecked) var unparsed: Deque<ByteBuffer> = []
     var isEndUnparsed = false
-    /// Where those bytes continue if they are encrypted.
+    /// With TLS, the context through which the bytes of `unparsed` reach the TLS handler.
     var ciphertextGate: ChannelHandlerContext?
     /// Input that is not read yet because too many HTTP/1.1 requests wait for responses.
     var waiting: ByteBuffer?

@@ -87,8 +87,8 @@ extension Connection {
         front.enqueueFlush(self)
     }
 
-    /// Sends the output, now or in the connection's turn. Small output has a line of its own, so
-    /// that it does not wait for a thousand large responses.
+    /// Sends the output, now or in the connection's turn. Small output has its own line in the
+    /// `Backlog`, so that it does not wait for a thousand large responses.
     func flush() {
         isDirty = false
         serveRead()

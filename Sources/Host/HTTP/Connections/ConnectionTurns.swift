@@ -14,7 +14,7 @@ extension Connection {
 
     // MARK: Input
 
-    /// Takes bytes of the socket. NIO reads every ready one, but all further work can wait.
+    /// Takes bytes from the socket. NIO reads every ready socket, but all further work can wait.
     func arrive(_ bytes: ByteBuffer) {
         guard unparsed.isEmpty, front.admits(self, to: .input) else {
             return unparsed.append(bytes)
@@ -22,7 +22,8 @@ extension Connection {
         parse(bytes)
     }
 
-    /// Whether reading has to stop. That costs two system calls, so one small request does not.
+    /// Whether reading has to pause. A pause costs two system calls, so one small unparsed request
+    /// does not cause one.
     var hasMuchUnparsed: Bool {
         !unparsed.isEmpty && (unparsed.count > 1 || unparsed[0].readableBytes >= Self.smallBytes)
     }
@@ -63,7 +64,8 @@ extension Connection {
         } while hasEvents && front.admits(self, to: .requests)
     }
 
-    /// The end of the connection must not overtake its requests. The core queues them if need be.
+    /// Delivers all parsed requests at once, because the end of the connection must not overtake
+    /// them. The core queues them if need be.
     func serveAll() {
         while hasEvents {
             deliverUpToCostlyEvent()
@@ -81,8 +83,9 @@ extension Connection {
 
     // MARK: Responses
 
-    /// A small body costs little, and one that equals the last has its result already. A response
-    /// without room does not wait here either, because it is postponed or refused.
+    /// Compresses a response, now or in the connection's turn. A small body never waits, nor does
+    /// one that equals the last compressed body, whose result is kept. A response without room in
+    /// memory does not wait here either, because it is postponed or refused.
     func compressInTurn(_ response: Response, on stream: Int32) {
         let (state, body) = (front.state, response.body)
         if body.count <= Self.smallBytes || body == state.lastCoding.plain {

@@ -11,9 +11,9 @@ extension Front {
     /// With longer turns the loop sets the pace, because a socket may take one batch per turn.
     private static let busyDelay = TimeAmount.milliseconds(20)
 
-    /// Called once per tick. Beyond a quarter of the limit it frees memory down to an eighth, and
-    /// begins with the clients that hold most. A single response can exceed a quarter of a reduced
-    /// limit, so there it begins only when another response has found no room.
+    /// Called once per tick. Once responses take a quarter of their memory limit, this closes slow
+    /// readers, largest first, until an eighth is left. A single response can exceed a quarter of a
+    /// reduced limit, so with such a limit it acts only when another response has found no room.
     func dropSlowReaders(among connections: [Connection], delay: TimeAmount) {
         let isBusy = delay > Self.busyDelay || backlog.hasDelayedOutput
         var slow: [(connection: Connection, byteCount: Int)] = []

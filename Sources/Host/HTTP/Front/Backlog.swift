@@ -39,8 +39,8 @@ extension Front {
     /// Whether work waits for `continueBacklog`.
     package var hasBacklog: Bool { !backlog.isEmpty }
 
-    /// Returns false if the connection has to wait for its turn. Those of other stores never do,
-    /// because they carry heartbeats, and their windows bound their work.
+    /// Returns false if the connection has to wait for its turn. Connections of other stores never
+    /// wait, because they carry heartbeats, and their flow-control windows bound their work.
     @inline(__always)
     func admits(_ connection: Connection, to work: TimeSlice.Work) -> Bool {
         if slice.allows(work) && !backlog.hasLine(for: work) || connection.isOfStore { return true }

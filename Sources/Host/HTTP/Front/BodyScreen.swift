@@ -5,7 +5,7 @@ package import Base
 package import TokenRules
 
 package protocol BodyScreen: AnyObject {
-    /// The gateway checks every request whose body is read.
+    /// Decides whether a request's body is read. If so, the gateway still checks the request.
     func verdict(
         on method: Method, _ target: Bytes, from sender: Sender, jwt: Bytes?,
         requestID: () -> Bytes
@@ -18,8 +18,8 @@ package protocol BodyScreen: AnyObject {
 package enum BodyVerdict {
     case read
     case refuse(Problem)
-    /// Only the gateway can judge the JWT. A core reads one such body at a time. A rate would not
-    /// bound their memory, because a slow body can stay for hours.
+    /// Only the gateway can judge the JWT. A core reads one such body at a time. A rate limit would
+    /// not bound the memory of these bodies, because a slow one can stay for hours.
     case undecided
 }
 

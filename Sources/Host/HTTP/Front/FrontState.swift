@@ -108,10 +108,10 @@ package final class FrontState {
         counters.requestBytesHeld < requests.minimum || requests.hasRoom(for: 1)
     }
 
-    /// Counts further bytes of a request. Returns false if the request has to be refused, because
-    /// the input that was in flight when reading stopped exceeds the limit by more than a quarter,
-    /// and by the body that is let through. A limit that has fallen since, because other cores have
-    /// taken their shares, only pauses.
+    /// Counts further bytes of a request. Returns false if the request has to be refused. Input
+    /// that was in flight when reading stopped may exceed the limit by a quarter, plus one body
+    /// while a connection is let through. If the limit has fallen because other cores have taken
+    /// their shares, the bytes granted earlier count as the limit, so that reading only pauses.
     func holdRequestBytes(_ count: Int) -> Bool {
         if requests.hasRoom(for: count) {
             grantedRequestBytes = requests.used + count

@@ -11,9 +11,9 @@ internal import DequeModule
 internal import TokenRules
 
 struct PausedUploads {
-    /// The one that has waited longest comes first.
+    /// The paused connections, beginning with the one that has waited longest.
     var entries: Deque<(connection: Connection, byteCount: Int)> = []
-    /// The size of their incomplete bodies.
+    /// The total size of the incomplete bodies of the paused connections.
     var byteCount = 0
     /// The memory of all requests at the last tick.
     var heldAtTick = 0
@@ -52,7 +52,8 @@ extension Front {
         guard let screen = state.bodyScreen else { return }
         let limited = Dictionary(grouping: connections.flatMap(\.uploads), by: \.credential)
             .filter { screen.hasLimits($0.key) }
-        // Each upload is ranked by what its caller holds up to it, so callers keep equal amounts.
+        // An upload's rank is its size plus that of its caller's smaller uploads, so callers keep
+        // equal amounts.
         var ranked: [(rank: Int, upload: IncompleteBody)] = []
         var excess = -max(state.counters.requestBytesHeld / 4, Limits.bodyBytes)
         for uploads in limited.values {
@@ -84,7 +85,7 @@ extension Front {
 
 private struct IncompleteBody {
     let connection: Connection
-    /// Its place in the slab of HTTP/2.
+    /// With HTTP/2, the index of the body's stream in the session's slab.
     var index = 0
     let credential: Credential
     let byteCount: Int

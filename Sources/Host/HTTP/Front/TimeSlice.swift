@@ -28,10 +28,10 @@ package final class TimeSlice {
 
     /// Nanoseconds for each kind: hundreds of small steps, and far below the period of heartbeats.
     package static let nanosecondsPerKind: UInt64 = 2_000_000
-    /// Requests, and events, that share a turn even if they are costly or the processor is slow.
+    /// The number of requests, and of events, that a slice allows even beyond `nanosecondsPerKind`.
     /// Otherwise each would pay for a log entry, a sync and a poll when the core has least time.
     private static let stepsMin: UInt32 = 32
-    /// Nanoseconds to which their time grows for that at most.
+    /// The time after which requests or events stop, even with fewer than `stepsMin` steps.
     package static let nanosecondsMax: UInt64 = 10_000_000
 
     private let clock: () -> Instant

@@ -36,7 +36,8 @@ package struct RocksOptions: Sendable {
         (memory.applied(to: 20, least: 8), memory.applied(to: 36, least: 12))
     }
     /// The read-ahead of long scans, which is enough to stream from any disk. Each table of a scan
-    /// has a buffer for it and one block, so a small machine relies on the kernel's.
+    /// needs a buffer of this size plus one block, so a small machine relies on the kernel's
+    /// read-ahead.
     let readaheadBytes: Int
     /// Maximum size of a file of RocksDB's info log and of its manifest.
     package var ownLogBytes: Int
@@ -49,7 +50,7 @@ package struct RocksOptions: Sendable {
     /// invisible to every reader, however old its view is.
     package var isGarbage: [ColumnFamily: @Sendable (UnsafeRawBufferPointer) -> Bool]
 
-    /// The share of their sizes that the limits of the node have.
+    /// The factor by which the node's memory limits are reduced.
     package let memory: MemoryScale
     /// nil if the store may fill its file system.
     package var quota: DirectoryQuota?
@@ -105,7 +106,7 @@ package struct RocksOptions: Sendable {
         DataDirectory.bytesToStart + UInt64(2 * memtableBytes)
     }
 
-    /// The least is enough for the inputs of a large compaction and concurrent reads.
+    /// The lower bound is enough for the inputs of a large compaction and concurrent reads.
     private static let openFilesRange = 64...8_192
 
     /// Half of the process's file descriptors.

@@ -27,7 +27,7 @@ package struct MachineResources: Hashable, Sendable {
     /// The memory for an event loop's minimum shares of requests and responses, with their copies
     /// on the way to the disk.
     private static let memoryBytesPerLoop = 256 << 20
-    /// The memory from which on all limits can be reached at once at their full sizes.
+    /// With at least this much memory, all limits can be reached at once at their full sizes.
     private static let memoryBytesAmple = 4 << 30
 
     /// The least memory with which a node survives full load.

@@ -58,7 +58,7 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
         // The hub shares this event loop, so it has followed before the store confirms.
         services.peers.later { $0.follow(tokens: table.head) }
         services.tokens.save(table) { [post = services.post, hub = services.peers] revision in
-            // The features of the directory have followed the tokens.
+            // Saving the tokens may have changed the features of the data directory.
             hub.later { $0.refuseEarlierPrograms() }
             post(0, [.shard(.tokensSaved(revision: revision))])
         }

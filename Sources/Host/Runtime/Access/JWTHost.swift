@@ -20,14 +20,15 @@ final class JWTHost: @unchecked Sendable {
     private let loop: any EventLoop
     private let threads: NIOThreadPool
     private var threadShare = WorkShare(oneIn: coresPerThread)
-    /// It is small, because all requests of the core wait meanwhile.
+    /// The share for verifying on the event loop. It is small, because all requests of the core
+    /// wait meanwhile.
     private var loopShare = WorkShare(oneIn: 50)
 
     init(loop: any EventLoop, threads: NIOThreadPool) {
         (self.loop, self.threads) = (loop, threads)
     }
 
-    /// The queue is in the gateway, which asks for one JWT at a time.
+    /// Verifies a JWT on a thread. The gateway queues the JWTs, and asks for one at a time.
     func verify(_ text: Bytes, _ digest: SecretDigest, by table: TokenTable) {
         guard threadShare.nextStart <= Clocks.monotonic() else {
             _ = loop.schedule(at: threadShare.nextStart) { self.verify(text, digest, by: table) }
@@ -61,7 +62,7 @@ final class JWTHost: @unchecked Sendable {
             _ = try copy.table.caller(for: jwt, at: now.wall)
             return .read
         } catch {
-            // The gateway may have the key fetched.
+            // The gateway may still fetch the unknown key from the issuer.
             if case .unknownKey = error { return .undecided }
             return .refuse(copy.refusal(of: error, at: now.instant))
         }

@@ -9,7 +9,7 @@ internal import Logging
 internal import TokenRules
 
 final class KeyFetcher: Sendable {
-    /// Kubernetes serves its key set with the second type.
+    /// Kubernetes serves its key set as `application/jwk-set+json`.
     private static let headers = [
         ClientHeader("accept", "application/json, application/jwk-set+json"),
         ClientHeader("accept-encoding", "identity"),
@@ -77,7 +77,7 @@ final class KeyFetcher: Sendable {
         options.responseTimeout = Limits.keyFetchTimeout
         options.responseBytesMax = Limits.keySetBytes
         (options.isCancellable, options.idleConnections) = (true, 0)
-        // Some providers derive their `issuer` from this field, so it must not gain `:443`.
+        // Some providers derive their `issuer` from the `Host` field, so it must not gain `:443`.
         options.hostField = address.authority
         let origin = Origin(
             scheme: address.isSecure ? .https : .http, host: address.host, port: address.port)

@@ -119,7 +119,8 @@ final class SizeMeter: @unchecked Sendable {
 }
 
 extension KeyRange {
-    /// The entries of the sections that begin at the versioned keys among these stored ones.
+    /// The stored range of the index entries whose sections begin at a versioned key in this range
+    /// of stored keys.
     var sections: KeyRange {
         let first = IndexSection.space
         func moved(_ bound: Key?) -> Key {

@@ -25,7 +25,8 @@ extension Core {
         loop.execute { self.enqueue { core, _ in core.inspect(read) } }
     }
 
-    /// Whether the gateway has verified a JWT, and still accepts it. It cannot tell within a step.
+    /// Whether the gateway has verified a JWT, and still accepts it. Returns false during a step,
+    /// when the units must not be accessed.
     func knows(jwt digest: SecretDigest, at wall: WallTime) -> Bool {
         !isRunning && units.gateway.knows(jwt: digest, at: wall)
     }

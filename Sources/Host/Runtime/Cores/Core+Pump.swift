@@ -20,7 +20,7 @@ extension Core {
 
     // MARK: Ways in
 
-    /// A request passes the queue, so that a cached read is answered beside any backlog.
+    /// A request bypasses the queue, so that a cached read is answered despite any backlog.
     // Hot path: every request.
     func begin(_ request: Request, _ exchange: ExchangeID) {
         loop.assertInEventLoop()
@@ -64,7 +64,8 @@ extension Core {
     func post(_ events: [Event]) {
         guard inbox.add(events) else { return }
         loop.execute { [self] in
-            // Other threads schedule no task for an inbox with events, so the loop gets to poll.
+            // Without time left, the events stay in the inbox. Other threads schedule no task for
+            // an inbox that has events, so the loop gets to poll.
             guard slice.allows(.events) else { return isInboxLeft = true }
             takeInbox()
             pump()

@@ -59,7 +59,7 @@ final class Core: Serving, @unchecked Sendable {
     private var expiryNotedAt = Instant.origin
     private var logged: [StoreWorkers.LogItem] = []
     var applies = CoreApplies()
-    /// They follow the writes of their turn.
+    /// Jobs for the data thread, which are submitted after the writes of their turn.
     private var regionJobs: [StoreWorkers.DataItem] = []
     /// The reads on reader threads.
     var tickets: [ReadToken: ReadTicket] = [:]
@@ -207,7 +207,7 @@ final class Core: Serving, @unchecked Sendable {
         }
     }
 
-    /// Counts large results as untaken until that core has stepped them. Any thread may call it.
+    /// Counts large results as untaken until core `index` has stepped them. Any thread may call it.
     private func count(_ bytes: Int, postedTo index: Int) {
         guard bytes >= Limits.sharedAnswerBytes else { return }
         let cores = services.peers.switchboard.all

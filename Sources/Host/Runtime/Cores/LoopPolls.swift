@@ -55,7 +55,7 @@ final class LoopPolls: ChannelInboundHandler, @unchecked Sendable {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         isByteUnread = false
-        // As a task it follows the other sockets of this poll.
+        // The work continues in a task, so that the other sockets of this poll are handled first.
         context.eventLoop.execute { self.core?.continueWork() }
     }
 

@@ -15,7 +15,8 @@ internal import Node
 final class TransactionParser: @unchecked Sendable {
     typealias Completion = (LargeTransaction.Parsed) -> Void
 
-    /// Bytes of a body that all cores may have parsed at once, each with ten times that memory.
+    /// Maximum size of a body for the medium parsers. All cores may have one such body parsed at
+    /// once, and each needs ten times its size in memory.
     private static let mediumBytesMax = 1 << 20
 
     private let loop: any EventLoop

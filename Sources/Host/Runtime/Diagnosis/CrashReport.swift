@@ -5,8 +5,8 @@ private import CProfiler
 package import Terminal
 
 package enum CrashReport {
-    /// A later call changes the form. A signal handler cannot build a record, so it gets the line
-    /// with places for what only it knows.
+    /// Prepares the crash line; a later call replaces it. A signal handler cannot build a record,
+    /// so it gets a finished line with placeholders for the time, the signal and the stack.
     package static func prepare(_ form: StandardErrorLog.Form, build: String) {
         let epoch = WallTime(milliseconds: 0)
         let record = LogRecord(

@@ -146,7 +146,7 @@ final class StoreWorkers: Sendable {
     }
 
     func sort(_ items: [LogItem], _ state: inout State) {
-        // Hot path: sorting would copy each item, and only a snapshot makes one wait.
+        // Hot path: sorting would copy each item, and an item has to wait only for a snapshot.
         if state.order.isIdle, !items.isEmpty, !items.contains(where: { $0.hasSnapshot }) {
             return logWorker.submit(items) { [self] in write($0) }
         }

@@ -11,7 +11,7 @@ enum ThreadStatistics {
     private static let nameBytes = 16
     private static let times = Mutex(ThreadTimes())
 
-    /// Runs on the event loop of that core.
+    /// Must run on the event loop of core `index`, because it reads the clock of its own thread.
     static func measureLoop(ofCore index: Int, into scrape: inout Scrape) {
         guard let time = time(of: CLOCK_THREAD_CPUTIME_ID) else { return }
         scrape.add(.loopCPU, real: time / .seconds(1), [String(index)])

@@ -199,7 +199,8 @@ final class PeerAttempt: ClientReceiver, @unchecked Sendable {
         return collected[lane].count - start
     }
 
-    /// A record of megabytes is the only one of its flush, so it is not copied.
+    /// Moves the last record to another lane. A record of megabytes is the only one of its flush,
+    /// so the buffers are swapped and nothing is copied.
     private func moveRecord(of count: Int, from source: Int, to lane: Int) {
         let start = collected[source].count - count
         guard start > 0 || !collected[lane].isEmpty else { return collected.swapAt(source, lane) }

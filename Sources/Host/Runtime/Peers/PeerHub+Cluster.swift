@@ -86,7 +86,8 @@ extension PeerHub {
         }
     }
 
-    /// Lets the directory decide which programs may connect, and get envelopes.
+    /// Derives from the format of the data directory which program versions may connect and receive
+    /// envelopes.
     func followFormat() {
         table.levelOfRegions = settings.levelOfRegions()
         table.features = addresses.cluster.features

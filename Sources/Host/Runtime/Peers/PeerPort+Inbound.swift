@@ -28,7 +28,8 @@ extension PeerPort {
             line.reader.append(bytes)
             read(line)
         }
-        // As a task, so that a question to the cores follows the envelopes.
+        // The bytes are counted in a task, so that `askCores` reaches each core after the envelopes
+        // that they contain.
         loop.execute { [self, count = bytes.count] in
             stepWindows { $0.taken(count, of: exchange, into: &$1) }
         }

@@ -10,7 +10,8 @@ internal import NIOPosix
 extension PeerPort {
     /// Bytes of the largest reply to a single command, with room for its keys.
     static let replyBytesInline = Limits.batchAnswerBytes + 2 * Limits.valueBytes
-    /// Bytes that may wait for threads. Beyond them the loop does the work, and holds back more.
+    /// Maximum bytes that wait for threads. Beyond this the event loop does the work itself, which
+    /// slows the arrival of more.
     private static let bytesOnThreadsMax = 256 << 20
 
     /// Returns false if the caller has to do the work.
