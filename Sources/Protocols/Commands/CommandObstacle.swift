@@ -9,8 +9,8 @@ package enum CommandObstacle: Hashable, Sendable {
     /// A latest read has met an intent, a write in progress, or an expiry that only a timestamp
     /// can decide. The read needs a version.
     case unsettledValue
-    /// Values keep expiring between the decision of a write and its timestamp, or it has a claim
-    /// in a unique index. The write needs two phases.
+    /// Values keep expiring between the decision of a write and its timestamp, or the write has a
+    /// claim in a unique index. The write needs two phases.
     case expiries
     /// A prewrite that may not wait has met another commit, or a merge.
     case otherCommit

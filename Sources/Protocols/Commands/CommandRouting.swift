@@ -29,7 +29,8 @@ extension Command {
         return nil
     }
 
-    /// The same for the frequent commands, whose keys are compared without a range around them.
+    /// The bounds of `versionedExtent` for the frequent commands, whose keys are compared without
+    /// building a range; nil for other commands.
     fileprivate var hull: KeyHull? {
         switch self {
         case .transaction(let transaction) where !transaction.hasSettingsOutcome: transaction.hull

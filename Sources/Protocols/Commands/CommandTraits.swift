@@ -36,7 +36,7 @@ extension Command {
         switch self {
         case .raw(let command): command.level
         case .transaction(let transaction): transaction.level
-        // An earlier leader would give the lock its start timestamp as `minCommit`.
+        // A leader of an earlier release would give the lock its start timestamp as `minCommit`.
         case .commitStep(.prewrite(let part)) where part.isJoined: max(.release7, part.work.level)
         case .commitStep(.prewrite(let part)): part.work.isUndo ? .release7 : part.work.level
         case .commitStep(.probe), .commitStep(.listCells): .release7

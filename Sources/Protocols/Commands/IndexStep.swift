@@ -51,11 +51,12 @@ package struct SectionOrder: Hashable, Sendable {
 
 /// The applied state of a region's sections.
 package struct SectionReport: Hashable, Sendable {
-    /// The keys of the order behind the end of the region.
+    /// The keys of the `SectionOrder` that lie beyond the end of the region.
     package var rest: KeyRange?
-    /// If it is above that of the order, the order has changed nothing.
+    /// The region's revision. If it is above that of the order, the order has changed nothing.
     package var revision: Timestamp
-    /// The ids of the indexes that the region still builds or removes, with the built thousandths.
+    /// The indexes that the region still builds or removes, by id, with how much of each is built,
+    /// in thousandths.
     package var unfinished: [Timestamp: UInt64]
 
     package init(rest: KeyRange? = nil, revision: Timestamp, unfinished: [Timestamp: UInt64] = [:])

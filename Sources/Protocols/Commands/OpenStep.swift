@@ -153,7 +153,7 @@ package struct OpenReport: Hashable, Sendable {
     package var uses: [KeyUse] = []
     /// The address that has begun it, in the answer to `status`.
     @Rare package var client: String?
-    /// The name of the token in that answer, if a subject has begun the transaction.
+    /// The name of the token in the answer to `status`, if a subject has begun the transaction.
     @Rare package var token: String?
     /// Identifies the body with which it has committed. Only the coordinator knows it.
     package var body: Fingerprint?

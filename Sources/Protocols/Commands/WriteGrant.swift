@@ -19,7 +19,7 @@ package struct WriteGrant: Hashable, Sendable {
     package var level: ProgramLevel { amount == nil ? .release1 : .release8 }
 }
 
-/// Why a write does not fit. A leader names only `needed`, and a gateway the rest.
+/// Why a write exceeds an allowance. A leader sets only `needed`, and a gateway the other fields.
 package struct AllowanceShortage: Hashable, Sendable {
     package var needed: Int
     package var bytesPerDay: UInt64 = 0
@@ -31,11 +31,12 @@ package struct AllowanceShortage: Hashable, Sendable {
 
 /// What a command will cost, as far as its text tells.
 package struct CostEstimate: Hashable, Sendable {
-    /// A recorded outcome without results, and a result without a value, are at most as large.
+    /// Upper bounds for the size of a recorded outcome without results, and of a result without a
+    /// value.
     private static let (recordBytes, resultBytes) = (64, 24)
 
     package var total = 0
-    /// Whether stored data can make it much larger.
+    /// Whether stored data can make the cost much larger than `total`.
     package var isOpenEnded = false
 
     package init() {}
@@ -71,8 +72,8 @@ package struct CostEstimate: Hashable, Sendable {
 }
 
 extension Command {
-    /// Whether its caller pays for what it stores. Only admins restore and build indexes. A revised
-    /// prewrite replaces intents that are paid for, and must not be refused.
+    /// Whether the caller pays for what the command stores. Only admins restore and build indexes.
+    /// A revised prewrite replaces intents that are paid for, and must not be refused.
     package var isPaidWrite: Bool {
         switch self {
         case .raw(let raw): raw.isWrite
@@ -83,7 +84,7 @@ extension Command {
         }
     }
 
-    /// Whether it may take more than an allowance has, so that a user can always remove data.
+    /// Whether the command may exceed an allowance, so that a user can always remove data.
     package var mayOverdraw: Bool {
         if case .transaction(let work) = self { work.onlyDeletes } else { freesSpace }
     }
@@ -95,7 +96,7 @@ extension WriteCost {
         guard case .raw(let raw) = command else { return nil }
         self.init(bytes: raw.storedBytes(over: current), keys: 1)
         guard raw.needsCurrentValue else { return }
-        // A trial would copy the value.
+        // A touch is checked directly, because the trial write below would copy the value.
         if case .touch(let touch) = raw {
             guard current != nil, touch.condition.holds(for: current) else { return nil }
             return
@@ -108,7 +109,8 @@ extension WriteCost {
         }
     }
 
-    /// The cost of a raw range delete. Its weight has stored keys, also those that have expired.
+    /// The cost of a raw range delete of `live` keys. `weight` measures the keys in their stored
+    /// form, and includes those that have expired.
     package init(deleting live: Int, of weight: RangeWeight) {
         self.init(bytes: (weight.keyBytes - weight.keys) * live / max(1, weight.keys), keys: live)
     }

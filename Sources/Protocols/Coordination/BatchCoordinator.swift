@@ -224,7 +224,7 @@ extension BatchCoordinator {
 }
 
 extension Outcome {
-    /// Whether a write of a run has had no effect, and belongs to its rest.
+    /// Whether a write of a run has had no effect, and is sent again with the rest of the run.
     package var isPostponed: Bool { letsSendAgain || refusal == .limitsUsedUp }
 
     fileprivate var isKeyTaken: Bool {

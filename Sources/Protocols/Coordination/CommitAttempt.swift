@@ -11,7 +11,7 @@ struct CommitAttempt: Sendable {
     var start = Timestamp.zero
     /// Whether `start` was issued before the request arrived (`SpareTimestamps`).
     var hasOldStart = false
-    /// When its prewrites began, and later its newest round of probes.
+    /// When the attempt began its prewrites, and later when it began its newest round of probes.
     var beganAt = Instant.origin
     var nextPart = 0
     /// The parts that may have a lock and were sent no verdict.
@@ -26,9 +26,10 @@ struct CommitAttempt: Sendable {
     var isAsync = false
     /// What the prewrites of such an attempt name as the keys of the transaction.
     var writes: [KeyRange]?
-    /// The answers so far, while a part with the name or its alias has none; nil otherwise. History
-    /// without this wait: (1) a request is repeated after its commit, (2) a part finds that commit
-    /// as a conflict, (3) the client hears 409 instead of the recorded outcome.
+    /// The answers that are held back until the parts with the name and its alias have answered;
+    /// nil outside this wait. History without it: (1) a request is repeated after its commit, (2) a
+    /// part finds that commit as a conflict, (3) the client gets 409 instead of the recorded
+    /// outcome.
     private var early: [Answer]?
     /// The results of an async commit that records its outcome, and in the end that record.
     var results: [PartResults?] = []
@@ -133,7 +134,7 @@ extension Outcome {
     /// transaction locks its key, (3) the repetition is refused instead of getting its outcome.
     var needsSeparateName: Bool {
         switch refusal {
-        // A name alone would fare no better, or no time is left.
+        // Sending the name in a part of its own would fare no better, or no time is left.
         case .noLeader?, .staleRoute?, .overloaded?, .deadlineExceeded?, .locked?, .keyLocked?:
             false
         // A leader gives these refusals only after it has found no recorded outcome.

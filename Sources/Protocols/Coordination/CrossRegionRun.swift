@@ -123,8 +123,9 @@ package struct CrossRegionRun: Sendable {
     /// Sends no further part. The run ends when the parts in flight have ended.
     package mutating func abandon() { isAbandoned = true }
 
-    /// No write may overtake one that can still be applied. Without a leader or means, each of the
-    /// others would only wait for the same refusal.
+    /// Ends a blocked write. If its outcome is unknown, the waiting writes are refused, because
+    /// none may overtake a write that can still be applied. They are also refused if a leader or
+    /// capacity is lacking, because each would only wait for the same refusal.
     private mutating func endBlocked(_ index: Int, with outcome: Outcome) {
         blocked.end(index)
         switch outcome.refusal {

@@ -9,10 +9,11 @@
 /// The pages share one budget. Only a region with the lowest version may exceed it, by one change,
 /// so the round holds little more than the budget and the commit that it is reading.
 ///
-/// A client that catches up may leave after its first commits, and the rest was then read in vain.
-/// So its regions first share one page, and theirs double. Its first commits wait until they
-/// outweigh that rest. History otherwise: (1) an import has filled eight regions in turn, (2) each
-/// request of an archive reads a page of all, (3) it gets only that of the first.
+/// A client that catches up may leave after its first commits, and later changes were then read in
+/// vain. So the regions first share the size of one page, and each region's pages then double. The
+/// first commits are held back until they outweigh the later changes that were read. History
+/// otherwise: (1) an import has filled eight regions in turn, (2) each request of an archive reads
+/// a page of every region, (3) it gets only the page of the first.
 package import Base
 package import Replication
 package import Transactions
@@ -33,8 +34,8 @@ package struct FeedRound: Sendable {
     private let detail: ChangeDetail
     private let limits: FeedLimits
     private let isCatchingUp: Bool
-    /// Until the first commits of a client that catches up: the pages that had no room for their
-    /// first change, which their leaders have read.
+    /// The number of pages that had no room for their first change, although their leaders have
+    /// read it. It is nil unless a client that catches up still waits for its first commits.
     private var emptyPageCount: Int?
     /// The next one is last.
     private var due: [Piece]

@@ -1,10 +1,11 @@
 /// A page of unsorted rows, in the order of their keys.
 ///
 /// A scan ends the page with the first step that finds a key. Through an index, most regions have
-/// few rows or none. So the page goes on to the next ones, and a lookup has one page and no cursor.
+/// few rows or none. So the page goes on to the next regions, and a lookup has one page and no
+/// cursor.
 ///
-/// With a named index they are asked at the same time, and the page takes their rows while they
-/// fit. An index that the regions choose may cost only two scans, so none of its steps is wasted.
+/// With a named index, regions are asked in parallel, and the page takes their rows while they fit.
+/// An index that the regions choose may cost only two scans, so none of its steps is wasted.
 internal import Base
 internal import QueryEngine
 internal import QuerySyntax

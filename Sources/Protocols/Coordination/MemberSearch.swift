@@ -1,19 +1,20 @@
-/// A page that `_key` lets skip some rows, with the missing columns that a full scan would report.
+/// Reads a page whose query skips rows by `_key`, and finds the missing columns that a full scan
+/// would report.
 ///
 /// Clients take a missing column for a misspelling, but a few rows may well lack an optional
-/// member. So the skipped rows are searched until one has it. Clients intersect the reports of
-/// unsorted pages, so each of these answers only for the keys up to its cursor.
+/// member. So the skipped rows are searched until one has the member. Clients intersect the reports
+/// of unsorted pages, so each such page reports only on the keys up to its cursor.
 internal import Base
 internal import QueryEngine
 internal import QuerySyntax
 
 struct MemberSearch: StepJoiner {
     private let query: Query
-    /// The keys that the page answers for.
+    /// The keys that the page's report of missing columns covers.
     private var range: KeyRange
     private let newPage: @Sendable (KeyRange) -> any StepJoiner
     private var page: any StepJoiner
-    /// The query of the steps while they search.
+    /// The query that searches for the missing members; nil while the page itself is read.
     private var probe: Query?
     private var missing: [Int] = []
     private var searchedCount = 0
@@ -23,7 +24,8 @@ struct MemberSearch: StepJoiner {
     private var pause: Key?
     private(set) var result = QueryResult()
 
-    /// The rows of the first step, and how many times the rows so far a later one reads.
+    /// The first step of the search reads `rowsAtFirst` rows, and a later one `rowsFactor` times
+    /// the rows searched so far.
     private static let rowsAtFirst = 16
     private static let rowsFactor = 8
 

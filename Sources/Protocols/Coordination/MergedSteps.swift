@@ -107,7 +107,8 @@ struct MergedSteps: StepJoiner {
         return [whole]
     }
 
-    /// Such a store knows no shares, so the client gets the answer of that store's release.
+    /// An outdated store cannot read a share of the groups, so the client gets the failure that the
+    /// release of that store would report.
     mutating func meetOutdatedStore() {
         if query.scope.share.count > 1 { total.failure = .tooManyGroups }
     }
@@ -123,7 +124,7 @@ struct MergedSteps: StepJoiner {
         }
         if let next = step.next { rests.append(KeyRange(start: next, end: piece.end)) }
         rests.removeAll(where: \.isEmpty)
-        // Each part would walk through the whole index.
+        // A step through an index is not divided, because each part would walk the whole index.
         if step.index == nil, stepsAtOnce > 1, let rest = rests.first { division.plan(rest) }
         return rests
     }

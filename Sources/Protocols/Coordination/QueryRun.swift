@@ -16,7 +16,7 @@ struct QueryRun: Sendable {
     private var joiner: any StepJoiner
     private var pieces: RangePieces
     private var isReverse = false
-    /// Whether the page may skip some keys of the request, without a `MemberSearch` among them.
+    /// Whether the page may skip some keys of the request, and no `MemberSearch` examines those.
     private var skipsKeys = false
     private var isAskingForVersion = false
     /// See `Transaction.isIssued`.

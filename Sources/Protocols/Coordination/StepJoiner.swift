@@ -14,7 +14,8 @@ protocol StepJoiner: Sendable {
     mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange]
     /// Returns the keys that need steps after all earlier ones have ended.
     mutating func nextRound() -> [KeyRange]
-    /// Learns that a leader is too old for its step. The query fails unless this completes it.
+    /// Called when a leader is too old for its step. The query fails unless the joiner is then
+    /// complete.
     mutating func meetOutdatedStore()
 }
 
@@ -42,7 +43,7 @@ struct RestDivision: Sendable {
         undivided.insert(rest)
     }
 
-    /// Both return nil unless the step of this piece divides it.
+    /// Like `parts(of:in:)`, returns nil unless the piece is planned to be divided.
     func work(for piece: KeyRange) -> QueryStep.Work? {
         undivided.contains(piece) ? .divide(count: Limits.regionsCountedAtOnce) : nil
     }

@@ -196,7 +196,7 @@ package struct StepRun: Sendable {
             if isPartial, again[place] { continue }
             switch CommandObstacle(outcome, of: commands[place]) {
             case .busy(let key) where call.wait == .zero: busyKeys.insert(key)
-            // Earlier keys of the step may have used up its wait.
+            // `busy` is a timeout too, because earlier keys may have used up the step's wait.
             case .busy(let key), .timedOut(let key):
                 failure = OpenReport(.lockTimeout, uses: [KeyUse(call.id, key)])
             case .lost(let key): failure = OpenReport(.conflict, uses: [KeyUse(call.id, key)])

@@ -21,7 +21,7 @@ extension TwoPhaseCommit {
         case send(CommitStep)
         /// The outcomes of all steps so far are no longer needed.
         case withdrawSteps
-        /// Only probes need the map. This is the last effect of its event.
+        /// Asks for the region map, which only probes need. This is the last effect of its event.
         case needsRegions
         /// The one answer to the client.
         case answer(Outcome)

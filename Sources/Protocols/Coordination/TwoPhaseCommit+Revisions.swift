@@ -4,8 +4,9 @@ internal import Transactions
 
 extension TwoPhaseCommit {
     /// A revised part writes no key that has no intent yet, or a latest read could have missed the
-    /// write. A failed operation has left no intents. An optimistic transaction has a conflict,
-    /// which the next attempt reports. An undo would take its own intents for versions.
+    /// write. So the attempt is rolled back after a failed operation, which has left no intents. An
+    /// optimistic transaction is rolled back too, and its next attempt reports the conflict. So is
+    /// an undo, which would take its own intents for versions.
     mutating func revise(_ parts: [Int], at version: Timestamp, _ effects: inout [Effect]) {
         guard attempt.revision == nil, attempt.failure == nil, plan?.isOptimistic == false,
             plan?.isUndo == false

@@ -88,7 +88,7 @@ package struct Progress: Hashable, Sendable {
         }
     }
 
-    /// Whether a probe is due, or an entry of a log that ends at this index.
+    /// Whether the follower is due a probe, or an entry of a log that ends at `last`.
     @inline(__always)
     func awaitsAppend(through last: LogIndex) -> Bool {
         wantsProbe || (state == .probing || next <= last) && maySend

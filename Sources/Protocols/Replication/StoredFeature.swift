@@ -26,7 +26,7 @@ package enum StoredFeature: String, CaseIterable, Comparable, Hashable, Sendable
         /// Region 1 asks every store before the first use (`prepareStores`), and a store that joins
         /// later takes it from a greeting. It is never removed.
         case leader
-        /// A store has it while a token of its copy uses it (`TokenTerms.features`).
+        /// A store has the feature while a token in its copy uses it (`TokenTerms.features`).
         case tokens
     }
 
@@ -48,7 +48,7 @@ package enum StoredFeature: String, CaseIterable, Comparable, Hashable, Sendable
     /// The level of the first program that has it.
     package var level: ProgramLevel { row.level }
     package var spread: Spread { row.spread }
-    /// Completes "a version without".
+    /// The name of the feature in messages, where it follows "a version without".
     package var title: String { row.title }
 
     /// Reads a name that another store has sent. Returns nil if this program does not know it, or

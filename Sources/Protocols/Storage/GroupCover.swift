@@ -23,7 +23,8 @@ package struct GroupCover: Hashable, Sendable {
     /// The bytes that a search may read in a range.
     package struct Credit: Hashable, Sendable {
         package var bytes: Int
-        /// Those of them with which a search has already failed to reach the end.
+        /// The part of `bytes` with which a search has already failed to reach the end of the
+        /// range.
         package var triedBytes: Int
 
         package init(bytes: Int = 0, triedBytes: Int = 0) {

@@ -92,7 +92,7 @@ package protocol EngineView: AnyObject, Sendable {
     ) throws(StorageError) -> ScanOutcome
 
     /// A forward scan of the raw family that may block. It ends with `notCached` where the engine
-    /// would step over more deleted entries in a row.
+    /// would step over more than `deletionsMax` deleted entries in a row.
     func scan(
         _ range: KeyRange, deletionsMax: Int?,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep

@@ -118,7 +118,7 @@ package struct WriteBatch: Hashable, Sendable {
         }
     }
 
-    /// The same for a large batch. It copies the bytes of this one instead, and empties the other.
+    /// Appends a large batch, and empties it. Only the bytes of this batch are copied.
     package mutating func append(taking other: inout WriteBatch) {
         let otherCount = other.count
         other.append(self)
@@ -126,7 +126,7 @@ package struct WriteBatch: Hashable, Sendable {
         operations = Array(operations[otherCount...] + operations[..<otherCount])
     }
 
-    /// Appends with this number, big-endian, in the place of the last eight bytes of each key.
+    /// Appends `other`, with `number`, big-endian, in place of the last eight bytes of each key.
     package mutating func append(_ other: WriteBatch, endingKeysWith number: UInt64) {
         let shift = arena.count - MemoryLayout<UInt64>.size
         append(other)

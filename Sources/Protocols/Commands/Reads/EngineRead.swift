@@ -34,7 +34,7 @@ package enum EngineRead: Hashable, Sendable {
     indirect case changes(ChangeRead)
     /// The stored locks with anchors in this range.
     case locks(KeyRange)
-    /// Another read, which ends with `tooMuchWork` beyond this much.
+    /// Wraps a read, which ends with `tooMuchWork` after more than `looks` units of work.
     indirect case bounded(EngineRead, looks: Int)
 
     /// False for a single operation, which has to end however long it is, and for the commit of an
@@ -55,7 +55,8 @@ package enum EngineRead: Hashable, Sendable {
         if case .atVersion(let transaction, _) = self { transaction.query != nil } else { false }
     }
 
-    /// Such a step of a query is first tried as a short read, so that no lookup waits for scans.
+    /// Whether this is a query step that may use an index. Such a step is first tried as a short
+    /// read, so that no lookup waits for scans.
     package var mayUseIndex: Bool {
         guard case .atVersion(let transaction, _) = self,
             case .evaluate(let query, _, _)? = transaction.query?.work

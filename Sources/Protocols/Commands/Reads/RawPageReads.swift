@@ -15,7 +15,7 @@ extension EngineRead {
             scan: scan, expiry: expiry, byteLimit: limits.bytesPerPage,
             tier: tier)
         var meter = ReadMeter()
-        // It holds for all seeks of the page together, and expired entries count.
+        // This limit covers all seeks of the page together, and expired entries count towards it.
         let recordsMax = tier == .cached ? Limits.entriesVisitedInline : .max
         while !range.isEmpty {
             guard meter.seek(isWanted) else { return .refused(.deadlineExceeded) }
@@ -60,7 +60,7 @@ private struct PageWalk {
     private(set) var error: StorageError?
     /// The bytes that the page may still copy.
     private var bytesLeft: Int
-    /// Whether that limit has ended the walk.
+    /// Whether the walk has ended because `bytesLeft` ran out.
     private(set) var isSpent = false
     private var last: Key?
     private var folder: Key?

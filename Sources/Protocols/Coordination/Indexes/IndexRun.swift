@@ -81,7 +81,7 @@ package struct IndexRun: Sendable {
             if !proceed(&job, after: call.command, outcome, by: map) {
                 (job.dueAt, job.pause) = (now + job.pause, min(job.pause * 2, pace.pause))
             }
-            // It goes last, so that regions without a leader do not take all calls for good.
+            // The job goes last, so that regions without a leader do not take all calls for good.
             jobs.append(job)
         case .deadlineReached: break
         }
@@ -150,7 +150,7 @@ package struct IndexRun: Sendable {
                 round.isFinished = round.isFinished && built == nil
                 round.rest = report.rest ?? .empty
             } else {
-                // The other regions go on. A removal ends the probes that need this one.
+                // The walk goes on. Removing an index ends the probes that need this region.
                 round.isFinished = false
                 round.rest = round.rest.rest(after: map.firstPiece(of: round.rest, in: .versioned))
             }

@@ -6,7 +6,7 @@ internal import Base
 internal import Transactions
 
 struct BlockedWrites: Sendable {
-    /// Their positions in the run, ascending.
+    /// The writes that have not begun, in ascending order of their positions in the run.
     private var waiting: [(index: Int, key: Key)] = []
     private var running: [Int: Key] = [:]
     private var greatestCount = 0

@@ -11,7 +11,7 @@ internal import Transactions
 struct ClaimProbes: Sendable {
     enum Next {
         case send([Probe])
-        /// `nextRound` follows.
+        /// Wait for this time, and then call `nextRound`.
         case pause(Duration)
         case commit
         case fail(TransactionOutcome.Failure)
@@ -20,17 +20,18 @@ struct ClaimProbes: Sendable {
         case refuse(Refusal)
     }
 
-    /// It may be outdated, because each region reports the keys that it lacks.
+    /// The map may be outdated, because each region reports the keys of a probe that it lacks.
     private let map: RegionMap
-    /// The last one is next, and may span regions.
+    /// The probes that are not sent yet. The last one is next, and may span regions.
     private var waiting: [Probe] = []
     private var doubtful: [Probe] = []
     private var inFlight = 0
     private var roundCount = 0
-    /// What is left for pauses that may be part of a deadlock.
+    /// The time that is left for pauses that may be part of a deadlock.
     private var patience: Duration
-    /// The round is still completed. History otherwise: (1) a value is taken, (2) each of many
-    /// claims hears of an older one before it hears of the holder, (3) they fail one at a time.
+    /// Whether the attempt gives way, which it does only at the end of the round. History
+    /// otherwise: (1) a value is taken, (2) each of many claims learns of an older claim before it
+    /// learns of the holder, (3) they fail one at a time.
     private var mustGiveWay: Bool
 
     /// - Parameter lockTime: how long the prewrites took. Those of rivals may be as slow.
@@ -52,7 +53,8 @@ struct ClaimProbes: Sendable {
         waiting.reverse()
     }
 
-    /// The pause of a transaction that has given way so often. It differs between rivals.
+    /// The pause of a transaction that has given way `restartCount` times. It differs between
+    /// rivals.
     /// - Parameter round: how long its last probes took. History with short pauses alone: (1) the
     ///   losers keep all queues full, (2) the heartbeats of the oldest are late, (3) it expires.
     static func pause(after restartCount: Int, of start: Timestamp, round: Duration) -> Duration {
@@ -81,7 +83,8 @@ struct ClaimProbes: Sendable {
             probe.doubts = doubts
             doubtful.append(probe)
             return next()
-        // The probes of its rivals must not make the oldest claim fail.
+        // An overloaded probe is repeated, so that the probes of rivals cannot fail the oldest
+        // claim.
         case .refused(.overloaded(resource: .readerQueue)),
             .refused(.overloaded(resource: .peerRequests)):
             doubtful.append(sent)

@@ -24,13 +24,13 @@ package struct DuplicateSearch: Sendable {
     private static let leastEntries = 16
 
     private let definition: IndexDefinition
-    /// Those that need a page before the merge can go on.
+    /// The listings that need a page before the merge can go on.
     private var drained: [CellListing]
-    /// The others, by their first rows. The least is last.
+    /// The regions that have rows left in their pages, sorted by their first rows, the least last.
     private var sources: [Source] = []
-    /// The row before the next one.
+    /// The earlier row with whose cells the next row of the merge is compared.
     private var previous: Claim?
-    /// The row that is being read, and the version at which it has turned out to have its cells.
+    /// The row that a read is confirming, and the version at which it was found to have its cells.
     private var suspect: (claim: Claim, version: Timestamp?)?
     private var found: [Key] = []
     private var isWaiting = false
@@ -73,7 +73,7 @@ package struct DuplicateSearch: Sendable {
             confirm(claim, by: read, isOfPrevious: version != nil)
         } else {
             hasFailed = true
-            // The version may leave the history meanwhile.
+            // The suspect is read again, because its version may leave the history meanwhile.
             suspect?.version = nil
         }
         while drained.isEmpty, suspect == nil, var source = sources.popLast() {

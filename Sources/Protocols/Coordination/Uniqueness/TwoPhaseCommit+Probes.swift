@@ -27,7 +27,7 @@ extension TwoPhaseCommit {
         case .send(let probes): effects += probes.map { .send(.probe($0)) }
         case .pause(let pause): pauseEnd = now + pause
         case .commit: decideWithTimestamp(&effects)
-        // The holder may have expired since a spare timestamp.
+        // The start is a spare timestamp, and the holder of the value may have expired since then.
         case .fail where attempt.hasOldStart: finishParts(.rolledBack, &effects)
         case .fail(let failure):
             attempt.failure = TransactionOutcome(failure: failure)

@@ -54,7 +54,7 @@ package struct QuotaNotice: Hashable, Sendable {
     /// Rises with each write of the term.
     package var revision: UInt64
     package var exceeded: [Quota]
-    /// Those that are not exceeded. An earlier program names none.
+    /// The quotas that are not exceeded. An earlier program sends none.
     package var others: [Quota] = []
 
     package init(term: Term = 0, revision: UInt64 = 0, exceeded: [Quota] = []) {

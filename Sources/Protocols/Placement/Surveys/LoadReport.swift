@@ -119,7 +119,8 @@ package enum SplitObstacle: UInt64, Error, Hashable {
     case fewKeys, bulkWrites, noSpareCore
     case measuring, otherWork, notEnabled, regionLimit, refused, pending
 
-    /// Whether even a nearly idle region of a busy loop has it. Only the busiest reports it.
+    /// Whether the obstacle applies even to a nearly idle region of a busy loop. Only the busiest
+    /// region reports it.
     package var concernsAllRegions: Bool {
         [.measuring, .otherWork, .notEnabled, .regionLimit].contains(self)
     }

@@ -74,9 +74,10 @@ package struct CopyQuestion: Hashable, Sendable {
     package var brokenLinks: Set<StoreLink> = []
     /// Whether the stores examine their files now, because an operator is about to stop one.
     package var examinesFiles = false
-    /// What the asking store knows. All stores keep it, so that it outlasts the restart of any.
+    /// What the asking store knows about the archive. All stores keep it, so that it outlasts the
+    /// restart of any.
     package var archive: ArchiveReport?
-    /// It is not sent: each store adds the zones that it knows.
+    /// The zones are not sent: each store adds those that it knows.
     package var zones: [StoreID: String] = [:]
 
     package init(absent: Set<StoreID>) { self.absent = absent }

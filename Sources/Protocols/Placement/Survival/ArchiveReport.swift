@@ -28,14 +28,14 @@ package struct ArchiveReport: Hashable, Sendable {
             (self.version, self.age) = (version, age)
         }
 
-        /// Of two ages of one version the greater counts. A message does not age on its way, so a
-        /// mark that the stores pass back and forth would otherwise stay young.
+        /// Of two marks with the same version, the older one wins. A message does not age on its
+        /// way, so a mark that the stores pass back and forth would otherwise stay young.
         fileprivate func isOutdated(by other: Mark) -> Bool {
             (version, age) < (other.version, other.age)
         }
     }
 
-    /// What a writer says about itself. One of 0.4.0 says nothing.
+    /// What a writer reports about itself. A writer of version 0.4.0 reports nothing.
     package struct Writer: Hashable, Sendable {
         package var isEncrypted: Bool?
         package var flushSeconds: UInt32 = 0

@@ -1,18 +1,18 @@
 /// How many voters the leader of region 1 wants for a region, and what keeps that below `replicas`.
 
 package struct CopyGoal: Hashable, Sendable {
-    /// The setting.
+    /// The value of the setting `replicas`.
     package var replicas: Int
-    /// What the number of stores allows of it.
+    /// How many of those voters the number of stores allows.
     package var possible: Int
-    /// What remains of that if no zone may have half of the voters.
+    /// How many of the `possible` voters remain if no zone may have half of the voters.
     package var voters: Int
 
     package init(replicas: Int, possible: Int, voters: Int) {
         (self.replicas, self.possible, self.voters) = (replicas, possible, voters)
     }
 
-    /// Why a region has only so many good copies; nil if they are as many as `replicas`.
+    /// Why a region has only `count` good copies; nil if it has at least `replicas`.
     func explanation(ofCopies count: Int) -> String? {
         guard count < replicas else { return nil }
         let cause =
@@ -27,8 +27,9 @@ package struct CopyGoal: Hashable, Sendable {
             + "\(replicas): \(cause)"
     }
 
-    /// Set if the zones cost a tolerated failure. Three of four copies tolerate as much as all, and
-    /// a cluster with fewer stores than the default of `replicas` is as its operator has built it.
+    /// A warning if the zones reduce the number of failures that a region tolerates. Three copies
+    /// tolerate as many as four. Having fewer stores than the default of `replicas` causes no
+    /// warning, because the operator has built the cluster that way.
     var warning: Survival.Warning? {
         guard (voters - 1) / 2 < (possible - 1) / 2, let fact = explanation(ofCopies: voters) else {
             return nil

@@ -8,12 +8,12 @@ package struct Protection: Hashable, Sendable {
     package var fewestCopies: Int?
     /// The zones without which some region has no majority.
     package var neededZones: Set<String> = []
-    /// Every store that sends this part has an entry.
+    /// Whether each store is encrypted. Every store that sends a `Protection` has an entry.
     package var isEncrypted: [StoreID: Bool] = [:]
     package var archive: ArchiveReport?
     /// When a running node has last sent the end of a backup.
     package var backupSentAt: WallTime?
-    /// Only the leader of region 1 sets these two, and none of 0.5.0.
+    /// Only the leader of region 1 sets `goal` and `hasIndexes`, and not if it runs version 0.5.0.
     package var goal: CopyGoal?
     package var hasIndexes = false
 
@@ -24,13 +24,15 @@ package struct Protection: Hashable, Sendable {
 
     package init() {}
 
-    /// The planner may keep more voters than it wants, as it does without `balance`.
+    /// The warning of `goal`, unless all regions have more copies than the goal. The planner may
+    /// keep more voters than it wants, as it does without `balance`.
     var fewerCopies: Survival.Warning? {
         guard let goal, let fewestCopies, fewestCopies <= goal.voters else { return nil }
         return goal.warning
     }
 
-    /// Counts one set of voters. A store without a zone may be in any, so it saves no region.
+    /// Counts one set of voters. A store without a zone may be in any zone, so it does not count
+    /// towards the majority that survives the loss of one.
     mutating func add(
         good: [StoreID], majority: Int, in zones: [StoreID: String], without broken: Set<StoreLink>
     ) {

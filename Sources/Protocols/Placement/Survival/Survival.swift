@@ -24,7 +24,7 @@ package struct Survival: Sendable {
 
     package init(_ health: ClusterHealth) {
         let (count, protection) = (health.copies, health.copies.protection)
-        // The silence of an earlier program about its regions must not read as a promise.
+        // An earlier program sends no `Protection`, which must not make its regions look safe.
         let running = count.counted.union(count.behind.keys).subtracting(count.absent)
         let isKnown = count.isComplete && running.isSubset(of: protection.isEncrypted.keys)
         let members = Dictionary(grouping: protection.zones, by: \.value)
@@ -75,7 +75,7 @@ package struct Survival: Sendable {
         }
     }
 
-    /// Writers have described themselves for as long as they have saved indexes.
+    /// A writer that does not describe itself saves no indexes either: both began with 0.5.0.
     private var ofOldWriter: Warning? {
         guard protection.hasIndexes, let writer = protection.archive?.writer,
             writer.isEncrypted == nil
@@ -87,7 +87,8 @@ package struct Survival: Sendable {
             advice: "upgrade the program that runs martlet archive run")
     }
 
-    /// One zone promises nothing, and a degraded cluster has a warning with the cause already.
+    /// Warns of zones whose loss would stop writes. A cluster in one zone is not expected to
+    /// survive that, and a degraded cluster has a warning with the cause already.
     private var ofZones: Warning? {
         let needed = zones.filter { $0.mayFail == false }.map(\.name)
         guard zones.count > 1, isHealthy, !needed.isEmpty else { return nil }

@@ -303,7 +303,7 @@ extension RaftGroup {
     /// Whether the leader is certain that no other replica leads, so that its commit index contains
     /// everything that any leader has acknowledged.
     func isSureToLead(at now: Instant) -> Bool {
-        // Without `&&` and `||`, whose closures would copy the whole group.
+        // This function avoids `&&` and `||`, whose closures would copy the whole group.
         guard let firstIndex = leadership?.firstIndex else { return false }
         if commit >= firstIndex, isConfirmed(at: now) { return true }
         return settings.mutations.has(.claimsUnconfirmedViews)

@@ -43,8 +43,8 @@ struct Activation {
             && table[surroundings.own] != nil
     }
 
-    /// Whether only fewer voters survive the loss of each zone. That waits for the end of an
-    /// upgrade, because an earlier planner would add the voters again.
+    /// Whether regions would survive the loss of each zone only with fewer voters. It is false
+    /// until the end of an upgrade, because an earlier planner would add the voters again.
     static func isNeededByZones(
         in surroundings: Director.Surroundings, _ settings: PlacementSettings
     ) -> Bool {

@@ -67,7 +67,7 @@ struct Move: Sendable {
             || new.record.region.route != entry.record.region.route
     }
 
-    /// Whether that store has yet to begin the snapshot of this move.
+    /// Whether `sender` leads the region, and has yet to begin the snapshot of this move.
     func waits(behind sender: StoreID) -> Bool { entry.leader == sender && sentBytes == 0 }
 
     mutating func noteCopied(_ bytes: UInt64, at now: Instant) {

@@ -104,7 +104,7 @@ package struct RecoverySteps {
         guard sections != IndexSections() else { return }
         let rest = sections.abandoned(in: region.versionedRange)
         rest.store(in: region.route.region.records, into: &batch)
-        // Another voter may have this copy from a seed, which has no entries.
+        // Another voter may have this copy from a seed, which has no index entries.
         if source.isFrozen { try erase(rest.all.map { KeySpan(.raw, $0.stored) }) }
     }
 

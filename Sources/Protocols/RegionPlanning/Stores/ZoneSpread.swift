@@ -5,9 +5,9 @@
 package import Placement
 
 package enum ZoneSpread {
-    /// The most voters up to the limit of which no zone has to hold half; nil if there is no such
-    /// number, as with fewer than three zones.
-    /// - Parameter zones: that of each store.
+    /// The greatest number of voters, up to `limit`, that can be placed so that each zone has less
+    /// than half; nil if there is no such number, as with fewer than three zones.
+    /// - Parameter zones: the zone of each store.
     static func survivingVoters(among zones: [some Hashable], upTo limit: Int) -> Int? {
         let sizes = Dictionary(zones.map { ($0, 1) }, uniquingKeysWith: +).values
         return stride(from: limit, to: 0, by: -1).first { voters in

@@ -34,7 +34,7 @@ package struct DeclaredIndex: Hashable, Sendable {
     package var stage = Stage.building
     /// The revision of the table at which the stage began.
     package var since: Timestamp
-    /// An estimate that never falls.
+    /// An estimate of how much of the index is built. It never falls.
     package var builtPercent: UInt64 = 0
     /// Some of the keys that the last check has found.
     package var violations: [Key] = []

@@ -66,7 +66,7 @@ package struct IndexTable: Hashable, Sendable {
     }
 
     /// - Parameter now: a new timestamp.
-    /// - Returns: with the indexes that the change is about.
+    /// - Returns: the verdict, and the indexes that the change is about.
     package mutating func apply(
         _ change: IndexChange, beside restores: [Restore] = [], at now: Timestamp
     ) -> (verdict: IndexVerdict, indexes: [DeclaredIndex]) {
@@ -117,7 +117,7 @@ package struct IndexTable: Hashable, Sendable {
             revision = revision(at: now)
             index.since = revision
         }
-        // Together they take no more room than one key may, because all indexes share a record.
+        // The violations together get the room of one key, because all indexes share a record.
         var room = index.stage == .violated ? Limits.keyBytes : 0
         index.violations = index.violations.prefix {
             room -= $0.bytes.count

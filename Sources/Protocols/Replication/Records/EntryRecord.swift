@@ -6,7 +6,7 @@ internal import Storage
 
 package enum EntryRecord {
     private static let name: StaticString = "an entry"
-    /// More than the bytes around a command.
+    /// An upper bound for the bytes that an entry adds around its command.
     private static let framingBytes = 32
 
     private enum Kind {

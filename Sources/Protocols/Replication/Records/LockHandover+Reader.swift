@@ -9,7 +9,7 @@ extension LockHandover {
         private var reader: WireReader
         private var version = RecordVersion(of: "a handover of locks")
         private var ids: [OpenID] = []
-        /// Complete after the last line.
+        /// The reservations read so far. The list is complete after the last line.
         package private(set) var reservations: [RangeReservation] = []
 
         /// Returns nil if the read has found no record.
@@ -25,8 +25,8 @@ extension LockHandover {
         /// The work of reading the record from the engine; see `Line.weight`.
         package var weight: Int { reader.end / bytesPerWeight }
 
-        /// Appends the rest without decoding its lines, after a record with so many ids.
-        /// - Returns: the number of ids in both.
+        /// Appends the unread lines without decoding them, after a record that has `known` ids.
+        /// - Returns: the number of ids in both records.
         fileprivate mutating func append(to bytes: inout Bytes, after known: UInt64)
             throws(DecodeError) -> UInt64
         {

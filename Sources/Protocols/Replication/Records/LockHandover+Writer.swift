@@ -6,7 +6,8 @@ package import Transactions
 
 extension LockHandover {
     package struct Writer: Sendable {
-        /// Bytes for the small records that join it in its entry, so that they cause no copy.
+        /// Room for the small records that join the handover in its entry, so that they cause no
+        /// copy.
         private static let spareBytes = 64 << 10
 
         private(set) var bytes: Bytes

@@ -5,7 +5,7 @@ package import Storage
 internal import Transactions
 
 extension IndexTable {
-    /// Adds the table after a recovery, unless the cluster has no index.
+    /// Adds to the batch a table in which every index begins anew, unless the cluster has no index.
     package static func rebuild(
         in view: any EngineView, at present: WallTime, into batch: inout WriteBatch
     ) throws(StorageError) {

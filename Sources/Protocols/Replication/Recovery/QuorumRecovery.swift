@@ -30,7 +30,7 @@ package struct QuorumRecovery: Sendable {
     package let missing: [KeyRange]
     /// The new registry; nil if the cluster has one region.
     private let registry: RegionRegistry?
-    /// The writes of `endHistory`, in region 1 and in the others.
+    /// The writes of `endHistory`: `history` for region 1, and `sections` for the other regions.
     private var history = WriteBatch()
     private var sections: [GroupID: WriteBatch] = [:]
 

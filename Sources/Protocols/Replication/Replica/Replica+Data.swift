@@ -39,7 +39,7 @@ extension Replica {
         forget()
     }
 
-    /// A large entry begins a batch, because each growth of another would copy it.
+    /// A large entry begins a new batch, because a merged batch would copy it each time it grows.
     private func isWorthMerging(after batch: WriteBatch) -> Bool {
         batch.byteCount < Limits.mergedWriteBytes
             && items[Int(handedOver + 1 - firstItem)].record.count < Limits.mergedWriteBytes / 4
