@@ -1,4 +1,4 @@
-/// Declared indexes. Both changes do no harm twice, so they are repeated like reads.
+/// Declared indexes. Creation and removal are idempotent, so they are repeated like reads.
 internal import Base
 internal import HTTPCore
 internal import QuerySyntax
@@ -78,9 +78,9 @@ extension Client {
         public let isUnique: Bool
         /// `building`, `ready`, `violated` or `removing`.
         public let state: String
-        /// The progress from 0 to 1, while it is building.
+        /// The progress from 0 to 1, while the index is being built.
         public let builtRatio: Double?
-        /// The keys of some rows that violate it.
+        /// The keys of some rows that violate the index.
         public let violations: [[UInt8]]
 
         init(_ object: ReceivedObject) throws {
@@ -98,7 +98,7 @@ extension Client {
             violations = try rows.map { try required($0.bytes("key")) }
         }
 
-        /// The node checks the name. These ones would lead a proxy to another route.
+        /// Refuses only names that would lead a proxy to another route. The node checks the rest.
         package static func target(of name: String) throws -> [UInt8] {
             guard !["", ".", ".."].contains(name), !name.utf8.contains(UInt8(ascii: "/")) else {
                 throw MartletError(argument: "The name of an index is one word, such as by-email.")

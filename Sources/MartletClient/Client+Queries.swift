@@ -71,12 +71,12 @@ extension Client {
         public let version: Version
         /// The index that the nodes have used; nil for a scan.
         public let index: String?
-        /// The number of stored rows that they have read for this page.
+        /// The number of stored rows that the nodes have read for this page.
         public let scanned: Int
-        /// The columns that none of those rows has; nil if there were none.
+        /// The columns that none of the scanned rows has; nil if no row was scanned.
         let missingColumns: [String]?
 
-        /// As many as `page` returns.
+        /// The default limit of `queryPage`, which equals that of `page`.
         static let rowsDefault = 100
 
         package init(_ body: [UInt8]) throws { try self.init(try required(ReceivedObject(body))) }

@@ -26,7 +26,8 @@ public struct Client: Sendable {
             urls, given: token.map { try GivenToken(secret: $0) }, tlsCA: tlsCA, timeout: timeout)
     }
 
-    /// - Parameter tokenFile: a file with the secret. It is read again when a node refuses that.
+    /// - Parameter tokenFile: a file with the secret. It is read again if a node refuses the
+    ///   secret.
     public init(
         _ urls: [String]? = nil, tokenFile: String, tlsCA: String? = nil,
         timeout: Duration = .seconds(30)

@@ -39,7 +39,7 @@ public struct MartletError: Error, CustomStringConvertible, LocalizedError {
     public private(set) var uniqueViolation: UniqueViolation?
     /// The write that `Client.repeat` sends again.
     var pending: Client.Write?
-    /// The secret of its last attempt, unless the client has a fixed one.
+    /// The secret of the last attempt of `pending`; nil if the client has a fixed secret.
     var sender: Sender?
     /// The response, if it reports the keys of a conflict.
     private var conflict: ClientResponse?

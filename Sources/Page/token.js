@@ -148,7 +148,7 @@ export function openCreation(isEnforced) {
         labelled("Bytes written per day, user and node", allowance)),
     ],
     submit: async () => {
-      // A token for JWTs that allows nothing is a ban.
+      // A token for JWTs may have no rights, because such a token serves as a ban.
       if (!role.value && !rights.values.length && !proof.rule) {
         throw new Error("Choose a role, or add a right.");
       }

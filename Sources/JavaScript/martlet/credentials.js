@@ -93,8 +93,9 @@ export class TokenSource {
   /** @returns {Promise<Secret>} The same object while the secret stays the same. */
   async current() {
     const header = await (this.#file ? this.#readFile(this.#file) : this.#call());
-    // History without the earlier secrets: (1) the first request with a new one is a long poll;
-    // (2) another rotation ends it with 401; (3) it looks mistyped, and the watch does not wait.
+    // History if earlier secrets were forgotten: (1) the first request with a new secret is a long
+    // poll; (2) another rotation ends it with 401; (3) the secret looks mistyped, and the watch
+    // does not wait.
     const secret = this.#known.get(header) ??
       { header, wasAccepted: [...this.#known.values()].some((each) => each.wasAccepted) };
     this.#known.set(header, secret);

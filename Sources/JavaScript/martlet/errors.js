@@ -73,7 +73,7 @@ export function noResponse(base, cause) {
 /** @param {any} error The rejection of `fetch`. */
 function isUnsent(error) {
   const { code, syscall, message, errors } = error?.cause ?? {};
-  // A name with several addresses has an error for each.
+  // A host name with several addresses has an error for each address.
   const calls = Array.isArray(errors) ? errors.map((each) => each?.syscall) : [syscall];
   return calls.includes("connect") || UNSENT_CODES.some((pattern) => pattern.test(code)) ||
     [error?.message, message].some((text) => UNSENT_IN_DENO.test(text));

@@ -1,4 +1,4 @@
-// Declared indexes. Both changes do no harm twice, so they are repeated like reads.
+// Declared indexes. Creation and removal are idempotent, so they are repeated like reads.
 import { need } from "./arguments.js";
 import { MartletError, UniqueViolation } from "./errors.js";
 import { columnFields } from "./queries.js";
@@ -25,7 +25,7 @@ export class IndexChange {
    * @param {WaitOptions} options
    */
   constructor(transport, name, options) {
-    // The node checks the name. These ones would lead to another route.
+    // The node validates the name. Only names that would lead to another route are refused here.
     need(typeof name === "string" && !/^\.{0,2}$|\//.test(name),
       "The name of an index is one word, such as by-email.");
     const path = `/v1/indexes/${encodeURIComponent(name)}`;

@@ -117,7 +117,8 @@ export class Lock {
     }
     const query = { ...toFields({ key }), since, keys_only: true, wait_seconds: WAIT_SECONDS };
     const call = { method: "GET", path: "/v1/changes", query, wait: WAIT_SECONDS };
-    // The next read reports a failure that matters. A token may also have too many streams.
+    // A failed poll, as with too many streams, only causes a pause. The next read reports a failure
+    // that matters.
     return this.#transport.send(call, { signal, skipsQueue: true, timeout: WAIT_SECONDS })
       .catch(() => sleep(POLL_SECONDS, signal));
   }

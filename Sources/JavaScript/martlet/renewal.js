@@ -54,7 +54,7 @@ export function noteStatus(secret, status) {
 async function askOwner(secret, send) {
   if (secret.isOwnerAsked || !secret.header) return;
   const outcome = await send(OWNER_CALL, secret.header);
-  // In a browser, a proxy that does not pass this route looks the same, and must not stop writes.
+  // In a browser, a proxy that blocks this route also gives no status, and must not stop writes.
   if (!statusOf(outcome) && !isBrowser) return outcome;
   if (!noteStatus(secret, statusOf(outcome))) return;
   // A rotation keeps the id of a token. Callers that share a token differ in their subject.
@@ -184,7 +184,7 @@ export class Renewal {
       const next = await this.#source.read(Math.max(deadline - now(), 0), signal);
       return next.header && next.header !== this.secret.header ? next : undefined;
     } catch (error) {
-      // It must not hide that the outcome of a write is unknown.
+      // The error is not thrown, because it would hide that the outcome of a write is unknown.
       this.#sourceFailure = error;
     }
   }

@@ -13,9 +13,10 @@ package struct FollowedRows {
 
     /// The failures of a watch or a run after which a run at the present version catches up.
     package static let lostHistoryCodes = ["history_lost", "snapshot_expired"]
-    /// The same for the watch alone, which also fails on a commit that exceeds an event.
+    /// The failures of a watch after which a run catches up: lost history, or a commit that is too
+    /// large for an event.
     package static let gapCodes = lostHistoryCodes + ["answer_too_large"]
-    /// A follower keeps the nodes busy for at most a fifth of the time.
+    /// With this factor, a followed query keeps the nodes busy for at most a fifth of the time.
     private static let pausePerRun = 4
     /// People do not notice faster updates.
     private static let pauseMin = Duration.milliseconds(100)

@@ -84,8 +84,8 @@ final class NodePool: Sendable {
         NodeAddresses(clients, first: preferred.index.load(ordering: .relaxed))
     }
 
-    /// The secret with which a call begins. The repetition of a write begins with its last one.
-    /// With another client, the caller vouches for the token.
+    /// Returns the secret with which a call begins. A repeated write begins with the secret of its
+    /// last attempt. If another client sent that attempt, the caller must supply the same token.
     func token(after sender: MartletError.Sender?) async throws -> TokenRenewal? {
         guard let tokens else { return nil }
         if let sender, sender.source === tokens {
@@ -117,7 +117,7 @@ final class NodePool: Sendable {
         try await send(request, kind, sender: nil) { $0 }
     }
 
-    /// - Parameter sender: that of the earlier attempts of a write.
+    /// - Parameter sender: the secret of the earlier attempts of a write, and its source.
     func send<Value>(
         _ request: ClientRequest, _ kind: Kind, sender: MartletError.Sender?,
         decode: (ClientResponse) throws -> Value

@@ -8,7 +8,7 @@ final class KnownSecret: Sendable, CustomReflectable {
         var owner: [String]?
         var isOwnerAsked = false
         var wasAccepted = false
-        /// Whether a function has returned it at the start of a call.
+        /// Whether a token function has returned this secret at the start of a call.
         var hasBegunCall = false
         /// The first refusal since the last acceptance.
         var refusedAt: ContinuousClock.Instant?
@@ -45,8 +45,8 @@ final class KnownSecret: Sendable, CustomReflectable {
 
     func noteStartOfCall() { state.withLock { $0.hasBegunCall = true } }
 
-    /// Whether this replaces a JWT that has expired before its first use. The claims of that JWT
-    /// may be forged, so it never gets a secret with which another call has begun.
+    /// Whether this secret replaces a JWT that has expired before its first use. The claims of that
+    /// JWT may be forged, so a secret with which another call has begun never replaces it.
     func isRefresh(of expired: KnownSecret) -> Bool {
         guard let claimed = expired.claimedOwner, claimed == claimedOwner else { return false }
         return state.withLock { !$0.hasBegunCall }
@@ -75,7 +75,7 @@ final class KnownSecret: Sendable, CustomReflectable {
     }
 
     func note(_ response: ClientResponse, to request: ClientRequest) {
-        // Health checks pass with any secret.
+        // Only routes under `/v1/` count, because health checks pass with any secret.
         guard response.status < 500, ![408, 429].contains(response.status),
             request.target.starts(with: "/v1/".utf8)
         else { return }

@@ -135,7 +135,8 @@ final class TokenRenewal {
         do throws(ClientError) {
             secret.note(try await node.send(secret.authorize(question)), to: question)
         } catch {
-            // The request itself has not been sent.
+            // Only the question for the owner has failed, so the caller's request has not been
+            // sent.
             throw error.isConnectFailure ? error : .notProcessed(address: node.origin.authority)
         }
     }

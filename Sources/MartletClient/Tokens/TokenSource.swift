@@ -13,7 +13,7 @@ package final class TokenSource: Sendable {
     /// Whether the next write goes without the request for its owner.
     private let isNextWriteAlone: Atomic<Bool>
 
-    /// The secrets of a function that are remembered. It may return that of each visitor.
+    /// How many secrets of a function are remembered. A function may return one for each visitor.
     private static let secretsMax = 256
 
     init(function: @escaping Read) {

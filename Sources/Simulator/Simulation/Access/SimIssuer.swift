@@ -23,22 +23,22 @@ package struct SimJWT: Sendable {
         (self.subject, self.endsAt) = (subject, endsAt)
     }
 
-    /// It may read and write the keys below each of these names.
+    /// The subject may read and write the keys below each of these names.
     var folders: [String] { [subject] + groups }
 
-    /// The tokens that it matches.
+    /// The tokens whose rules this JWT matches.
     var tokens: [String] { groups.contains("red") ? ["reds", "users"] : ["users"] }
 }
 
 struct SimIssuer {
     private static let name = "https://issuer.example"
     private static let audience = "notes"
-    /// Every subject may read it. It precedes all their other keys.
+    /// A key that every subject may read. It sorts before all other keys of the subjects.
     static let commonKey = "/price"
 
     private(set) var keys = 1...1
     var isDown = false
-    /// The time that its responses travel.
+    /// The time that a fetch of the issuer's keys takes.
     var delay = Duration.milliseconds(5)
     private var issued: [Bytes: SimJWT] = [:]
 
@@ -79,7 +79,7 @@ struct SimIssuer {
 
     // MARK: JWTs
 
-    /// Returns the text.
+    /// Signs and records the JWT, and returns its text.
     mutating func sign(_ jwt: inout SimJWT) -> String {
         jwt.key = jwt.forgery == .inventedKey ? 0 : keys.upperBound
         let text = "\(issued.count).claims.signature"

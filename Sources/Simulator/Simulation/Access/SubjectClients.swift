@@ -20,7 +20,7 @@ struct SubjectClients {
         let name: String
         let use: SubjectRights.Use
         let place: CorePlace
-        /// What bound the gateway when the request was sent.
+        /// The gateway's clock, issuer keys and revoked tokens when the request was sent.
         let known: SubjectRights.Knowledge
         /// The command of the scenario.
         let text: String
@@ -69,7 +69,8 @@ struct SubjectClients {
         }
         let id = transactions[call.name]?.id ?? ""
         let key = #""key":"\#(call.key)""#
-        // An outcome is stored at the first key, so equal names meet only if that is equal too.
+        // An outcome is stored at the first key of its request. All payments begin with the same
+        // key, so that equal idempotency keys of different subjects can collide.
         let read = #"{"op":"get","key":"\#(SimIssuer.commonKey)"}"#
         var request =
             switch call.action {

@@ -5,11 +5,11 @@
 package import Base
 
 package struct SubjectRights: Sendable {
-    /// What binds one gateway at one moment.
+    /// The state by which one gateway has to judge a JWT at one moment.
     package struct Knowledge: Sendable {
         /// The clock of its node.
         package var wall: WallTime
-        /// The keys of each token with `jwt` in its copy.
+        /// The issuer's keys for each token with `jwt`, in the gateway's copy of the tokens.
         package var keys: [String: [Int]]
         /// See `TokenRights.revoked(for:at:)`.
         package var revoked: Set<String> = []
@@ -22,14 +22,14 @@ package struct SubjectRights: Sendable {
     /// A request with a JWT.
     package struct Use: Sendable {
         package var jwt: SimJWT
-        /// The first part of the keys that it names.
+        /// The first part of the keys that the request names.
         package var folder: String
-        /// The subject that has begun its open transaction.
+        /// The subject that has begun the open transaction which the request uses.
         package var owner: String?
 
         package init(_ jwt: SimJWT, folder: String) { (self.jwt, self.folder) = (jwt, folder) }
 
-        /// Why the gateway has to refuse it from now on; nil if it may serve it.
+        /// Why the gateway has to refuse the request from now on; nil if it may serve it.
         package func objection(by known: Knowledge) -> String? {
             if jwt.forgery != nil { return "the JWT is forged" }
             if jwt.endsAt < known.wall { return "the JWT has expired" }

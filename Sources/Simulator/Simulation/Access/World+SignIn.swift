@@ -154,11 +154,12 @@ extension World {
     }
 
     private func checkRefusal(of call: SubjectClients.Call, _ code: ProblemCode) {
-        // A subject sends each name with only one body.
+        // A subject sends each idempotency key with only one body, so a reuse is another subject's.
         if code == .idempotencyKeyReused {
             violate(.access, "\(call.text) meets the recorded outcome of another subject")
         }
-        // A commit also needs the rights to the earlier writes.
+        // A commit may be denied despite a valid JWT: it also needs the rights to the earlier
+        // writes.
         guard code == .unauthenticated || code == .permissionDenied && call.action != .commit
         else { return }
         let isValid = [call.known, knowledge(at: call.place)].allSatisfy {

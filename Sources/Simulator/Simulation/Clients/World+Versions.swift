@@ -40,7 +40,7 @@ extension World {
         do throws(UnreadableResponse) {
             let reply = try VersionedReply(response, to: request, cursor: &cursor)
             let isReplayed = response[.replayed] != nil
-            // Only the detail tells this timeout from the others.
+            // Only `detail` tells a timeout behind an open transaction from other timeouts.
             let isLate = reply == .refused("deadline_exceeded")
             let detail = isLate ? try Members(of: response).texts["detail"] : nil
             let hasMetHolder = detail?.starts(with: "An open transaction".utf8) == true

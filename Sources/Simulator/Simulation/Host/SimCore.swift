@@ -137,7 +137,8 @@ final class SimCore {
     }
 
     private func stepQueue(at now: Now, _ output: inout Output, _ trace: Tracing) {
-        // The last step stands for those after the time of urgent events.
+        // The last step prefers no urgent event, like a real core after the time for urgent events
+        // has run out.
         while stepsLeft > 0, let event = queue.next(prefersUrgent: stepsLeft > 1) {
             stepsLeft -= 1
             step(event, at: now, &output, trace)

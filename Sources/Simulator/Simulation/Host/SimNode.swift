@@ -159,7 +159,8 @@ final class SimNode {
                 commitLimits: commitLimits, feedLimits: settings.feed, sums: sums.add,
                 mutations: settings.mutations,
                 generator: &generator)
-            // Otherwise only a change of leaders would bring a joined name to a node of 0.4.0.
+            // The first node joins names even for a leader of 0.4.0. Otherwise only a change of
+            // leaders would bring a joined name to such a node.
             gateway.alwaysJoinsNames = id == 0
             gateway.indexPace = indexPace
             let shard = Shard(

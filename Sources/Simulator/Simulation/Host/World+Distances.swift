@@ -2,10 +2,11 @@
 ///
 ///     round-trip 80        all stores are so many milliseconds apart
 ///     round-trip 80 1 2    only these two; `round-trip 80 1`: store 1 from all others
-///     leader-zone z1       sets it; after `set replicas 3` and `set zones 3`, store 2 is there
+///     leader-zone z1       sets the zone for leaders; after `set replicas 3` and `set zones 3`,
+///                          store 2 is in z1
 ///     leaders              the store that leads each region, in the order of their ids
-///     trips                awaits all answers, and shows how many of the longest round trip that
-///                          has taken; after `trips begin` it counts from there
+///     trips                awaits all answers, and shows the time taken in units of the longest
+///                          round trip; after `trips begin` it counts from there
 ///
 /// `set async-outcomes 0`, `set previous 3` for a node of version 0.3.0, `set level-10 3` for one
 /// of 0.4.0, and `set tenure 500`, without which leaders move only away from slow links, precede

@@ -52,7 +52,7 @@ extension World {
         if options.script == nil, options.seed.isMultiple(of: 3) {
             (settings.regionsUncrowded, settings.campaignsAtOnce) = (1, 1)
         }
-        // One waiter stands for the thousand that a turn wakes.
+        // Waking one waiter per turn exercises the limit that a real core meets with hundreds.
         if options.script == nil, options.seed % 7 == 3 { settings.lockWakesPerTurn = 1 }
         if options.script == nil, options.seed % 5 == 2 { settings.handedOverPerTurn = 1 }
         // Small parts stand for those whose finish reads the intents.
@@ -61,7 +61,8 @@ extension World {
         }
         settings.cleanup = CleanupSettings(
             historyKept: shape.historyKept, roundPause: shape.cleanupPause)
-        // The sizes of regions are scaled up, so their garbage may wait. This stands for its day.
+        // The sizes of regions are scaled up, so their garbage may wait. This limit stands for the
+        // day of `Limits.garbagePostponedMax`.
         settings.cleanup.postponedMax = shape.historyKept * 2
         if let kept = shape.placement?.outcomeKept {
             (settings.cleanup.outcomeKept, settings.cleanup.outcomePause) = (kept, kept)

@@ -19,7 +19,7 @@ enum HostTask: Sendable {
     case keep(ClusterState)
     /// The table reaches its file.
     case saveTokens(TokenTable)
-    /// The watch of a subject may have outlived its JWT.
+    /// Checks whether the watch of a subject has outlived its JWT.
     case checkWatch(ExchangeID)
     case measure
     case raise(StoredFeature)

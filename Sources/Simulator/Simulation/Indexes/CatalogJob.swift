@@ -2,16 +2,17 @@
 internal import API
 internal import Base
 
-/// Each declaration of a random world has a new name, so that a delayed DELETE cannot remove it.
+/// One declaration of an index, up to its removal. In a random world each declaration has a new
+/// name, so that a delayed DELETE cannot remove it.
 struct IndexLife {
     var index: SimIndex
-    /// A version from before its first request.
+    /// A version from before the first request that declares the index.
     var declaredAfter: UInt64
-    /// A version from after it was first shown as ready.
+    /// A version from after the index was first shown as ready.
     var readyFrom: UInt64?
-    /// A version from before its first DELETE.
+    /// A version from before the first DELETE of the index.
     var removedAfter: UInt64?
-    /// The keys that were listed as its violations.
+    /// The keys that were listed as violations of the index.
     var accused: Set<String> = []
 }
 

@@ -13,10 +13,10 @@ struct IndexClients {
     }
 
     struct Client {
-        /// nil: it ends with the job that it was given.
+        /// nil if the client runs only the job that it was given.
         var role: Role?
         var job: (any IndexJob)?
-        /// nil: each request goes to any node.
+        /// The node that gets the client's requests; nil if each goes to a random node.
         var node: Int?
         var connection: (exchange: ExchangeID, node: Int)?
         /// The place of a keeper's index in the history.

@@ -46,18 +46,20 @@ extension Shape {
         if generator.chance(1, in: 2) {
             readerLimits.versionsPerQueryStep = generator.pick([4, 12, 50, 200])
         }
-        // The other clients would take most of the time.
+        // The other clients are reduced, because they would take most of the simulation's time.
         (clients, thinkMicroseconds) = (1, max(thinkMicroseconds, 50_000))
-        // `checkBounds` knows the size of the largest write only without its entries.
+        // The limit stays at its default, because `checkBounds` knows the size of the largest write
+        // only without its index entries.
         if nodeCount == 1 { unsyncedBytesLimit = Shape().unsyncedBytesLimit }
         if !splits.keys.isEmpty { drawIndexBorders(from: &generator) }
-        // The first index needs the upgrade, which is a crash.
+        // A faultless world has no outdated node: the first index needs its upgrade, which is a
+        // crash.
         if open.isFaultless { (splits.outdatedNode, distances.outdatedLevel) = (nil, .release1) }
         indexes.rivalCount = generator.pick([4, 4, 4, 12])
     }
 
     private mutating func drawIndexBorders(from generator: inout SeededGenerator) {
-        // Inside of the prefixes, and at both ends of them.
+        // The borders lie inside the indexed prefixes, and at both of their ends.
         let borders = ["x/", "x/a2", "x/b", "x/b1", "x/b2", "x/c", "x/c1", "x0"]
         let count = max(splits.keys.count, splits.versionedKeys.count)
         splits.versionedKeys = borders.shuffled(using: &generator).prefix(count).map {

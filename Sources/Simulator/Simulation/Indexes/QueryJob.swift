@@ -10,7 +10,7 @@ struct QueryJob: IndexJob {
     var repeatsAsScan = false
     /// Whether the pages of sorted rows switch between an index and a scan, and grow.
     var variesPages = false
-    /// The version of the first page must not be lower.
+    /// The lowest version that the first page may have.
     private let floor: UInt64
     private var cursor: String?
     private var pageCount = 0

@@ -87,7 +87,7 @@ struct RowWorkload {
         }
     }
 
-    /// - Parameter kinds: those beside puts and deletes.
+    /// - Parameter kinds: the kinds of change that are drawn besides puts and deletes.
     private mutating func drawChanges(of keys: [String], among kinds: [RowChange.Kind])
         -> [RowChange]
     {

@@ -51,7 +51,7 @@ struct SimQuery {
         case rows
         /// The count of all rows, and their sum of `n`.
         case total
-        /// The same for each city.
+        /// The count of the rows and their sum of `n`, for each city.
         case groups
     }
 
@@ -101,7 +101,7 @@ struct SimQuery {
 
     // MARK: The model
 
-    /// All pages together.
+    /// Returns the expected rows of all pages together.
     /// - Parameter rows: in the order of their keys.
     func result(over rows: [SimRow]) -> [[SimCell]] {
         let found = rows.filter { row in

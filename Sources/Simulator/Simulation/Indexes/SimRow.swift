@@ -67,13 +67,13 @@ struct SimOrder: Equatable {
 }
 
 struct SimRow {
-    /// Other clients have no keys here.
+    /// The range of all rows. Other clients have no keys in it.
     static let keys = KeyRange(prefix: Key(utf8: "x"))
 
     let key: String
     let version: UInt64
     private(set) var members: [String: SimCell] = [:]
-    /// The elements of its only list.
+    /// The elements of the row's only list.
     private(set) var elements: [SimCell] = []
     private var isObject = false
 
@@ -118,7 +118,7 @@ struct SimIndex {
         SimIndex(name: "tags", columns: [.up(.tags), .down(.n)]),
         SimIndex(name: "local", columns: [.up(.city), .up(.tags)]),
         SimIndex(name: "part", prefix: "x/b", columns: [.down(.n)]),
-        // It also has the keys of all other clients, and those of restores.
+        // This index also covers the keys of all other clients, and those of restores.
         SimIndex(name: "all", prefix: "", columns: [.up(.n)]),
     ]
     static let unique = [

@@ -9,7 +9,8 @@ internal import Transactions
 
 extension World {
     private static let lastQueryCount = 8
-    /// It includes a step whose reply was dropped, and builds of one version per step.
+    /// The time within which the work on indexes must end. It allows for a step whose reply was
+    /// dropped, and for builds of one version per step.
     private static let settlingTime = Duration.seconds(60)
 
     /// Sees every committed entry once, when the first node has applied it.
@@ -152,7 +153,7 @@ extension World {
         return nil
     }
 
-    /// The record on the region's leader.
+    /// Returns the sections of a region as its leader has stored them.
     func storedSections(of group: GroupID) -> IndexSections? {
         guard let node = leader(of: group) else { return nil }
         do throws(StorageError) {

@@ -33,7 +33,8 @@ extension World {
             return schedule(indexClient: number, after: pause)
         }
         let node = client.node.map { nodes[$0] } ?? indexes.workload.generator.pick(nodes)
-        // A node that stands for an earlier release would still know the new requests.
+        // The client avoids outdated nodes, which unlike a real earlier release would know its
+        // requests.
         guard node.isListening, node.level >= .release7 else {
             return schedule(indexClient: number, after: .milliseconds(5))
         }

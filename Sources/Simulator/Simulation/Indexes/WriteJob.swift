@@ -153,7 +153,7 @@ struct WriteJob: IndexJob {
             case nil: .committed(try reply.version())
             case "unique_violation": .duplicate(index: reply.word("index"))
             case IndexReply.unknown, "outcome_expired": .unknown
-            // A refusal says nothing about an earlier attempt.
+            // After a repetition, a refusal does not show whether an earlier attempt has committed.
             default: attempt > 1 ? .unknown : .refused
             }
         if case .committed(let version) = outcome {

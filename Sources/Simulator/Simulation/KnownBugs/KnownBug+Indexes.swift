@@ -5,7 +5,8 @@ internal import KnownBugs
 extension KnownBug {
     var isOfIndexes: Bool { if case .index = self { true } else { false } }
 
-    /// A single node commits the most for its cost. An old revision needs a deposed leader.
+    /// Half of the worlds have a single node, which commits the most for its cost. The bug
+    /// `oldRevisionIsAccepted` always gets three, because it needs a deposed leader.
     func optionsOfIndexes(seed: UInt64) -> WorldOptions {
         var options = WorldOptions(seed: seed, duration: .seconds(3))
         (options.hasIndexes, options.splits) = (true, 3)

@@ -139,8 +139,8 @@ extension World {
         {
             return
         }
-        // A versioned read that insists on a follower is refused if that lacks the version. A raw
-        // one is refused while the first follower awaits its data.
+        // A versioned read that insists on a follower is refused if the follower lacks the version.
+        // A raw read is refused while the first follower awaits its data.
         let awaitsFollower =
             clients.followerReads.contains(exchange) && nodes.count(where: \.hasCaughtUp) == 1
         if versioned.needsFollower(exchange) || awaitsFollower,

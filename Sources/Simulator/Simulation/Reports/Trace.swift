@@ -36,7 +36,8 @@ package struct Trace {
     enum Content: Sendable {
         case event(Event)
         case effect(Effect)
-        /// It takes the place of an effect `send`, once for each member of a run.
+        /// A sent envelope, traced instead of its effect `send`. A run is traced once for each
+        /// member.
         case sent(Envelope)
         case learnt(ExchangeID, [RawCommand], [Answer])
         case text(String)

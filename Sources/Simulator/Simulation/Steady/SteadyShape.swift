@@ -154,8 +154,8 @@ struct SteadyShape: Sendable {
     var readAgeMax: Duration { roundPause * 3 / 2 }
 
     /// A version is read at the greatest age, and its hold is merged with a later one. A new leader
-    /// holds it again. Then region 1 and the version's region need a few rounds each. It may
-    /// wait for the end of its period, and then be postponed.
+    /// holds it again. Then region 1 and the version's region need a few rounds each. The version's
+    /// removal may wait for the end of its period, and then be postponed.
     var versionLifetime: Duration {
         let lateness = cleanup.holdTime * 2 / (cleanup.holdsMax - 1)
         return max(readAgeMax, cleanup.historyKept) + cleanup.holdTime * 2 + lateness

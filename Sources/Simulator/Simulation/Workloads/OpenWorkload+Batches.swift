@@ -2,7 +2,7 @@
 internal import Base
 
 extension OpenWorkload {
-    /// It has two keys at most, so most batches write a key in both lock modes.
+    /// Draws a batch on at most two keys, so that most batches write a key in both lock modes.
     mutating func drawBatch(_ name: String) -> OpenSession {
         let keys = (0..<2).map { _ in generator.pick(VersionedClients.keys) }
         let writes = (0..<generator.pick(2...5)).map { place -> VersionedRequest.Operation in

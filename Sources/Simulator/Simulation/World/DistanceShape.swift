@@ -34,7 +34,7 @@ struct DistanceShape: Sendable {
 
 extension Shape {
     /// Gives the links round trips from 2 to 100 ms, and adds the faults that they make dangerous.
-    /// - Parameter earlier: the earlier releases that have all that the clients send.
+    /// - Parameter earlier: the earlier releases that support every request of the clients.
     mutating func drawDistances(earlier: [ProgramLevel], from generator: inout SeededGenerator) {
         let longest = generator.pick(generator.chance(1, in: 2) ? 2_000...20_000 : 2_000...100_000)
         let zoneCount = placement?.zones ?? generator.pick(0...3)

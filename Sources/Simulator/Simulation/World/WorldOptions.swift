@@ -65,8 +65,8 @@ package struct WorldOptions: Sendable {
         self.duration = duration
     }
 
-    /// A fixed workload runs without random clients, and a restore replaces the bank. Beside
-    /// indexes it runs only if other clients need it.
+    /// A fixed workload runs without random clients, and a restore replaces the bank. In a world
+    /// with indexes, the bank runs only if backups or open transactions need it.
     var hasBank: Bool {
         script == nil && inheritedFiles.isEmpty && (!hasIndexes || takesBackups || openClients > 0)
     }

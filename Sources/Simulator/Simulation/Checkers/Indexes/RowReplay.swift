@@ -9,7 +9,7 @@ struct RowReplay {
         let versions: Range<UInt64>
     }
 
-    /// By key, and then by version.
+    /// The spans of all rows, sorted by key and then by version.
     private(set) var spans: [Span] = []
 
     init(_ changes: [VersionedChange]) {

@@ -6,7 +6,8 @@ internal import Storage
 internal import Transactions
 
 struct SectionChanges {
-    /// Wrong entries stay at least as long as the history is kept.
+    /// A pause between comparisons is safe, because wrong entries stay at least as long as the
+    /// history is kept.
     private static let comparisonPause = Duration.milliseconds(150)
 
     private var current: [GroupID: IndexSections] = [:]
@@ -24,7 +25,7 @@ struct SectionChanges {
         return true
     }
 
-    /// - Parameter regions: those after this entry.
+    /// - Parameter regions: the regions as they are after this log entry.
     mutating func apply(_ batch: WriteBatch, of group: GroupID, among regions: [RegionDescriptor])
         throws(StorageError) -> String?
     {

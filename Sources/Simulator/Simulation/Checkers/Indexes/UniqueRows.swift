@@ -61,7 +61,7 @@ struct UniqueRows {
     }
 
     private func wrongOutcomes() -> [Violation] {
-        // A touch or an undo writes a mark again.
+        // A touch or an undo writes a mark again, so only the first version of each mark counts.
         let marks = rows.spans.map { ($0.row.members["mark"] ?? .null, $0.row.version) }
         let firstVersions = Dictionary(marks, uniquingKeysWith: min)
         return history.writes.compactMap { write in

@@ -1,7 +1,7 @@
-/// No other transaction holds a request for a lock up much longer than its `wait_seconds`.
+/// No other transaction delays a request for a lock much longer than its `wait_seconds`.
 ///
-/// It looks at the leaders of one core, because under faults a client cannot tell such a wait from
-/// a lost message.
+/// The checker looks at the leaders of one core, because under faults a client cannot tell such a
+/// wait from a lost message.
 package import Base
 
 package struct LockWaitEnds: Sendable {
@@ -20,7 +20,7 @@ package struct LockWaitEnds: Sendable {
         let (before, gap) = (exchange(&waited, with: [:]), max(now, lastTurn).since(lastTurn))
         lastTurn = now
         for taker in takers {
-            // A paused core can end no wait.
+            // A long gap between turns counts only in part, because a paused core can end no wait.
             let total = before[taker.write].map { $0 + min(gap, taker.patience / 2) } ?? .zero
             waited[taker.write] = total
             guard total > taker.wait + taker.patience * Self.patienceFactor else { continue }

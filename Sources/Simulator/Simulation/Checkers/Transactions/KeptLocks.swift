@@ -1,4 +1,4 @@
-/// Only a failure takes a lock away. It looks at the leaders of a world without failures.
+/// Only a failure takes a lock away. The checker looks at the leaders of a world without failures.
 ///
 /// The next leader of a key begins with its holders and its waiters, in the same order. And no
 /// transaction overtakes another one whose mode conflicts with its own, except at a reservation, or
@@ -17,7 +17,8 @@ package struct KeptLocks: Sendable {
         let takers: Set<OpenID>
         let isReserved: Bool
         let isShared: Bool
-        /// The mode of the first grant or place of each.
+        /// The mode of each transaction's first grant, or else of its first place among the
+        /// waiters.
         let modes: [OpenID: LockMode]
     }
 
