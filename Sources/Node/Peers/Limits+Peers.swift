@@ -5,7 +5,7 @@ extension Limits {
     /// How long envelopes wait for the first attempt to connect: several round trips with TLS
     /// between continents, and a small part of a request's time.
     package static let peerFirstWait = Duration.milliseconds(500)
-    /// How long refused connections to a store that was never reached are no problem. A new store
+    /// How long a store that was never reached is expected to refuse connections. A new store
     /// is admitted before it opens its databases and listens.
     package static let peerStartTime = Duration.seconds(5)
     /// The envelopes that wait for it, to one store. A leader of many regions sends one for each.

@@ -112,7 +112,7 @@ package struct PeerHello: Hashable, Sendable {
             case 12: isOnProbation = try reader.bool(field)
             case 13: awaited.append(try reader.store(field))
             case 14: if try reader.bool(field) { features.insert(.indexes) }
-            // A store with an unknown feature refuses this one, and sends it no envelopes.
+            // An unknown feature is skipped: its sender refuses this store, and sends no envelopes.
             case 15: if let known = try StoredFeature(&reader, field) { features.insert(known) }
             case 50: secret = try reader.text(field)
             default: try reader.skip(field)

@@ -12,7 +12,7 @@ internal import Replication
 package struct UnwrittenEnvelopes: Sendable {
     /// Bytes of values above which an envelope is large. They are copied in under a millisecond.
     package static let smallBytesMax = 256 << 10
-    /// Bytes above which the host writes without a wait, so that the limits of its streams apply.
+    /// Queued bytes above which the host writes at once, so that the limits of its streams apply.
     package static let bytesMax = 64 << 20
     /// Bytes that an envelope, and each further command or outcome, counts beside its values.
     fileprivate static let bytesPerEnvelope = 256

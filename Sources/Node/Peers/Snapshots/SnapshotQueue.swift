@@ -24,7 +24,7 @@ package struct SnapshotRequest: Hashable, Sendable {
 }
 
 package struct SnapshotQueue: Sendable {
-    /// The requests for one store. A join has one for each region, so nothing searches them.
+    /// The requests for one store. They are indexed, because a join makes one for each region.
     private struct Line: Sendable {
         var requests: [Int: SnapshotRequest] = [:]
         var positions: [GroupID: Int] = [:]

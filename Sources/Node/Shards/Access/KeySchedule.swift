@@ -12,20 +12,20 @@ struct KeySchedule: Sendable {
         var rank = 0
         /// Unknown keys cause no fetch until then.
         var pausedUntil = Instant.origin
-        /// The same for wrong signatures, which obey both pauses.
+        /// Wrong signatures cause no fetch until this time, nor until `pausedUntil`.
         var signaturesPausedUntil = Instant.origin
         var isFailing = false
     }
 
-    /// A periodic fetch waits while so many fetches run, because all are due in a new term.
+    /// Number of running fetches at which a periodic one waits. All are due in a new term.
     private static let periodicMax = 4
-    /// The same for fetches that a request waits for. Each has a connection and a key set.
+    /// Limit of running fetches, including those for requests. Each has a connection and a key set.
     private static let runningMax = 64
 
-    /// The sources that tokens have.
+    /// The key sources that the tokens of the table name.
     private var sources: [KeySource: State] = [:]
     private var running: [KeySource: Instant] = [:]
-    /// The fetches that the host does not know yet.
+    /// The fetches that have begun here, and that the host has yet to start.
     private var begun: [KeyFetch] = []
     private var ended: [(source: KeySource, result: FetchedKeys)] = []
     private(set) var nextDeadline = Instant.distantFuture
@@ -38,7 +38,7 @@ struct KeySchedule: Sendable {
 
     func isRunning(_ source: KeySource) -> Bool { running[source] != nil }
 
-    /// - Parameter table: has the changes already.
+    /// - Parameter table: the table with `changes` already applied.
     mutating func follow(_ changes: TokenTable.Changes, to table: TokenTable, at now: Instant) {
         guard changes.hasJWTs || !changes.removed.isEmpty && !sources.isEmpty else { return }
         list(table, newDueAt: now + Limits.keyFetchPeriod)
@@ -123,7 +123,8 @@ struct KeySchedule: Sendable {
             case .keys(let keys):
                 isFailing = !draft.adopt(keys, from: source)
                 if isFailing { result = .failed("the tokens have no room for so many keys") }
-            // Earlier programs know a token without keys from restores. It needs no room.
+            // Removing the keys needs no room. Earlier programs accept a token without keys,
+            // because restores produce such tokens too.
             case .empty: _ = draft.adopt([], from: source)
             case .failed: break
             }

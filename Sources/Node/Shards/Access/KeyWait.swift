@@ -5,7 +5,7 @@ internal import Base
 internal import TokenRules
 
 struct KeyWait: Sendable {
-    /// `isOwn`: the fetch has begun after the request.
+    /// The awaited fetch. `isOwn` is true if it began after the request arrived.
     private var awaited: (source: KeySource, isOwn: Bool)?
 
     var isFetching: Bool { awaited != nil }

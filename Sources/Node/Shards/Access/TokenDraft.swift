@@ -4,7 +4,7 @@ internal import Replication
 package import TokenRules
 
 package struct TokenDraft: Sendable {
-    /// New keys fit also into a full table, but an issuer cannot make it larger than this.
+    /// The size up to which fetched keys may grow the table, so that they fit into a full one too.
     private static let refreshedTableBytes = 2 * Limits.tokenTableBytes
 
     package private(set) var table: TokenTable

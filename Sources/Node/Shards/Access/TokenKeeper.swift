@@ -270,9 +270,10 @@ package struct TokenKeeper: Sendable {
             table?.apply(changes)
             recent.append(changes)
             if recent.count > Self.recentMax { recent.removeFirst() }
-            // Earlier programs may return after the last token with a feature, and cannot read it.
+            // Once the last token with a feature is gone, a store may return to an earlier program,
+            // which could not read that token in the recent changes.
             if table?.features.isSuperset(of: features) == false { recent = [] }
-            // New keys may rewrite most of the table.
+            // New keys may rewrite most of the table, so only the last such large change is kept.
             let byteCount = changes.tokens.reduce(0) { $0 + $1.byteCount }
             if changes.hasJWTs, byteCount > Self.smallTableBytes { recent = [changes] }
         }
@@ -303,7 +304,7 @@ package struct TokenKeeper: Sendable {
     private mutating func confirm(_ calls: [Call], at now: Instant) {
         for var call in calls {
             if case .done = call.answer { call.revision = table?.revision ?? 0 }
-            // The store may lack the keys of the previous fetch.
+            // Every refresh waits, because the store may lack the keys of the previous fetch.
             if call.isRefresh { call.revision = table?.revision ?? 0 }
             call.until = now + Limits.tokenConfirmation
             confirming.append(call)

@@ -22,7 +22,8 @@ package struct OutcomeShares: Sendable {
         }
     }
 
-    /// The outcome of a write that returns no value is at most as large, unless its keys are long.
+    /// The size limit of a small outcome. A write that returns no value stays within it, unless its
+    /// keys are long.
     private static let smallBytes = 1 << 10
     /// What small outcomes may take beyond a share, so that a tenant can delete 100,000 keys one by
     /// one, however low its quota is.
@@ -43,7 +44,7 @@ package struct OutcomeShares: Sendable {
         var since: Instant
         let renewedBytes: Int
 
-        /// Takes off what whole seconds have renewed.
+        /// Returns the debt less the bytes that were renewed in the whole seconds up to `now`.
         func renewed(at now: Instant) -> Debt {
             let seconds = Int(now.since(since).wholeNanoseconds / 1_000_000_000)
             let paid = renewedBytes / OutcomeShares.renewalSeconds

@@ -9,12 +9,12 @@ internal import Replication
 /// Ranges of stored keys, in their order.
 package struct MeasuredSpans: Sendable {
     package fileprivate(set) var all: [KeyRange] = []
-    /// Only these count towards a complete survey.
+    /// The ranges whose replica has caught up. Only they count towards a complete survey.
     package fileprivate(set) var current: [KeyRange] = []
 }
 
 extension Shard {
-    /// Only the shard of core 0 knows them.
+    /// Returns the ranges that this store measures. Only the shard of core 0 knows them.
     /// - Parameter isAlone: whether no other store is asked, because each has every region. All
     ///   replicas are then measured, so that a store without a majority has an estimate.
     package func spansToMeasure(isAlone: Bool) -> MeasuredSpans {

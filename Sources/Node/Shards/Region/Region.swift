@@ -43,7 +43,7 @@ struct Region {
     var leadership: Leadership?
     /// Stored for the same reason as `hasReplica`.
     private(set) var hasLeadership = false
-    /// Whether it has a leadership without a `HandoverDraft`.
+    /// Whether the region has a leadership without a `HandoverDraft`.
     private(set) var isDeciding = false
     var succession = Succession()
     var inheritance: LockInheritance?

@@ -32,9 +32,9 @@ package struct PendingRequest: Sendable {
     var ageMilliseconds: UInt32?
     /// The replica's role when it was read; nil to report its current role.
     var role: ServingRole?
-    /// nil until a lock or a range stops one of several writes.
+    /// The writes of a batch that a lock or a range has stopped; nil until there is one.
     var stopped: StoppedWrites?
-    /// The keys of those of several writes that were returned for a commit in two phases.
+    /// The keys of the writes of a batch that were returned for a commit in two phases.
     var blockedKeys: Set<Key>?
     /// The size of the values that its writes return.
     private var answerBytes = 0
@@ -60,7 +60,7 @@ package struct PendingRequest: Sendable {
         commands.contains { if case .done(.expiryUnrecorded) = $0 { true } else { false } }
     }
 
-    /// It is `mutating` for the same reason.
+    /// It is `mutating` only so that the request is read in place.
     @inline(__always)
     mutating func hasUsedUpWork() -> Bool { workMax > 0 && watch.cost.work >= workMax }
 

@@ -219,8 +219,8 @@ package struct Shard {
     private mutating func prepareStep(of slot: RegionSlot, at now: Now) {
         state.usageOfOthers = table.usage(besides: slot) + state.usage.others
         if !table.hasStepped(slot) { table.regions[slot].takeShareOfStore(at: now, on: &state) }
-        // In every step. History otherwise: (1) a region takes a step, (2) a connection breaks, (3)
-        // the sweep that should wake the region visits it in the same turn, and never again.
+        // The region follows the store in every step. History otherwise: (1) it takes a step, (2) a
+        // connection breaks, (3) the sweep that should wake it comes in that turn, and never again.
         if slot != RegionTable.firstSlot { table.regions[slot].followStore(at: now, on: &state) }
     }
 

@@ -48,8 +48,8 @@ package enum ShardEffect: Sendable {
     /// Delete the staged snapshot with that position.
     case discardSnapshot(GroupID, LogPosition)
     indirect case placement(PlacementEffect)
-    /// Follow its peer secret, raise the format of the directory, sync the table to its file,
-    /// and report `tokensSaved`. No other one follows before that.
+    /// Follow the table's peer secret, raise the format of the directory, sync the table to its
+    /// file, and report `tokensSaved`. No other `saveTokens` follows before that report.
     indirect case saveTokens(TokenTable)
     /// Ask an issuer for its keys, and report `keysFetched`.
     indirect case fetchKeys(KeyFetch)

@@ -23,7 +23,7 @@ package enum ShardEvent: Sendable {
     indirect case placement(PlacementEvent)
     /// For core 0; nil if the write has failed.
     case tokensSaved(revision: UInt64?)
-    /// For core 0.
+    /// The result of `ShardEffect.fetchKeys`, for core 0.
     indirect case keysFetched(KeyFetch, FetchedKeys)
     /// The incoming connection from that store broke, and messages in flight are lost.
     case peerLost(StoreID)

@@ -7,7 +7,8 @@ internal import Commands
 internal import Transactions
 
 extension Admission {
-    /// Begins when these keys have no running write and no lock, and admits none until `leave`.
+    /// Lets a change of sections begin when `keys` have no running write and no lock. No write of
+    /// these keys is admitted until `leave`.
     /// - Parameter keys: nil if no write has to wait. They may differ from those of the last call.
     package mutating func enter(
         _ write: WriteTask.Handle, closing keys: KeyRange?, at now: Instant, on work: inout CoreWork
@@ -45,8 +46,9 @@ extension Transaction {
         return valueBytes <= bytesMax
     }
 
-    /// Whether it may be an operation of a batch that needs a reader thread for its entries. It
-    /// then shares no latch. History otherwise: (1) a batch puts a large value and then a small one
-    /// under the same key, (2) the first waits for its thread, (3) it commits last.
+    /// Whether this write may be an operation of a batch that needs a reader thread for its index
+    /// entries. Such a write shares no latch. History otherwise: (1) a batch puts a large value and
+    /// then a small one under the same key, (2) the first waits for its thread, (3) it commits
+    /// last.
     var isLargeWrite: Bool { !isSmallWrite && then.count == 1 }
 }

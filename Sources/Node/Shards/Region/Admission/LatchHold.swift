@@ -14,7 +14,7 @@ struct LatchHold: Sendable {
     }
 
     private var slots: Slots
-    /// The access to the keys that it writes.
+    /// The access to the keys that the write changes.
     private(set) var access: Latches.Access
     private var heldCount = 0
     /// Whether the write is queued for the next slot.
@@ -71,15 +71,15 @@ struct LatchHold: Sendable {
         }
     }
 
-    /// The latches that it does not share with readers.
+    /// The latches that the write does not share with readers.
     var writtenSlots: [Int] {
         guard case .mixed(let all, let accesses) = slots else { return allSlots }
         return zip(all, accesses).compactMap { $1 == .read ? nil : $0 }
     }
 
-    /// Takes all its latches at once, if each admits it or belongs to the group. So it waits for
-    /// none, and cannot deadlock. A blind write counts as an update then, or a later one could
-    /// overtake it. So does the reader of a key that the group writes.
+    /// Takes all latches of the write at once, if each admits it or belongs to the group. The write
+    /// thus waits for none, and cannot deadlock. A blind write then counts as an update, or a later
+    /// one could overtake it. A read of a key that the group writes counts as an update too.
     /// - Parameter group: the `writtenSlots` of the members.
     mutating func join(
         _ group: inout Set<Int>, as write: WriteTask.Handle, _ latches: inout Latches

@@ -10,7 +10,7 @@ internal import Commands
 internal import Raw
 
 extension ShardState {
-    /// A raw write waits for something else than its latch.
+    /// Records that a raw write waits for something other than its latch.
     @inline(never)
     mutating func noteStopped(_ write: WriteTask.Handle) {
         guard let task = work.writes[write], task.pass.latches == nil,

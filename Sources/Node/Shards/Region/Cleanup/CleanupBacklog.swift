@@ -6,14 +6,15 @@
 /// A pass has no limit if the region is small, if space is short, or if garbage has waited for
 /// `postponedMax`.
 ///
-/// No key of this is stored. A new leader therefore reads the whole region, unless its predecessor
-/// has left no garbage, or has recorded that it is not worth that (`CleanupProgress.Debt`).
+/// The keys of the backlog are not stored. A new leader therefore reads the whole region, unless
+/// its predecessor has left no garbage, or has recorded too little for that
+/// (`CleanupProgress.Debt`).
 internal import Base
 internal import Storage
 internal import Transactions
 
 struct CleanupBacklog: Sendable {
-    /// What earlier leaders have left among keys that this one does not know.
+    /// The garbage that earlier leaders have left, under keys that this leader does not know.
     enum Inheritance: Hashable, Sendable {
         case unknown, nothing
         case debt(CleanupProgress.Debt)
@@ -31,7 +32,7 @@ struct CleanupBacklog: Sendable {
     private var inherited = Inheritance.unknown
     private var writes: UncleanedWrites
     private var postponed: PostponedRanges
-    /// nil also during a pass that another leader has begun.
+    /// The running pass; nil if there is none, or if another leader has begun it.
     private var pass: Pass?
     var regionBytes: Int
 
@@ -51,7 +52,7 @@ struct CleanupBacklog: Sendable {
 
     mutating func note(_ batch: WriteBatch, entry: UInt64) { writes.note(batch, entry: entry) }
 
-    /// What this leader would leave now; nil if the next one should read all keys.
+    /// The debt that this leader would leave now; nil if the next leader should read all keys.
     // Hot path: every log entry.
     func debt(of term: UInt64, at time: WallTime) -> CleanupProgress.Debt? {
         guard !isSmall else { return nil }

@@ -55,7 +55,7 @@ package struct GarbagePasses: Sendable {
     private var mayHaveOutcomes = true
     private var mark = Mark.absent
     private var isWorthMark = false
-    /// The debt that the log ends with, unless it has refused that entry.
+    /// The last debt that was proposed, its entry, and whether the log has refused that entry.
     private var recorded: (debt: CleanupProgress.Debt?, entry: UInt64?, isRefused: Bool)
 
     /// - Parameter awaitsSearch: whether a search of an earlier leadership has not returned yet.
@@ -316,7 +316,7 @@ package struct GarbagePasses: Sendable {
 }
 
 extension Limits {
-    /// A debt is recorded again once it has changed by the inverse of this share of its limits, so
-    /// that hardly any entry contains it.
+    /// A debt is recorded again once its bytes have changed by `1 / debtSteps` of the region's
+    /// size, or its start by that share of `postponedMax`. So hardly any entry contains a debt.
     static let debtSteps = 8
 }

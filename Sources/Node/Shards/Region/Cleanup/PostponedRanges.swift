@@ -11,7 +11,7 @@ internal import Storage
 
 struct PostponedRanges: Sendable {
     private(set) var keys: GroupCover
-    /// Since when there have been any, by the time of region 1.
+    /// Since when ranges have been postponed, by the time of region 1; nil if there are none.
     private(set) var since: WallTime?
 
     init(capacity: GroupCover.Capacity) { keys = GroupCover(capacity: capacity) }

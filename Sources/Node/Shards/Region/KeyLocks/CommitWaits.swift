@@ -17,7 +17,8 @@ package struct CommitWaits: Sendable {
         /// A commit writes keys for which its transaction has no lock, or one that is too weak.
         case unlockedWrites
 
-        /// The keys at which the wait may end. For a granted lock, `held` would report a loss.
+        /// The keys that may be reported as `held` when the wait ends. Granted locks are left out,
+        /// because `held` would report them as lost.
         package func keys(of work: Transaction) -> [Key] {
             let locks = work.hold?.keys ?? []
             switch self {

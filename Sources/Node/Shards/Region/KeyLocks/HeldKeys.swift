@@ -7,7 +7,7 @@ internal import Transactions
 struct HeldKeys: Sendable {
     /// Ascending.
     private(set) var all: [Key] = []
-    /// What they count towards the bound of the region.
+    /// The bytes that these keys count towards the region's limit for locks.
     private(set) var lockBytes = 0
 
     subscript(range: KeyRange) -> ArraySlice<Key> {

@@ -37,7 +37,7 @@ extension KeyLocks {
         func consider(_ key: Key) {
             if first.map({ key < $0 }) != false, stops(key, .exclusive) { first = key }
         }
-        // Each key of another holder stops it except `own`, so two of a range are enough.
+        // Each key of another holder except `own` stops the write, so two per range are enough.
         for (holder, held) in lines.heldKeys where holder != id {
             for range in ranges.ranges { for key in held[range].prefix(2) { consider(key) } }
         }

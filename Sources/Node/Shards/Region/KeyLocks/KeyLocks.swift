@@ -32,7 +32,8 @@ package struct KeyLocks: Sendable {
     private var leases: [OpenID: Instant] = [:]
     private var waits: [WriteTask.Handle: Wait] = [:]
     private var sealed: KeyRange?
-    /// What a split has given away may stay in the lines for some turns, but nobody gets it.
+    /// The keys of the region. Those that a split has given away may stay in the lines for some
+    /// turns, but are not granted.
     private(set) var ownKeys = KeyRange.all
     /// No lease and no wait ends before this time.
     private var expiry = Instant.distantFuture
@@ -59,8 +60,8 @@ package struct KeyLocks: Sendable {
 
     // MARK: Taking and passing
 
-    /// Takes the keys in their order. Without a wait, it still waits for called writes.
-    /// - Parameter limit: the end of all waits, also of that one.
+    /// Takes the keys in their order. Even with a wait of zero, the taker waits for called writes.
+    /// - Parameter limit: the end of all waits, including that for called writes.
     package mutating func take(
         _ hold: KeyHold, for write: WriteTask.Handle, until limit: Instant, at now: Instant,
         on work: inout CoreWork
@@ -114,7 +115,7 @@ package struct KeyLocks: Sendable {
             let (old, new) = (lines.places[number]?.mode, place(at: key, until: end))
             attach(new, to: number)
             if !lines.isCalled(number) {
-                // Thousands may return, and each would walk along the whole queue.
+                // Thousands of writes may return, and each `advance` would walk the whole queue.
                 let isHeld = lines.all[key]?.hasHolder(against: new.mode, besides: id) == true
                 if !isHeld || new.mode != old { advance(key, on: &work) }
                 return .waits
@@ -348,7 +349,7 @@ package struct KeyLocks: Sendable {
 
     // MARK: Changes of the leader and of the range
 
-    /// Seals these keys in the place of those before; nil seals none.
+    /// Seals `range` instead of the keys that were sealed before; nil seals none.
     /// - Parameter renews: all leases begin anew, because renewals may not have found the leader.
     package mutating func seal(
         _ range: KeyRange?, renews: Bool = true, at now: Instant, on work: inout CoreWork

@@ -5,12 +5,13 @@ internal import DequeModule
 internal import Transactions
 
 struct LockBacklog: Sendable {
-    /// The locks whose leases end in one turn, in about 15 ms. A transaction loses all at once.
+    /// Number of locks whose leases end in one turn, in about 15 ms. A transaction loses all its
+    /// locks at once.
     static let keysLapsedPerTurn = Limits.openLocks
     /// Bytes of the locks that nobody needs any more and that one turn frees, in about 4 ms.
     private static let bytesFreedPerTurn = 512 << 10
 
-    /// They have to be woken: their waits have ended with a result, or have yet to begin.
+    /// The writes to wake: their waits have ended with a result, or have yet to begin.
     var writes: Deque<WriteTask.Handle> = []
     /// The places that a split has given away, and the holders that may have such keys.
     var strays: (places: Deque<LockLines.Number>, holders: [OpenID]) = ([], [])

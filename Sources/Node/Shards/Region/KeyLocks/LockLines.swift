@@ -73,10 +73,10 @@ struct LockLines: Sendable {
         places[number].flatMap { all[$0.key]?.called[number] } != nil
     }
 
-    /// In the order of arrival, and so with repetitions.
+    /// The key of each place, in the order of arrival. A key may appear more than once.
     var keysOfPlaces: [Key] { places.keys.sorted().compactMap { places[$0]?.key } }
 
-    /// With repetitions.
+    /// The transactions that hold a lock or wait to take one. Each may appear more than once.
     var holdersAndTakers: [OpenID] {
         heldKeys.keys + places.values.compactMap { $0.isTaker ? $0.id : nil }
     }
@@ -209,7 +209,8 @@ struct LockLines: Sendable {
 }
 
 extension LockLines {
-    /// See `Shard.inconsistency`. The least message is the same in every order of a dictionary.
+    /// See `Shard.inconsistency`. Taking the least message makes the result independent of the
+    /// order of the dictionary.
     var inconsistency: String? {
         let entries = all.entries
         if let found = entries.compactMap(inconsistency(at:of:)).min() { return found }

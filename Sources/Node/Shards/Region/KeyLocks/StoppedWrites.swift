@@ -6,7 +6,7 @@
 package import Base
 
 package struct StoppedWrites: Sendable {
-    /// Their positions in the request, ascending.
+    /// The positions of the stopped writes of each key in the request, ascending.
     private var positions: [Key: [Int]] = [:]
 
     package init() {}

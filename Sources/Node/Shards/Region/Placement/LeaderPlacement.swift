@@ -122,7 +122,7 @@ package struct LeaderPlacement: Sendable {
         return target
     }
 
-    /// What takes half of the region's load off its loop; nil unless the loop is busy.
+    /// The split that takes half of the region's load off its loop; nil unless the loop is busy.
     package func split(
         onCore core: Int, among voters: [ReplicaID], _ loads: StoreLoads, settings: ShardSettings
     ) -> Result<Split, SplitObstacle>? {

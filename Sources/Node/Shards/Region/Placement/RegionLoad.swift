@@ -119,8 +119,8 @@ struct RegionLoad: Sendable {
         let milliseconds = (now.nanoseconds - start.nanoseconds) / 1_000_000
         rate = (window.reads + window.writes) * 1_000 / milliseconds
         writeRate = window.writes * 1_000 / milliseconds
-        // Work is estimated from sizes, and dense JSON on a slow processor takes so many times as
-        // long. Without this margin, costly commands would fill the loop below `busyRate`.
+        // Work is estimated from sizes, and dense JSON on a slow processor takes up to this factor
+        // longer. Without this margin, costly commands would fill the loop below `busyRate`.
         let workFactorMax: UInt64 = 8
         let commandRate = window.otherCommands * 1_000 / milliseconds
         let rateMax = commandRate + (rate - commandRate) * workFactorMax

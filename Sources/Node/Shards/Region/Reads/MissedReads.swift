@@ -6,7 +6,7 @@ package import Commands
 internal import DequeModule
 
 package struct MissedReads: Sendable {
-    /// Reads: more than a slice of the loop begins. Each has at most three keys.
+    /// This limit exceeds the reads that a slice of the loop begins. Each has at most three keys.
     package static let countMax = 256
 
     private var reads: Deque<Command> = []
@@ -17,7 +17,7 @@ package struct MissedReads: Sendable {
         if reads.count < Self.countMax { reads.append(read) }
     }
 
-    /// Whether this is the next of them.
+    /// Removes `read` and returns true if it is the oldest missed read.
     package mutating func take(_ read: Command) -> Bool {
         guard !reads.isEmpty, reads[0] == read else { return false }
         reads.removeFirst()

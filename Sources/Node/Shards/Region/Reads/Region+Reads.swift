@@ -39,7 +39,7 @@ enum PendingRead: Sendable {
 }
 
 extension Region {
-    /// What happens if memory lacks a read. Only the last attempt counts that.
+    /// What a read does if its data is not in memory. Only its last attempt counts it as cold.
     enum Miss { case count, remember, ignore }
 
     /// Serves a single read from memory under the lease; nil if that is not possible.

@@ -18,7 +18,7 @@ struct PostponedWrites: Sendable {
     fileprivate var batched: Deque<WriteTask.Handle> = []
     private var single: Deque<WriteTask.Handle> = []
     private var isTurnOfSingle = false
-    /// nil while none waits.
+    /// When the postponed writes are due; nil while no write waits.
     fileprivate var deadline: Instant?
 
     var all: [WriteTask.Handle] { Array(batched) + single }

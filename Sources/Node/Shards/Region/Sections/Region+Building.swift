@@ -18,7 +18,7 @@ extension Region {
         shard.work.awaitBuildTurn(for: slot)
     }
 
-    /// The region has the turn of its core.
+    /// Begins the read for a section. Called when the region gets the build turn of its core.
     mutating func beginSectionStep(at now: Now, on shard: inout ShardState) {
         let sections = sections
         guard let section = leadership?.builder.begin(among: sections, at: now.instant) else {

@@ -17,7 +17,8 @@ extension Region {
         mutating get { leadership?.sections ?? IndexSections() }
     }
 
-    /// What the rules of writes get. A reader thread finds the sections in the data.
+    /// The records that the rules of writes are given. A reader thread finds the sections in the
+    /// data instead.
     // Hot path: every versioned write. It is `mutating` so that the leadership is not copied.
     @inline(__always)
     var records: RegionRecords {
@@ -80,7 +81,7 @@ extension Region {
         guard write != writeOfSplit(on: shard) else {
             return decideForSplit(write, at: order.keys.start, at: now, on: &shard)
         }
-        // The split has closed only the keys of the sections that it has seen.
+        // A running split has closed only the keys of the sections that it already knows.
         guard !changes.isSplitting else {
             return abandon(write, .rangeChanging, at: now, on: &shard)
         }

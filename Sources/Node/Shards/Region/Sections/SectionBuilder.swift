@@ -21,7 +21,7 @@ package struct SectionBuilder: Sendable {
     package private(set) var deadline: Instant?
     private let pause: Duration
     private var stepCount = 0
-    /// Until then only sweeps run, because they free space.
+    /// Until this time only sweeps run, because they free space.
     private var buildsResumeAt = Instant.origin
 
     /// - Parameter pause: the time after which a failed step is repeated.

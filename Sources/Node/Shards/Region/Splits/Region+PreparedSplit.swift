@@ -13,7 +13,8 @@ internal import Storage
 internal import Transactions
 
 extension Region {
-    /// The number of the leader's order to itself. Its expiries have the number of the region.
+    /// The request number of the leader's order to itself. It differs from `group.number`, which
+    /// the leader's requests for expiries use.
     var requestOfSplit: RegionRequest.Number { ~group.number }
 
     /// The versioned key at which a split is being prepared.
@@ -111,7 +112,8 @@ extension Region {
 }
 
 extension Outcome {
-    /// The leader ignores the outcome, and repeats its attempts until the region has split.
+    /// A placeholder outcome for the leader's own order. The leader ignores it, and repeats its
+    /// attempts until the region has split.
     fileprivate static var ofOwnOrder: Outcome {
         .index(.sections(SectionReport(revision: .zero)))
     }

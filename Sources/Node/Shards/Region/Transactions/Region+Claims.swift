@@ -74,8 +74,8 @@ extension Region {
 
 extension Admission {
     /// Whether the transaction reads nothing, not even the previous cells of its rows. History if
-    /// it shared its latch otherwise: (1) a delete is in flight, (2) a put finds that it keeps the
-    /// address, (3) a probe sees the deletion, (4) two rows have the address.
+    /// writes of unique keys shared a latch: (1) a delete is in flight, (2) a put finds that its
+    /// row keeps a unique address, (3) a probe sees the deletion, (4) two rows have the address.
     @inline(__always)
     func isBlind(_ transaction: Transaction) -> Bool {
         transaction.isBlind && (uniqueKeys.isEmpty || !writesUniqueKeys(transaction))
@@ -89,8 +89,9 @@ extension Admission {
 }
 
 extension ShardState {
-    /// History: (1) a batch puts a key and deletes it, (2) the put is returned, and the delete is
-    /// carried out, (3) the put commits, and the key stays.
+    /// Whether an earlier write of this key in the batch was returned for a commit in two phases.
+    /// History without the check: (1) a batch puts a key and deletes it, (2) the put is returned,
+    /// and the delete is carried out, (3) the put commits, and the key stays.
     @inline(__always)
     mutating func followsBlockedWrite(_ task: borrowing WriteTask) -> Bool {
         guard task.place.index > 0, let keys = requests[task.place.request]?.blockedKeys else {

@@ -105,7 +105,7 @@ extension Region {
         by prewrite: Prewrite, _ decision: StepDecision, _ command: Command, at now: Now,
         on shard: inout ShardState
     ) {
-        // A revision replaces the intents, unless its entry is refused. Only the data knows.
+        // A revision replaces the intents unless its entry is refused, so they are not cached.
         var intents = prewrite.revisedAt == nil ? decision.intents : nil
         rules.injectBug(in: &intents, of: prewrite, among: admission.locks)
         admission.noteDecided(prewrite.id, by: decision, intents: intents)
@@ -130,7 +130,7 @@ extension Region {
             let results = PartResults(of: prewrite, part.outcome.results)
             let limit = rules.boundsStoredResults ? Limits.resultBytesPerLock : .max
             decision.setResults(results.encoded(within: limit))
-            // A name alone has no keys that a reader could have seen.
+            // A primary part that locks only the name has no keys that a reader could have seen.
             let hasKeys = prewrite.isJoined && rules.joinedPrimariesTakeTimestamps
             if prewrite.id.part == 0, !hasKeys, decision.needsMinCommit {
                 decision.setMinCommit(prewrite.id.start)

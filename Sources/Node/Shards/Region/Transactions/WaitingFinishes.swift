@@ -6,7 +6,7 @@
 /// - if no request has met a lock of the region lately. The first one that does ends all waits, and
 ///   regions with watches, contention or clients that read their own writes finish at once.
 ///
-/// The same two conditions for the whole core also let it wait (`FinishPace`). It then needs its
+/// A finish also waits if the whole core meets these conditions (`FinishPace`). It then needs its
 /// own entry, but the waits of all regions end together, and these entries share one sync.
 ///
 /// A waiting finish has not entered the `Admission`, and holds no latch.
@@ -22,14 +22,14 @@ extension Limits {
 
 /// Whether the finishes of a region, or of all regions of a core, are worth a wait.
 package struct FinishPace: Sendable {
-    /// It is busy for so many times the patience after a finish.
+    /// After a finish, the region or core counts as busy for this multiple of the patience.
     private static let busyFactor = 2
     /// No finish waits for so many times the patience after a request has met a lock.
     private static let eagerFactor = 3
 
     /// The transaction of the last finish. Its parts do not make each other wait.
     private var last = (start: Timestamp.zero, busyUntil: Instant.origin)
-    /// What follows from the transactions before that one.
+    /// The end of the busy time that the transactions before `last` have caused.
     private var busyUntil = Instant.origin
     private var eagerUntil = Instant.origin
 

@@ -26,9 +26,9 @@ package struct WriteTask: Sendable {
     var state = State.waiting
     /// See `RegionRequest.lacksTickets`.
     var waitsWithoutTicket = false
-    /// Whether its request has a `WriteGrant`.
+    /// Whether the request of this write has a `WriteGrant`.
     var hasGrant = false
-    /// Whether it has left its first wait for a lock to a later turn.
+    /// Whether the write has left its first wait for a lock to a later turn.
     var wasPostponed = false
     var pass = Admission.Pass()
     /// Used only by versioned writes.

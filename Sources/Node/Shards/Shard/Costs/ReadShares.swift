@@ -20,7 +20,8 @@ package struct ReadShares: Sendable {
     /// By the index of the read's handle.
     private var reads: [Read?] = []
     private var droppableCounts: [Payer: Int] = [:]
-    /// No count is higher. A queue that many subjects fill evenly refuses reads without a search.
+    /// An upper bound of `droppableCounts`. With it, a queue that many subjects fill evenly refuses
+    /// reads without a search.
     private var countMax = 0
     private var lastOrder: UInt64 = 0
 

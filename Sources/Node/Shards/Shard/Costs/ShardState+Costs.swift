@@ -39,7 +39,7 @@ extension ShardState {
         requests[request]?.watch.cost.add(work: work)
     }
 
-    /// Returns the work.
+    /// Adds the work of writing these keys and bytes to `unbilledWork`, and returns that work.
     @discardableResult
     mutating func noteWritten(keys: Int, byteCount: Int) -> Int {
         let unit = Limits.writtenBytesPerWork

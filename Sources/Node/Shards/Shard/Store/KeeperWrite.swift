@@ -15,7 +15,7 @@ enum KeeperWrite: Sendable {
     /// No event follows a refusal, so the keeper is due at once.
     var deadline: Instant { if case .refused = self { .origin } else { .distantFuture } }
 
-    /// Returns once whether the write was applied; nil until it has ended.
+    /// Returns whether the write was applied, a single time after its end; otherwise nil.
     /// - Parameter table: `inout` only so that it is read in place.
     // Hot path: the end of every turn on the leader of region 1.
     @inline(__always)

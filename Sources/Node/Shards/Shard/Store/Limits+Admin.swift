@@ -10,7 +10,7 @@ extension Limits {
     package static let adminBriefWait = Duration.seconds(4)
     /// For other changes. One that copies data waits longer if its request allows that.
     package static let adminChangeWait = requestTimeoutDefault - adminAnswerLead
-    /// How long before its request a wait ends, so that the response can say what it was for.
+    /// A wait ends this long before the request's timeout, so that the response can name its cause.
     package static let adminAnswerLead = Duration.seconds(1)
     /// The pause before a request that is in progress is repeated.
     package static let adminPause = Duration.milliseconds(100)

@@ -185,7 +185,7 @@ extension Shard {
 
     private mutating func continueDrains(remaining: Int, at now: Now) {
         guard state.drains.contains(where: \.isFirstDone) else { return }
-        // A slow round has counted many leaders that have left since.
+        // Progress uses the current count: a slow round counts many leaders that have left since.
         if leaderCount < rounds.drainProgress?.remaining ?? .max {
             rounds.drainProgress = (leaderCount, now.instant)
         }

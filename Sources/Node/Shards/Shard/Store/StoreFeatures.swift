@@ -7,7 +7,8 @@ internal import Raft
 internal import Replication
 internal import Storage
 
-/// What the shard of core 0 knows of them. Each start asks the host and the other stores again.
+/// What the shard of core 0 knows of the stores' features. After each start it asks the host and
+/// the other stores again.
 struct StoreFeatures: Sendable {
     fileprivate enum Stage {
         case raising, raised

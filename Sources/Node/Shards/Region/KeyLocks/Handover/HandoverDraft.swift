@@ -12,10 +12,10 @@ internal import Transactions
 
 package struct HandoverDraft: Sendable {
     let keys: KeyRange
-    /// The order that waits for the record; nil if the change in progress does.
+    /// The merge step that waits for the record; nil if the group change in progress waits for it.
     var merge: MergeStep?
     package private(set) var isComplete = false
-    /// Whether it is complete because it is full.
+    /// Whether the record has ended early because it is full.
     package private(set) var isCut = false
     private var walk: LineWalk
     private var writer: LockHandover.Writer
@@ -53,9 +53,9 @@ package struct HandoverDraft: Sendable {
 
 /// Visits the keys with waiters, and then those of each holder, the smallest transaction first.
 private struct LineWalk: Sendable {
-    /// The last one is next.
+    /// The lists of keys that are left to visit. The last list is next.
     private var lists: [ArraySlice<Key>]
-    /// Of the keys that may appear more than once.
+    /// The visited keys that may appear again: those with waiters or with several holders.
     private var visited: Set<Key> = []
     /// The waiters of the last key that its line had no room for.
     private var rest: (key: Key, numbers: ArraySlice<LockLines.Number>) = (.least, [])
@@ -66,7 +66,8 @@ private struct LineWalk: Sendable {
         lists = holders.map { $0.value[range] } + [lines.keysOfPlaces.filter(range.contains)[...]]
     }
 
-    /// The line is empty if the next key needs none. Readers join the lines of one key.
+    /// Returns the next line, which is empty if its key needs none. A key with many waiters takes
+    /// several lines, which the reader of the record joins.
     mutating func next(
         _ waitersMax: Int, in lines: LockLines, at now: Instant, among writes: Slab<WriteTask>
     ) -> LockHandover.Line? {

@@ -27,7 +27,7 @@ enum HandoverState: Hashable, Sendable {
 /// Keys whose record was too large. History without it: (1) a drain asks for a transfer every 50
 /// ms, (2) each draft stops the writes for longer than that, (3) no transaction can end.
 struct HandoverRefusal: Sendable {
-    /// Far longer than a draft takes.
+    /// How long a refusal lasts. That is far longer than a draft takes.
     fileprivate static let duration = Duration.seconds(2)
 
     fileprivate let keys: KeyRange
@@ -148,7 +148,7 @@ extension HandoverDraft: RegionPart {
         } else {
             region.goOnWithChange(at: now, on: &shard)
         }
-        // An obstacle may have appeared meanwhile.
+        // The draft is dropped even if unused, because an obstacle may have appeared meanwhile.
         region.replaceDraft(by: nil)
         region.updateSeal(renews: false, at: now, on: &shard)
     }
