@@ -28,7 +28,7 @@ package struct HeldResponses: Sendable {
     /// Whether the node has too little memory for the usual limit.
     package var isReduced: Bool { share.total < Limits.responseBytes }
 
-    /// Whether this core holds that part of its minimum, and the node that part of its limit.
+    /// Whether this core holds 1/`divisor` of its minimum, and the node 1/`divisor` of its limit.
     package func reaches(partOfLimit divisor: Int) -> Bool { excess(over: divisor) >= 0 }
 
     package func exceeds(partOfLimit divisor: Int) -> Bool { excess(over: divisor) > 0 }

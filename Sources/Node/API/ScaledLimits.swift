@@ -22,7 +22,7 @@ extension MemoryScale {
         applied(to: Limits.unansweredBytes, least: Limits.batchAnswerBytes)
     }
 
-    /// It has its full size from half of the ample memory on.
+    /// The memory of open transactions. It has its full size from half of the ample memory on.
     package var openBytes: Int {
         let full = Limits.openBytesPerNode
         return min(full, applied(to: 2 * full, least: Self.openBytesOfLargest))
@@ -31,7 +31,7 @@ extension MemoryScale {
     /// The largest open transaction, with the memory of its keys and locks.
     package static let openBytesOfLargest = Limits.openBytesPerNode / 3
 
-    /// With a quarter of the places, a few long queries still leave some for short ones.
+    /// At least a quarter of the usual number, so that long queries leave room for short ones.
     package var groupingQueriesPerCore: Int {
         applied(to: Limits.groupingQueriesPerCore, least: Limits.groupingQueriesPerCore / 4)
     }

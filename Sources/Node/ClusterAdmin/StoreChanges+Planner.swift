@@ -17,7 +17,7 @@ extension StoreChanges {
         func call(_ request: AdminRequest, wait: Duration = Limits.adminChangeWait) -> [Effect] {
             [.call(PlannerCall(request: request, wait: wait, command: command, asker: asker))]
         }
-        // A copy may take minutes. Its answer comes in time to say what the change waits for.
+        // A copy may take minutes. The wait ends in time to report what the change waits for.
         let copyWait = max(Limits.adminChangeWait, asker.timeout - Limits.adminAnswerLead)
         switch command {
         case .list, .regions, .region, .load, .sizes, .inquire, .profile:

@@ -78,7 +78,7 @@ package struct StoreChanges: Sendable {
         case told(GroupChangeID, GroupChangeResult)
         /// The node is stopping.
         case ends(GroupStatus?, ClusterState?)
-        /// The store leads so many regions. The host reports it after `ends` and before a deadline.
+        /// The number of regions that the store leads, reported after `ends` and before a deadline.
         case leads(Int)
         case deadlineReached
     }

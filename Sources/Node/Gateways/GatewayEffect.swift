@@ -40,7 +40,7 @@ package struct AccessRecord: Sendable {
     /// The time from the request to its response.
     package var nanoseconds: UInt64
     package var responseBytes: Int
-    /// Only of a request that has got a problem.
+    /// The caller, set only if the response is a problem.
     package var caller: Token?
 
     @inline(__always)

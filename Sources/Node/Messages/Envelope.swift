@@ -113,7 +113,7 @@ package struct RegionRequest: Sendable {
         self.route = route
     }
 
-    /// The level of the first program that understands it, apart from its commands and its rule.
+    /// The lowest level that understands the request, apart from its commands and its rule.
     package var ownLevel: ProgramLevel { max(route.level, grant?.level ?? .release1) }
 }
 

@@ -20,7 +20,7 @@ package struct CoreQueue: Sendable {
         fileprivate let ordinary: Int
     }
 
-    /// The number of ordinary events from which large results pass them.
+    /// Once this many ordinary events wait, a large result overtakes them.
     private static let longCount = 64
 
     private var urgent: Deque<Event> = []
@@ -29,15 +29,16 @@ package struct CoreQueue: Sendable {
     private var ordinary: Deque<Event> = []
     private var urgentTaken = 0
     private var ordinaryTaken = 0
-    /// The last deadlines have left the queue when so many events of their kind are taken.
+    /// The values of `urgentTaken` and `ordinaryTaken` at which the shard's and the gateway's last
+    /// deadline have left the queue.
     private var shardDeadlineEnd = 0
     private var gatewayDeadlineEnd = 0
-    /// The same for the last snapshot.
+    /// The value of `ordinaryTaken` at which the last snapshot has left the queue.
     private var snapshotEnd = 0
 
     package init() {}
 
-    // Hot path: these are stored, because the compiler copies the queue for the call of a getter.
+    // Hot path: both flags are stored, because the compiler copies the queue to call a getter.
     package private(set) var isEmpty = true
     package private(set) var hasUrgent = false
 

@@ -17,7 +17,7 @@ package import Telemetry
 package struct Units: ~Copyable {
     package private(set) var gateway: Gateway
     package private(set) var shard: Shard
-    /// Both are empty between two steps.
+    /// Both lists of effects are empty between two steps.
     private var effects: Effects = []
     private var shardEffects: ShardEffects = []
 

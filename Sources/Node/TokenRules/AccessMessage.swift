@@ -22,7 +22,7 @@ package enum AccessMessage: Hashable, Sendable {
     /// Asks the next leader to answer when the stores have confirmed that revision.
     case confirm(number: UInt64, revision: UInt64)
 
-    /// An earlier program would skip some fields, and so misread the message.
+    /// The level that a receiver needs. An earlier program would misread the message.
     package var level: ProgramLevel {
         switch self {
         case .report, .nudge, .confirm: .release3
@@ -48,7 +48,7 @@ extension TokenTable.Changes {
     }
 }
 
-/// One fetch of an issuer's keys. By its time, a keeper recognises those of an earlier term.
+/// One fetch of an issuer's keys. By `startedAt`, a keeper recognises fetches of an earlier term.
 package struct KeyFetch: Hashable, Sendable {
     package var source: KeySource
     package var startedAt: Instant
@@ -59,10 +59,10 @@ package struct KeyFetch: Hashable, Sendable {
 }
 
 package enum FetchedKeys: Hashable, Sendable {
-    /// They are sorted, and there is at least one.
+    /// The usable keys, sorted. There is at least one.
     case keys([JWTKey])
-    /// The issuer has published a set without a usable key, which ends all stored ones. The
-    /// reason is as below.
+    /// The issuer has published a set without a usable key, which withdraws all stored keys. The
+    /// reason has the same form as in `failed`.
     case empty(String)
     /// The reason is a clause without a full stop. It never quotes the issuer's response.
     case failed(String)
@@ -83,8 +83,8 @@ package struct TokenRequest: Hashable, Sendable {
         (self.change, self.caller, self.peerSecret) = (change, caller, peerSecret)
     }
 
-    /// It is refused while so many calls wait. Any client can cause refreshes, which must not keep
-    /// out a revocation.
+    /// The request is refused while this many calls wait. Any client can cause refreshes, which
+    /// must not keep out a revocation.
     package var waitingMax: Int {
         Limits.tokenChangesWaiting / (change.action == .refreshKeys ? 2 : 1)
     }

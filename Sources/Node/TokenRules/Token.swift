@@ -63,7 +63,7 @@ package struct TokenTerms: Hashable, Sendable {
         (self.role, self.rights) = (role, rights)
     }
 
-    /// What an earlier program would drop. Each is named after its field in the API.
+    /// The features that an earlier program would drop. Each is named after its field in the API.
     package var features: Set<StoredFeature> {
         var features: Set<StoredFeature> = []
         if jwt != nil { features.insert(.jwt) }
@@ -72,7 +72,7 @@ package struct TokenTerms: Hashable, Sendable {
         return features
     }
 
-    /// The level that a store needs to read them.
+    /// The level that a store needs to read `features`.
     var level: ProgramLevel { features.max()?.level ?? .release3 }
 }
 
@@ -120,7 +120,8 @@ package final class Token: Hashable, Sendable {
 
     package func hasExpired(at wall: WallTime) -> Bool { expiresAt.map { $0 <= wall } ?? false }
 
-    /// Whether the cluster can rely on it for all later changes of tokens. An issuer can disappear.
+    /// Whether the cluster can rely on this token for all later changes of tokens. A token with
+    /// `jwt` does not count, because its issuer can disappear.
     package var isLastingAdmin: Bool {
         terms.role == .admin && expiresAt == nil && terms.jwt == nil
     }

@@ -21,7 +21,7 @@ package struct TokenChange: Hashable, Sendable {
     package var replacesSecret: Bool
     /// Whether it adds a token with `jwt` from a backup, which must not depend on the issuer.
     package var isRestored = false
-    /// Whether a refresh is for a wrong signature. An earlier leader takes it for any other.
+    /// Whether a refresh is for a wrong signature. A leader with an earlier program ignores this.
     package var isForSignature = false
 
     package init(

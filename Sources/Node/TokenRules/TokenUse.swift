@@ -20,7 +20,7 @@ package struct TokenUse: Sendable {
         }
     }
 
-    /// Nanoseconds of each bucket. Those of an allowance are negative if more was returned.
+    /// Nanoseconds used of each bucket; negative for an allowance if more was returned.
     package let used: [Bucket: Int64]
     /// The change of the open streams, by the id of their token.
     package let streams: [UInt64: Int]

@@ -83,7 +83,7 @@ extension CommandRequest {
                 for place in call.lockingReads.sorted() {
                     if let key = call.work.then[place].key { visit(.key(.both, .versioned, key)) }
                 }
-            // The role of its route decides.
+            // The role that the route requires decides on access to the table of indexes.
             case .index(.table): break
             // No request is parsed into these.
             case .commitStep, .feed, .rangeDeletion, .restore, .index, .open: visit(.role(.admin))

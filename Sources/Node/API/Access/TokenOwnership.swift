@@ -15,10 +15,11 @@ extension Token {
     /// No `Idempotency-Key` contains this byte. Frozen.
     fileprivate static let ownerMark: UInt8 = 0x01
 
-    /// What stands for it in an `OpenID`. No stored id reaches the highest bit. Frozen.
+    /// The owner's number in an `OpenID`. No stored id reaches the highest bit. Frozen.
     ///
-    /// A subject owns by its issuer and `sub` alone. History otherwise: (1) a response is lost, (2)
-    /// the next JWT has other groups, and so proves another token, (3) the write is applied twice.
+    /// A subject is identified by its issuer and `sub` alone. History otherwise: (1) a response is
+    /// lost, (2) the next JWT has other groups, and so proves another token, (3) the write is
+    /// applied twice.
     package var ownerNumber: UInt64 {
         if let signIn { return signIn.jwt.owner.firstWord | 1 << 63 }
         return isAnonymous ? 0 : id &+ 1

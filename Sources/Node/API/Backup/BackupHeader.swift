@@ -37,7 +37,7 @@ package struct BackupHeader: Hashable, Sendable {
     package var settings = ClusterSettings()
     /// nil unless they were asked for.
     package var tokens: [SavedToken]?
-    /// Those that overlap the range. A node only writes them, and `martlet restore` reads them.
+    /// The indexes that overlap the range. A node only writes them; `martlet restore` reads them.
     var indexes: [IndexDefinition] = []
 
     package init() {}

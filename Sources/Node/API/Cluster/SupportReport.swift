@@ -48,7 +48,8 @@ package struct SupportReport: Sendable {
         ts level event msg try error store region new_region region_store core count omitted caller
         from settings version last_event_at phase quota free at ahead_ms not_after
         """.split(whereSeparator: \.isWhitespace).map { Bytes($0.utf8) })
-    /// The subject of an event is what has changed. That of a request is a user, and part of keys.
+    /// Only events keep `subject`, which names what has changed. In a request it names a user, and
+    /// is part of keys.
     private static let listedInEvents = listed.union([Bytes("subject".utf8)])
     /// Objects whose members are all copied.
     private static let listedWhole = Set(["labels", "phases_ms"].map { Bytes($0.utf8) })

@@ -31,7 +31,7 @@ struct JWKSet {
     /// Returns nil unless the value meets `demand`.
     /// - Parameter issuer: the one whose JWTs the keys will verify; nil if it is not known.
     init?(_ value: JSONValue, of issuer: Bytes?) {
-        // The error about a repeated member would quote it.
+        // The error about a repeated member is dropped, because it would quote the set.
         guard case .list(let entries)? = (try? JWTClaim(value))?["keys"] else { return nil }
         var found = Set<JWTKey>()
         for entry in entries {
@@ -66,7 +66,7 @@ struct JWKSet {
             String(decoding: url, as: UTF8.self).lowercased().split(separator: "/").map(String.init)
         }
         let (theirs, ours) = (parts(named), parts(issuer))
-        // The member is no standard, so another text has an unknown meaning.
+        // The member `issuer` is not standardized, so a text that is no URL restricts nothing.
         guard theirs.first == "https:" || theirs.first == "http:", theirs != ours else {
             return true
         }

@@ -118,7 +118,7 @@ extension JWTRule {
         return .fetched(url: url, authorities: try authorities(fields))
     }
 
-    /// A private key in the same file would reach all stores and backups.
+    /// Reads `ca_pem`. Refuses a private key, which would reach all stores and backups.
     private static func authorities(_ fields: Fields) throws(Problem) -> Bytes? {
         guard let pem = try fields.bytes(.authorities) else { return nil }
         func has(_ mark: String) -> Bool {
@@ -159,7 +159,7 @@ extension JWTRule {
         }
     }
 
-    /// `JSONWriter` takes only constants as names.
+    /// The claims as a JSON object, built here because `JSONWriter` takes only constants as names.
     private var claimsObject: Bytes {
         func quoted(_ text: Bytes) -> Bytes {
             var json = JSONWriter()

@@ -51,7 +51,8 @@ package struct KeyDiscovery: Sendable {
         return address
     }
 
-    /// Every well-formed set ends the keys that it lacks. An error page ends none.
+    /// Reads a key set. A well-formed set withdraws the stored keys that it lacks. Any other text,
+    /// such as an error page, throws and withdraws none.
     package func keys(in text: Bytes) throws(Failure) -> FetchedKeys {
         guard let set = try Self.read(text, "the key set", { JWKSet($0, of: issuer) }) else {
             throw Failure("the key set has no usable key: it \(JWKSet.demand)")

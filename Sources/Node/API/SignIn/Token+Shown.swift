@@ -4,7 +4,7 @@ internal import Base
 package import TokenRules
 
 extension Token {
-    /// The token with all that decides on a JWT, but without its id, creation time and limits.
+    /// The token with all fields that a JWT is checked against, but no id, creation time or limits.
     package static func shown(in object: JSONValue) throws(Problem) -> Token {
         var (name, terms, keys) = ("", TokenTerms(), [JWTKey]())
         var found: (rights: JSONValue?, expiresAt: WallTime?)

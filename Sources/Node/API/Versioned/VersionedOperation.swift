@@ -160,7 +160,8 @@ extension Fields {
     @inline(__always)
     var hasCondition: Bool { names.contains(.ifAbsent) || names.union(nulls).contains(.ifVersion) }
 
-    /// The conditions of an operation in a batch. One that can have none ignores their nulls.
+    /// The conditions of an operation in a batch. An operation that can have no conditions ignores
+    /// nulls in those fields.
     func versionConditions(
         of operation: Transaction.Operation
     ) throws(Problem) -> [Transaction.Comparison] {

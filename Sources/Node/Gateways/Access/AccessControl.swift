@@ -26,7 +26,7 @@ package struct AccessControl: Sendable {
     private struct Lasting: Sendable {
         let context: ExchangeContext
         let demands: [Demand]
-        /// The end of its JWT. The end of a token changes the table.
+        /// When the caller's JWT expires. The end of a token is noticed as a change of the table.
         let expiresAt: WallTime?
 
         func hasExpired(at wall: WallTime) -> Bool { expiresAt.map { $0 <= wall } ?? false }
@@ -189,7 +189,7 @@ package struct AccessControl: Sendable {
     /// Why a request that has begun may not go on; nil if it may. One that began without a token
     /// counts as `anonymous`.
     ///
-    /// It has a deadline, and so outlasts the expiry of its JWT. History otherwise: (1) a write is
+    /// Such a request has a deadline, and so may outlast its JWT. History otherwise: (1) a write is
     /// proposed, (2) its JWT expires, (3) any other token changes, (4) its outcome is unknown.
     package func objection(
         to context: ExchangeContext, _ operation: Operation, at now: Now
@@ -251,9 +251,9 @@ package struct AccessControl: Sendable {
         return end <= now.wall
     }
 
-    /// Adds the streams of expired JWTs to the check. One in progress does not begin again, because
-    /// a revocation waits for its end. They stay in `lasting` until they have ended, because the
-    /// clock may step back before their turn.
+    /// Adds the streams of expired JWTs to the check. A check in progress does not begin again,
+    /// because a revocation waits for its end. The streams stay in `lasting` until they have ended,
+    /// because the clock may step back before their turn.
     mutating func checkExpired(at wall: WallTime, isOpen: (ExchangeID) -> Bool) {
         lasting.removeAll { $0.hasExpired(at: wall) && !isOpen($0.context.exchange) }
         let expired = lasting.filter { $0.hasExpired(at: wall) }

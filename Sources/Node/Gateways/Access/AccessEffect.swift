@@ -30,7 +30,7 @@ package struct AuditNote: Hashable, Sendable {
     /// The name of the token that the request changes.
     package var subject: String?
     package var isAdmitted = false
-    /// Whether it is a restore that only compares.
+    /// Whether the request is a restore that only compares.
     package var isDryRun = false
 
     package init(token: String?, address: String, method: Method, route: Route, requestID: Bytes) {

@@ -121,7 +121,8 @@ struct Allowances: Sendable {
         return (places, bytes)
     }
 
-    /// A part stands for its whole transaction, whose other parts are returned.
+    /// The refusal of a write that does not fit. For a part of a transaction it names the need of
+    /// the whole transaction, and counts the bytes that the other parts return.
     private func refusal(
         of command: Command, in parcel: Parcel, _ whole: Command?, needing needed: Int, room: Int
     ) -> Refusal {
@@ -145,7 +146,7 @@ struct Allowances: Sendable {
         var kept = outcome.isRefused && !outcome.isUnknown || outcome.heldKey != nil ? 0 : Int.max
         if case .transaction(let ended) = outcome, ended.isReplayed || !ended.isCommitted {
             kept = 0
-            // A failure with a version is recorded.
+            // A failed transaction with a version stores its outcome, and pays for that record.
             if !ended.isReplayed, ended.version > .zero, let name = whole?.name {
                 kept = name.storedKeyBytes + RecordedOutcome.encode(ended, of: name).count
             }
@@ -170,7 +171,8 @@ extension Parcel {
 }
 
 extension Command {
-    /// A coordinator begins again only after it has rolled back all parts.
+    /// Whether this is the first step of an attempt. A coordinator begins again only after it has
+    /// rolled back all parts.
     fileprivate var beginsAttempt: Bool {
         switch self {
         case .commitStep(.prewrite(let part)): part.id.part == 0

@@ -69,7 +69,7 @@ extension Gateway {
         refuse(context, with: routed.refusal(problem), at: now, into: &effects)
     }
 
-    /// Applies the limits of the caller. A subject always has one for its streams.
+    /// Applies the limits of the caller. A subject always has a limit of streams.
     private mutating func count(
         _ permitted: borrowing Permitted, bodyBytes: Int, at now: Now
     ) throws(Problem) {

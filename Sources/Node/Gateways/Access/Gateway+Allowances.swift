@@ -86,8 +86,8 @@ extension Gateway {
         if case .request(let handle) = parcel.owner { requests[handle]?.worker = .parcel(sent) }
     }
 
-    /// Gives a batch the final outcomes of a run. Returns false if other writes have met a lock or
-    /// a change of the leader. All are then sent again in the way that those need.
+    /// Gives a batch the final outcomes of a run. Returns false if writes outside `places` have met
+    /// a lock or a change of the leader. The run is then sent again as that obstacle requires.
     private mutating func keepsOthers(
         than places: [Int], among outcomes: [Outcome], of report: Deliveries.Report
     ) -> Bool {

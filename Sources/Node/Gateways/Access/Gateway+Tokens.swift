@@ -61,7 +61,8 @@ extension Gateway {
         answer(context, response, at: now, into: &effects)
     }
 
-    /// An earlier program that leads region 1 would skip the features of the token.
+    /// Refuses a change whose features some store does not know. As the leader of region 1, that
+    /// store would skip them.
     func obstacle(to change: TokenChange) -> Problem? {
         guard change.level > .release3, let store = routing.levels.store(below: change.level) else {
             return nil

@@ -88,7 +88,7 @@ package struct TokenMeter: Sendable {
         return Instant(nanoseconds: fullAt.nanoseconds - Self.second)
     }
 
-    /// The same for its work and its bytes.
+    /// Until when the token's bucket of work or of bytes is empty; nil if neither is.
     func endOfDebts(of token: Token, at now: Instant) -> Instant? {
         [.bytes, .work].compactMap { endOfDebt(of: token, in: $0, at: now) }.max()
     }
@@ -117,8 +117,9 @@ package struct TokenMeter: Sendable {
         shareSoon(at: now)
     }
 
-    /// No bucket is evicted for it. History otherwise: (1) a user runs up a debt, (2) it signs in
-    /// as many other subjects, (3) its debt is forgotten.
+    /// Refuses a new subject while there are too many buckets, and evicts none that has a debt.
+    /// History otherwise: (1) a user runs up a debt, (2) it signs in as many other subjects, (3)
+    /// its debt is forgotten.
     @inline(never)
     private mutating func refuseNewSubject(_ token: Token, at now: Instant) throws(Problem) {
         if tidiedAt + .seconds(1) <= now { tidy(at: now) }
@@ -172,7 +173,7 @@ package struct TokenMeter: Sendable {
         guard count != 0 else { return }
         let cost = Int64(clamping: Int128(count) * Int128(Self.day) / Int128(bucket.rate))
         payAndShare(cost, of: bucket, at: now)
-        // Each core could spend the whole bucket within one pause.
+        // A large use is shared at once, or each core could spend the whole bucket in one pause.
         if !isAlone, cost.magnitude > Self.day / Self.urgentFraction { nextDeadline = now }
     }
 
@@ -201,7 +202,7 @@ package struct TokenMeter: Sendable {
     /// Forgets full buckets, so that those of revoked tokens and of idle subjects do not stay.
     package mutating func tidy(at now: Instant) {
         tidiedAt = now
-        // A filter would hash all other buckets again.
+        // Removes in place, because `filter` would hash all remaining buckets again.
         let full = paidUntil.compactMap { $0.value <= now ? $0.key : nil }
         for bucket in full { paidUntil[bucket] = nil }
     }

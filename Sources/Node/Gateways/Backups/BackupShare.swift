@@ -8,11 +8,12 @@ package import Base
 package import TokenRules
 
 package struct BackupShare: Sendable {
-    /// The part of a bucket that a page takes. The two backups of an archive leave nearly half.
+    /// A page takes a quarter of a bucket, so the two backups of an archive leave nearly half.
     private static let pagesPerSecond: UInt64 = 4
     /// How long before its buckets are full a backup goes on, so that the read wastes no rate.
     private static let lead = Duration.milliseconds(100)
-    /// Half of the default timeout of commands. A longer debt of work waits in the `Throttle`.
+    /// The longest pause: half of the default timeout of commands. A longer debt of work waits in
+    /// the `Throttle`.
     private static let pauseMax = Duration.seconds(5)
 
     private let token: Token
@@ -35,7 +36,8 @@ package struct BackupShare: Sendable {
         entryLimit = bytesPerSecond == nil ? entriesMax : 1
     }
 
-    /// Bytes are charged only when they are sent, so a waiting page would not count.
+    /// Whether a page may be read while another waits to be sent. Not under a limit of bytes,
+    /// because bytes are charged only when they are sent.
     var readsAhead: Bool { bytesPerSecond == nil }
 
     /// When the next page may be read.

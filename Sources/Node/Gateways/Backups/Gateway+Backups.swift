@@ -206,8 +206,9 @@ extension Gateway {
         endStream(client, with: .end, into: &effects)
     }
 
-    /// A pause ends at the time that its beginning has found, because other requests of the token
-    /// could keep the buckets from ever filling. The head of the response does not wait.
+    /// Whether the next read has to wait. The end of a pause is fixed when it begins, because other
+    /// requests of the token could keep the buckets from ever filling. The head of the response
+    /// does not wait.
     private mutating func pauses(_ job: Job, _ run: BackupRun, at now: Instant) -> Bool {
         let client = job.context.exchange
         guard let share = job.share, run.needsRead else { return false }

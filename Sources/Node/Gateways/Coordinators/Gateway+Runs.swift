@@ -123,7 +123,8 @@ extension CommandRequest {
 }
 
 extension Command {
-    /// Access is checked for the rest of a cursor, and its origin is only the client's claim.
+    /// Replaces the origin of a query by its remaining range, unless the caller may read the
+    /// origin. Access is checked only for that range, and the origin in a cursor is unverified.
     ///
     /// History: (1) a tenant sends a cursor whose origin is the prefix of all tenants, (2) the step
     /// walks through their entries, (3) its work tells how many of their values meet a condition.

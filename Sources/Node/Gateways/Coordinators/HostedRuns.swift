@@ -45,7 +45,7 @@ package struct HostedRuns: Sendable {
         package let endsRequest: Bool
         /// The parts in flight, whose outcomes are not needed.
         let unneeded: [CommandExchange.Handle]
-        /// Whether it has freed a place for `admitNext`.
+        /// Whether the run has freed a place for `admitNext`.
         let hadPlace: Bool
     }
 
@@ -53,7 +53,7 @@ package struct HostedRuns: Sendable {
     private var groupingCount = 0
     private let groupingMax: Int
     private var holdings: Holdings
-    /// The queries beyond that number, the oldest first.
+    /// The queries beyond `groupingMax`, the oldest first.
     private var waiting: [HostedRun.Handle] = []
     private var waitingBytes = 0
 

@@ -12,9 +12,9 @@ package struct TimedCall: Sendable {
     package var since: Instant
     /// When it was sent last. It has looked for a leader until then.
     package var sentAt: Instant
-    /// The phase of the time after that which no reply explains.
+    /// The phase of the time after `sentAt` that no reply explains.
     package var rest: RequestPhase
-    /// The phase of the time before.
+    /// The phase of the time before `sentAt`.
     var delay = RequestPhase.retry
     package var region: GroupID
     package var store: StoreID?

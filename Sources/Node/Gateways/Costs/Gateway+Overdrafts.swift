@@ -62,7 +62,7 @@ extension Gateway {
     {
         guard let entry = ledger.entries[parcel.bill.entry] else { return true }
         parcel.workMax = entry.workMax
-        // Reads are few at a time, and those of ranges wait in the throttle.
+        // Only writes pause here. Reads are few at a time, and range reads wait in the throttle.
         guard entry.pausesAt > 0, parcel.commands[0].isWrite else { return true }
         if let paidAt = endOfPause(of: handle, at: now) {
             guard paidAt < parcel.deadline else { return false }
@@ -97,7 +97,8 @@ extension Gateway {
 }
 
 extension Command {
-    /// An open transaction passes its bound on to the reads of its steps.
+    /// Whether the command needs a bound of work. The beginning of an open transaction does,
+    /// because the transaction passes its bound on to the reads of its steps.
     fileprivate var mayRepeatWork: Bool {
         guard case .transaction(let work) = self else { return call?.kind == .begin }
         return work.mayRepeatReads

@@ -21,7 +21,7 @@ struct Bill: Sendable {
     fileprivate(set) var hasClient = false
     /// Whether the token has a limit of work.
     var isLimited = false
-    /// Whether it has one of work or of bytes.
+    /// Whether the token has a limit of work or of bytes.
     fileprivate(set) var hasRates = false
     /// False if the token has neither an allowance nor a limit of bytes.
     fileprivate(set) var paysForWrites = false
@@ -44,7 +44,7 @@ struct Ledger: Sendable {
         /// The work at which a transaction is refused, and that at which a batch pauses; or 0.
         var workMax: UInt32 = 0
         var pausesAt: UInt32 = 0
-        /// The bytes of its bodies that its writes have not stored yet.
+        /// The bytes of request bodies, already charged, that writes have not stored yet.
         var prepaidBytes = 0
     }
 

@@ -27,9 +27,9 @@ package struct SubjectLedger: Sendable {
     /// The number of places among which a subject chooses.
     private static let choices = 4
 
-    /// By the index of the entry. A caller stays until another subject gets that index.
+    /// The callers, by the index of their entry. Each stays until another subject gets that index.
     private var running: [(entry: Ledger.Handle, caller: Caller)?] = []
-    /// By their places in `table`. It is empty until the first subject arrives.
+    /// The subjects, by their places in `table`; empty until the first one arrives.
     private var payers: [Payer] = []
     private var table = CallerTable()
 

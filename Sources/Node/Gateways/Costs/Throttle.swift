@@ -47,7 +47,7 @@ package struct Throttle: Sendable {
     struct Lane: Sendable {
         /// Has only the id, the name and the limit of work, because a JWT's rights may be large.
         private(set) var token: Token
-        /// The id in the table, which differs for a subject.
+        /// The id of the stored token. For a subject it differs from `token.id`.
         fileprivate let storedID: UInt64
         /// Whether it was in use at the last sweep, or has been since.
         fileprivate var isRecent = true

@@ -119,7 +119,7 @@ extension Gateway {
             ledger.entries[bill.entry]?.prepaidBytes += byteCount
         }
         if requester != address { lockWaits.limit(&call, of: .call(caller), byteCount: byteCount) }
-        // The rights need no room either, or a subject at its limit could not commit.
+        // No room is reserved for the rights, or a subject at its limit could not commit.
         let rightBytes = call.writable?.reduce(0) { $0 + $1.byteCount } ?? 0
         let accepted = OpenTransaction.Call(
             caller: caller, content: call, deadline: request.deadline,
@@ -313,8 +313,8 @@ extension Gateway {
         }
     }
 
-    /// The rights of a step are checked only when it arrives. A transaction outlasts the JWT that
-    /// has begun it, and the key of that.
+    /// Ends the transactions whose token has changed, because the rights of a step are checked only
+    /// when it arrives. A transaction outlasts the JWT that has begun it, and that JWT's key.
     mutating func endOpenOfChangedTokens(at now: Now, into effects: inout Effects) {
         guard let table = access.copy?.table, table.head.isEnforced else { return }
         limitOpen(until: now.instant, at: now, into: &effects) { hosted in

@@ -12,7 +12,7 @@ package struct OpenBudget: Sendable {
     struct Account: Sendable {
         /// All subjects of a token share its memory, so together they leave room for other tokens.
         let token: UInt64
-        /// nil also for an ordinary write that waits for locks.
+        /// nil if the caller has no JWT, and for an ordinary write that waits for locks.
         let subject: UInt64?
         fileprivate let caller: Headroom.Caller
         /// The subject's limit of transactions. Its memory grows in proportion.

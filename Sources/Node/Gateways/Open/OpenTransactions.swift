@@ -13,7 +13,7 @@ struct OpenTransactions: Sendable {
 
     struct Hosted: Sendable {
         var work: OpenTransaction
-        /// As the table had it, also for a subject.
+        /// The stored token when the transaction began. For a subject it is not the derived caller.
         let token: Token?
         fileprivate let account: OpenBudget.Account
         /// A request of the connection with which it ends.

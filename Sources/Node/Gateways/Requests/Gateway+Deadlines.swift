@@ -28,7 +28,7 @@ extension Gateway {
         return requests.isEmpty && next == .distantFuture ? nil : next
     }
 
-    /// The shared feed may have only the watches of other cores.
+    /// Whether this core has watches, or its feed serves those of other cores.
     @inline(__always)
     var isWatching: Bool { !watches.isEmpty || feed.groupCount > 0 }
 

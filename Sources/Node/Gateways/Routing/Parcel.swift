@@ -98,7 +98,7 @@ package struct Parcel: Sendable {
     var throttledReads: UInt16 = 0
     var workMax: UInt32 = 0
     var bill = Bill()
-    /// It is paused until then, because its caller is in debt.
+    /// The parcel is not sent before this time, because its caller is in debt.
     var notBefore = Instant.origin
     /// Every sending has the same grant, because a write is sent again only if it had no effect.
     var grant: WriteGrant?

@@ -32,7 +32,7 @@ extension Gateway {
             context.caller = try access.caller(sender, of: context.route, context.method, at: now)
             return true
         }
-        // One that no longer matches is verified again, because another key may fit it.
+        // A known JWT that no longer matches is verified again, because another key may fit it.
         if let jwt = knownJWTs[digest],
             case .success(let caller) = knownJWTs.match(jwt, as: digest, by: table, at: now.wall)
         {
@@ -83,7 +83,7 @@ extension Gateway {
             for ticket in waitingJWTs.take(digest) {
                 endWait(of: ticket, with: nil, at: now, into: &effects)
             }
-        // Its requests have kept their places, so it is verified again.
+        // The table has changed. The JWT's requests are still queued, so it is verified again.
         case .failure(let fault) where fault.dependsOnTable && revision != copy.table.revision:
             return
         case .failure(let fault):
@@ -173,8 +173,8 @@ extension Problem {
         "This node has not verified the JWT in time, because many others wait or its issuer is "
             + "slow. Nothing was done; repeat the request after Retry-After.")
 
-    /// A wrong signature is far more often a damaged JWT than a replaced key, and its client must
-    /// not repeat it.
+    /// The problem of a JWT for which no keys were fetched. A wrong signature is final, because it
+    /// far more often means a damaged JWT than a replaced key.
     fileprivate static func withoutFetch(_ fault: JWTFault) -> Problem {
         if case .signature = fault { return fault.problem }
         return Problem(

@@ -21,10 +21,11 @@ struct KeyRefreshes: Sendable {
         let issuer: Bytes
         let ticket: ScrapeToken
         let cause: SecretDigest
-        /// Such a refresh delays none for an unknown key. See `KeySchedule.refresh`.
+        /// Whether a wrong signature has caused the refresh. The pause after it then delays no
+        /// refresh for an unknown key. See `KeySchedule.refresh`.
         let isForSignature: Bool
         let startedAt: Instant
-        /// The leader is asked once for each source, and each call ends exactly once.
+        /// The calls in progress. There is one for each source, and each ends exactly once.
         var callCount: Int
         var hasFetchedAll = true
         var pausesUntil = Instant.distantFuture
@@ -32,7 +33,7 @@ struct KeyRefreshes: Sendable {
 
     /// The least time between the refreshes of one issuer, which any client can cause.
     private static let pauseMin = Duration.seconds(1)
-    /// Calls in progress from which on no refresh begins. They share a queue with revocations.
+    /// No refresh begins while this many calls run. They share a queue with revocations.
     private static let callsMax = 8
 
     private var refreshes: [Refresh] = []

@@ -12,7 +12,7 @@ internal import TokenRules
 internal import Transactions
 
 extension Gateway {
-    /// The default of `streams` alone would let one subject take all scans of a core.
+    /// The scans of one subject on a core. The default of `streams` alone would let it take all.
     private static let scansPerSubject = Limits.scanStreamsPerCore / 4
 
     /// - Returns: the reason if the scan is refused.

@@ -30,7 +30,7 @@ package struct ResponseStreams: Sendable {
         /// When its connection had room last.
         var readyAt = Instant.distantFuture
 
-        // Hot path: these change a stream in its place, with one lookup and without a copy.
+        // Hot path: the methods below change a stream in place, with one lookup and without a copy.
 
         /// Returns whether the stream has begun.
         mutating func noteSent(_ byteCount: Int) -> Bool {
@@ -51,14 +51,14 @@ package struct ResponseStreams: Sendable {
     private var openedCount = 0
     private var ready: Deque<ExchangeID> = []
     private var readySince = Instant.origin
-    /// How many streams have left that queue so far.
+    /// How many streams have left `ready` so far.
     private(set) var servedCount = 0
 
     package init() {}
 
     package var count: Int { streams.count }
 
-    /// How many have entered the queue of ready streams so far.
+    /// How many streams have entered `ready` so far.
     var queuedCount: Int { servedCount + ready.count }
 
     package var isEmpty: Bool { streams.isEmpty }

@@ -166,7 +166,7 @@ extension ChangeFeed {
         groups[number]?.arrivals = []
         // After a long round the group is far behind, and would hold the others back.
         let isCurrent = turn.now <= (groups[number]?.since ?? .origin) + limits.pollWait
-        // An archive needs the news of its own polls.
+        // An archive stays out of the shared feed, because it needs the news of its own polls.
         if isCurrent, !isShared, groups[number]?.members.detail.isForArchive == false {
             dismiss(groups[number]?.members.watches() ?? [], as: .current, in: &turn)
             return dissolveIfEmpty(number, in: &turn)

@@ -9,7 +9,7 @@ internal import DequeModule
 internal import Transactions
 
 struct FeedOutbox: Sendable {
-    /// What a delivery weighs for each of its watches, which takes about as long as these bytes.
+    /// The weight that each watch adds to a delivery. A watch takes about as long as these bytes.
     private static let bytesPerWatch = 256
 
     private let limits: FeedLimits

@@ -11,7 +11,7 @@ package struct Follower: Hashable, Sendable {
     /// A follower with its keys, and the version that it has reached.
     package struct Member: Sendable {
         let watch: Follower
-        /// They are disjoint.
+        /// The watched ranges, which are disjoint.
         let ranges: [KeyRange]
         /// nil for a watch that begins now.
         let version: Timestamp?

@@ -69,7 +69,8 @@ extension Gateway {
 
     // MARK: The thread
 
-    /// If too much waits for the thread, the watch reads these commits again.
+    /// Lets the watch wait until a thread has encoded its events. If too much waits for the thread,
+    /// the watch pauses, and reads these commits again later.
     private mutating func awaitThread(
         _ exchange: ExchangeID, for fanout: inout Fanout, as format: WatchFormat, at now: Now
     ) {
@@ -87,7 +88,7 @@ extension Gateway {
         if format.wait != nil { leaveFeed(exchange, at: now) }
     }
 
-    /// The events go before the queued reports, which their watches would have to skip.
+    /// Queues encoded events before all reports, which their watches would otherwise have to skip.
     mutating func receive(_ events: LargeEvents) {
         watchWork.queue.prepend(.encoded(events))
         watchWork.isWanted = true

@@ -95,7 +95,7 @@ extension Gateway {
         for output in turn.outputs {
             switch output {
             case .send(let step, let group):
-                // A longer wait would make its region seem slow.
+                // A longer wait in the outbox would make the step's region seem slow.
                 feedOutbox.add(step, of: group, until: now.instant + feed.lateness(of: group) / 2)
             case .withdraw(let group):
                 feedOutbox.withdrawSteps(of: group)

@@ -37,7 +37,7 @@ extension Gateway {
         }
     }
 
-    /// The rest of the item returns to the front of the queue.
+    /// Works on an item within the budget, and returns its rest to the front of the queue.
     private mutating func work(
         on item: consuming WatchWork.Item, within budget: inout StepBudget, at now: Now,
         into effects: inout Effects

@@ -112,14 +112,14 @@ extension Gateway {
 
     /// Takes a watch out of its feed. Its queued events are still sent, so it waits without memory.
     ///
-    /// It waits only for the debt that it has found, which includes all that it has sent before.
-    /// The caller's other watches could otherwise keep the bucket empty for good.
+    /// The watch waits only for the present debt, which includes all that it has sent before. The
+    /// caller's other watches could otherwise keep the bucket empty for good.
     @inline(never)
     private mutating func slowDown(_ exchange: ExchangeID, until end: Instant, at now: Now) {
         guard let watch = watches[exchange], let version = watch.version else { return }
         switch watch.stage {
         case .following: pause(exchange, through: version, at: now)
-        // Without a follower, it pauses when its events have been encoded.
+        // Without a follower, the watch pauses when its events have been encoded.
         case .encoding: leaveFeed(exchange, at: now)
         case .paused: break
         case .snapshot, .queuedForPage, .readingPage, .starved, .responding: return
@@ -208,7 +208,7 @@ extension Gateway {
     /// Gives a due watch a progress event, a response without commits, or its last event.
     mutating func sendVersion(to exchange: ExchangeID, at now: Now, into effects: inout Effects) {
         guard !health.isStopping else {
-            // Events of this step would make the client seem slow, and its stream break off.
+            // Sends queued events first, or the client would seem slow and its stream break off.
             feedWatch(exchange, at: now, into: &effects)
             return endWatch(exchange, with: .watchOfStoppingNode, at: now, into: &effects)
         }

@@ -43,7 +43,7 @@ package struct RangeTree: Sendable {
         root = Self.subtract(ranges.sorted(by: precedes)[...], from: root)
     }
 
-    /// The tree of those sorted ranges that have the indices of the priorities.
+    /// The tree of the sorted `ranges` at the indices of `ranks`, which has their priorities.
     private static func tree(of ranges: [KeyRange], _ ranks: ArraySlice<UInt64>) -> Fork? {
         guard let top = ranks.indices.max(by: { ranks[$0] < ranks[$1] }) else { return nil }
         let (lower, upper) = (ranks[..<top], ranks[(top + 1)...])

@@ -188,7 +188,7 @@ package struct WatchGroup: Sendable {
         return joined
     }
 
-    /// Gives the watches that already have some of the commits deliveries without those.
+    /// Splits a delivery by the versions of its watches, so that no watch gets a commit twice.
     private func byVersion(_ delivery: Delivery) -> [Delivery] {
         let after = delivery.selection.after
         func reached(by watch: Follower) -> Timestamp { max(version(of: watch) ?? .zero, after) }

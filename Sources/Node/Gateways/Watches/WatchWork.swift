@@ -24,7 +24,7 @@ struct WatchWork: Sendable {
 
     /// Whether the present step has to end with `Gateway.serveWatches`.
     var isWanted = false
-    /// Whether the notice is on its way with which the queue continues.
+    /// Whether the notice `moreWork`, which continues the queue, is on its way.
     var isContinuing = false
     var queue: Deque<Item> = []
     /// The taken deliveries are sent once `ResponseStreams.servedCount` has reached this.

@@ -6,7 +6,7 @@ package enum JWTFault: Error, Hashable, Sendable {
     /// With a clause such as "it has no exp".
     case malformed(String)
     case algorithm(Bytes)
-    /// It only announces an event, such as a logout (RFC 8725 §3.12).
+    /// The JWT only announces an event, such as a logout (RFC 8725 §3.12).
     case purpose
     /// The issuer has a key with the JWT's `kid`, but may have replaced it.
     case signature(issuer: Bytes)
@@ -20,7 +20,7 @@ package enum JWTFault: Error, Hashable, Sendable {
     case claims
     case tooManyRights(Int)
 
-    /// Issuers are long URLs that often differ only at their end.
+    /// The most bytes cited. Issuers are long URLs that often differ only at their end.
     private static let citedBytes = 256
     private static let citedAudiences = 4
 

@@ -10,7 +10,7 @@ extension Limits {
     package static let jwtTolerance = Duration.seconds(30)
     /// Each core keeps the expanded rights of the JWTs that it knows.
     package static let rightsPerJWT = 512
-    /// The lists of two claims already multiply.
+    /// Variables in one prefix. Their lists of values multiply, so two already give many rights.
     package static let variablesPerPrefix = 2
     /// A new JWT is compared with the claims of all tokens of its issuer.
     package static let claimsPerToken = 16
@@ -38,7 +38,7 @@ extension Limits {
     package static let streamsPerSubject: UInt64 = 64
     /// Open transactions of one subject on a node, so that it cannot take those of all others.
     package static let openPerSubject = 16
-    /// What these transactions may buffer together.
+    /// The bytes that the open transactions of one subject may buffer together.
     package static let openBytesPerSubject = 32 << 20
     /// The oldest version that a subject without a role reads, because a read delays the cleanup.
     package static let subjectVersionAge = Duration.seconds(3_600)
