@@ -146,7 +146,7 @@ final class Backend {
         try Self.found(statements[reference.statement]?.loaders[reference.number])
     }
 
-    /// Returns false if it has dropped the parsed descriptions.
+    /// Ends the transaction. Returns false if the cache of parsed descriptions was dropped too.
     func endTransaction() -> Bool {
         ended = current?.transaction
         (current, early, statements, lastError) = (nil, nil, [:], nil)

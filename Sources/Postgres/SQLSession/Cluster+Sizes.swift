@@ -27,9 +27,10 @@ extension Cluster {
         return rows
     }
 
-    /// The entries of a path that conditions select: those that were counted, and the share of the
-    /// path in the ranges that are too long for that. nil if a node refuses the question.
-    /// - Parameter weighsRest: otherwise that share is 0. A node reads megabytes to estimate it.
+    /// Measures the entries of a path that conditions select. Returns the counted entries, and the
+    /// share of the path in ranges too long to count; nil if a node refuses the request.
+    /// - Parameter weighsRest: whether to estimate that share, for which a node reads megabytes.
+    ///   If false, the share is 0.
     package func measure(
         _ conditions: [KeyCondition], unordered: UInt32, path number: Int, of table: Table,
         upTo total: Int, weighsRest: Bool
@@ -39,7 +40,7 @@ extension Cluster {
         let sample = selection.ranges.sample(of: Limits.sqlLookupsAtOnce)
         guard !sample.isEmpty else { return (Double(selection.keys.count), nil) }
         var (found, long) = (0, sample)
-        // Most ranges of a text are empty, so a second request gives their share to the others.
+        // Most ranges of a text are empty, so a second request gives their quota to the others.
         for isLast in [false, true] {
             let limit = max((total - found) / long.count, Limits.sqlSharedPageEntries)
             guard let counts = try count(long, upTo: limit) else { return nil }
@@ -61,7 +62,7 @@ extension Cluster {
         return (counted, weight * bytes / sizes[0])
     }
 
-    /// The keys of each range, or nil for one with more. nil if a node refuses the question.
+    /// Counts the keys of each range; nil for a range above `limit`. Returns nil if a node refuses.
     private func count(_ ranges: [KeyRange], upTo limit: Int) throws(SQLError) -> [Int?]? {
         var call = HTTPCall.post("/v1/batch") { json in
             json.objects("ops", ranges) { range, json in

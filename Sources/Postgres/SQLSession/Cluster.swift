@@ -141,7 +141,7 @@ package final class Cluster {
         guard reply?.status == 401, let token else { return reply }
         // A probe may have renewed the secret while the call was waiting.
         guard token.secret == secret else { return send() }
-        // The next request that has to succeed reports an error of the file too.
+        // A token file error is dropped too: the next request that has to succeed reports it.
         return (try? token.renew()) == true ? send() : reply
     }
 

@@ -14,7 +14,7 @@ struct CommitBody {
     /// In the order of their keys, except for the deletions of a refilled range.
     var writes: [Write] = []
     var comparisons: [Comparison] = []
-    /// Whether each write carries `must_be_absent` in place of a comparison. It may be empty.
+    /// Whether each write carries `must_be_absent` in place of a comparison. Empty until marked.
     var isNew: [Bool] = []
     /// The version from which each prefix has to be unchanged.
     var watched: [Key: UInt64] = [:]
@@ -56,7 +56,8 @@ struct CommitBody {
         return markingNewKeys()
     }
 
-    /// Lets each put of a new key check that itself, so that the key is sent once.
+    /// Replaces the comparison of each new key with `must_be_absent` on its put, so that the key is
+    /// sent once.
     func markingNewKeys() -> CommitBody {
         var (plan, next) = (self, 0)
         plan.isNew = [Bool](repeating: false, count: writes.count)
@@ -143,9 +144,9 @@ struct CommitBody {
 extension SQLTransaction {
     /// Commits, or returns the position of a comparison that is false.
     ///
-    /// It omits what the open transaction checks for its locks. History if it did so once for all
-    /// attempts: (1) that transaction expires; (2) another client changes a row; (3) a new one
-    /// carries the commit, and overwrites the change.
+    /// Each attempt omits the comparisons that the locks of its open transaction imply. History if
+    /// they were omitted once for all attempts: (1) that transaction expires; (2) another client
+    /// changes a row; (3) a new transaction carries the commit, and overwrites the change.
     func send(_ original: CommitBody, if comparisons: [Comparison]) throws(SQLError) -> Int? {
         var plan = original
         plan.comparisons = comparisons

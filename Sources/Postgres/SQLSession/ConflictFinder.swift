@@ -28,8 +28,8 @@ package final class ConflictFinder {
 
     // MARK: One row
 
-    /// The conflicting row, or else those of the keys that are free. The keys stay locked only if
-    /// there is no conflict.
+    /// Returns the conflicting row, or else the unique keys that are free. The keys stay locked
+    /// only if there is no conflict.
     func conflict(of unique: [UniqueKey]) throws(SQLError) -> (row: StoredRow?, free: Set<Key>) {
         let keys = unique.map(\.key)
         if updates || keys.allSatisfy(isKnown),
@@ -103,7 +103,7 @@ package final class ConflictFinder {
     }
 
     /// Ends the last forecast, and makes one for the next rows.
-    /// - Returns: how many of them it covers. It stops at a row that needs a wait.
+    /// - Returns: how many rows the forecast covers. It stops at a row that needs a wait.
     package func foresee(_ rows: [[SQLCell]]) throws(SQLError) -> Int {
         forget()
         if let spare = spare.take() {
@@ -169,8 +169,8 @@ package final class ConflictFinder {
         }
     }
 
-    /// Returns for how many rows it has got the locks, with the values that were read. Beyond the
-    /// limit of locks only the holders on this server count, as for a single row.
+    /// Returns the number of leading rows whose keys were locked and still have the values read.
+    /// Beyond the limit of locks, only holders on this server block a row, as for a single row.
     private func lock(_ forecasts: ArraySlice<Forecast>, with locks: RowLocks) throws(SQLError)
         -> Int
     {

@@ -8,11 +8,11 @@ internal import Base
 package struct KeyCondition: Sendable {
     package enum Test: Equatable, Sendable {
         case equal, null, notNull, prefix
-        /// An equality whose alternatives each belong to one of the previous condition.
+        /// An equality whose nth alternative belongs to the nth one of the previous condition.
         case paired
         /// Two inclusive bounds of one element.
         case between
-        /// With several values, these compare rows, which continue in the following elements.
+        /// With several values, `below` and `above` compare rows that span the following elements.
         case below(isInclusive: Bool)
         case above(isInclusive: Bool)
     }
@@ -29,7 +29,7 @@ package struct KeyCondition: Sendable {
 
 struct KeySelection {
     private(set) var keys: [Key] = []
-    /// Disjoint and ascending.
+    /// The selected ranges, disjoint and ascending.
     private(set) var ranges: [KeyRange] = []
     /// The prefix of the path, and the segments that all selected keys share.
     private(set) var stem: Bytes

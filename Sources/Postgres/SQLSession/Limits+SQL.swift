@@ -22,9 +22,10 @@ extension Limits {
     /// Bytes that the cluster counts for a lock beside its key.
     static let sqlBytesPerLock = 192
     /// Bytes of the reads that a transaction can repeat after it has released strict locks: more
-    /// than twice those of its most locks.
+    /// than twice the bytes of the most locks that it can hold.
     static let sqlLockedReadBytes = 4 << 20
-    /// Rows that it reads for that, at both versions together. This takes a few seconds.
+    /// Rows that a transaction reads to repeat its reads, at both versions together. Reading that
+    /// many takes a few seconds.
     static let sqlRepeatedRows = 1_000_000
     /// How often a child follows a unique value to another row before it gives up.
     static let sqlParentMoves = 100
@@ -68,7 +69,7 @@ extension Limits {
     static let sqlFirstPageEntries = 256
     /// Entries of a page that is sorted locally. Its last group of equal values is read twice.
     static let sqlSortedEntries = 2_048
-    /// The least for a text, whose range costs two more requests if it does not fit.
+    /// The smallest page for sorting by a text. A range that does not fit costs two more requests.
     static let sqlSortedEntriesMin = 64
     /// Results of scans that are kept for a repetition: more than the subqueries of a statement.
     static let sqlKeptResults = 16
@@ -76,13 +77,13 @@ extension Limits {
     static let sqlKeptResultBytes = 64 << 10
     /// Keys or ranges that one request reads. Their results usually fit into its response.
     static let sqlLookupsAtOnce = 64
-    /// Entries that such a request first asks of each range: they cost a node as much as its seek.
+    /// Entries that a shared request first asks of each range. They cost a node as much as a seek.
     static let sqlSharedPageEntries = 16
     /// Bytes after which a nested loop stops reading ahead: 16 KiB for each of its outer rows.
     static let sqlReadAheadBytes = 4 << 20
     /// Bytes of a text that bound a scan. Each adds about two ranges, and the rest is ignored.
     static let sqlBoundBytes = 256
-    /// The same for all bounds of a scan with lists together.
+    /// Bytes of text in all bounds of one scan together. Lists of values multiply the bounds.
     static let sqlBoundBytesPerScan = 16 << 10
     /// Expectations that are confirmed with one request.
     static let sqlComparisonsAtOnce = 1_000

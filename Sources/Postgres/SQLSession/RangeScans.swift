@@ -102,7 +102,7 @@ struct RangeSetScan {
     /// The ranges that have not been opened, and the open ones, in the order of reading.
     private var waiting: ArraySlice<KeyRange>
     private var window: ArraySlice<RangeScan> = []
-    /// The entries that a shared request asks of each range. They follow the longest range so far.
+    /// The entries that a shared request asks of each range. Grows with the longest range so far.
     private var share: Int
     /// The value of `share` with which the pages in the window were read.
     private var usedShare = 0
@@ -207,7 +207,7 @@ struct ScanSource {
 }
 
 extension Key {
-    /// A bound that divides the keys which can be stored like these bytes, at any length.
+    /// A bound that splits the storable keys where `bytes` would, even if `bytes` is too long.
     init(bound bytes: Bytes) {
         self =
             bytes.count > Limits.keyBytes

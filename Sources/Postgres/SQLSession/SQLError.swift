@@ -83,7 +83,7 @@ package struct SQLError: Error, Sendable {
             hint: "Repeat the transaction.")
     }
 
-    /// - Parameter key: nil if the transaction has read too much to find out.
+    /// - Parameter key: the changed key; nil if the transaction has read too much to find it.
     static func releasedLock(changing key: Key?) -> SQLError {
         SQLError(
             .serializationFailure,

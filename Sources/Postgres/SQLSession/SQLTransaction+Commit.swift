@@ -202,15 +202,16 @@ extension SQLTransaction {
         if !references.hasRemovals, reads.isEmpty, direct.fitsComparisons {
             return try commitByComparison(direct, guards)
         }
-        // A failed attempt releases strict locks. So the first one avoids needless conflicts, and
-        // lets its open transaction check the parents that it holds.
+        // A failed attempt releases strict locks. So with such locks, the first attempt avoids
+        // needless conflicts, and lets the open transaction check the parents that it holds.
         let holder = locks?.isStrict == true && carrier === locks?.remote ? carrier : nil
         let triesSnapshot =
             holder == nil && canCommitAtSnapshot && !references.hasRemovals
             && references.parents.count <= Limits.sqlReferencesPerCommit
         var failure = SQLError.conflict(on: nil)
         for attempt in 0..<Limits.sqlReferenceAttempts {
-            // The commit would do this too, but each request after the version invites a conflict.
+            // The commit would regain the locks too, but each request after the choice of the
+            // version makes a conflict more likely.
             try locks?.regainStrictLocks()
             var (checked, version) = (plan, UInt64?.none)
             if attempt > 0 || !triesSnapshot {

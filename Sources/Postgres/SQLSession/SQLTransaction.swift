@@ -149,9 +149,9 @@ package final class SQLTransaction {
         return result
     }
 
-    /// Runs several reads with one request. The caller repeats those without a result on their
-    /// own, which reports the error. An early node refuses them all, and any node those beyond the
-    /// size of a response. A single read is left to the caller too.
+    /// Runs several reads with one request. The caller repeats each read without a result alone,
+    /// which reports its error. An older node refuses all reads, and any node refuses those beyond
+    /// the size of a response. A single read is left to the caller too.
     func batch(_ reads: [Read], of table: Table, in view: ReadView) throws(SQLError)
         -> [JSONMembers?]
     {

@@ -38,8 +38,8 @@ final class SessionToken {
         }
     }
 
-    /// Takes the secret of the file, and returns whether that is a new one. If a valid secret has
-    /// just ended, it waits for the file.
+    /// Reads the secret from the file, and returns whether it is new. If the cluster has just begun
+    /// to refuse a secret that it had accepted, this waits for the file to change.
     func renew() throws(SQLError) -> Bool {
         let wait = min(Limits.sqlRotationMilliseconds, transport.timeoutMilliseconds)
         let end = current.wasAccepted ? current.refusedAt.map { $0 + wait } : nil
@@ -60,7 +60,7 @@ final class SessionToken {
         }
     }
 
-    /// Precedes each attempt of a write. After a failure, that attempt has not been sent.
+    /// Precedes each attempt of a write. If this throws, that attempt has not been sent.
     func prepareWrite(isUncertain: Bool, at node: NodeAddress, until deadline: Int)
         throws(TransportFailure)
     {

@@ -264,7 +264,7 @@ package final class TableWriter {
         try transaction.buffer.append(.hold(row.key, row.value), at: stamp)
     }
 
-    /// Announces a `COPY` in parts. Only with foreign keys does its first part lock its new keys.
+    /// Announces a `COPY` in parts. Its first part locks new keys only if there are foreign keys.
     package func expectParts() { commitsParts = table.description.foreignKeys.isEmpty }
 
     /// Leaves the rows since the last part to the transaction, which needs their checks and locks.

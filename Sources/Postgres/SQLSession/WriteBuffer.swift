@@ -73,7 +73,7 @@ package struct WriteBuffer: Sendable {
     private var log: [(entry: Entry, stamp: Stamp, previous: Int?)] = []
     /// The keys in the order of their first writes, each with the position of its last one.
     private var writes: [(key: Key, position: Int)] = []
-    /// The places in `writes`, sorted by key. They are short, because an insertion moves them.
+    /// The indices of `writes`, sorted by key. They have 32 bits, because an insertion moves them.
     private var order: [Int32] = []
     private var clears: [(prefix: Key, position: Int)] = []
     private var bytes = 0
@@ -89,7 +89,7 @@ package struct WriteBuffer: Sendable {
     package var hasWrites: Bool { !writes.isEmpty || !clears.isEmpty || !ownedSequences.isEmpty }
     var entries: [Entry] { log.map(\.entry) }
 
-    /// The expectations. Only that of a new key is not searched for repetitions, which are rare.
+    /// The expectations without duplicates. Duplicates of `absent` are rare, and so are kept.
     var comparisons: [Comparison] {
         var seen = Set<Comparison>()
         return log.compactMap {

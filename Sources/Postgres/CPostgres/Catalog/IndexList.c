@@ -25,7 +25,7 @@ typedef struct {
 
 static MemoryContext memory;
 static List *indexes;
-// The list is current if these are equal. A change may arrive while it is being made.
+// The list is current if both counters are equal. A change may arrive while the list is built.
 static uint64 changes = 1, listed_changes;
 
 static void note_change(Datum argument UNUSED, int cache UNUSED, uint32 hash UNUSED) { changes++; }
@@ -35,7 +35,7 @@ static JsonbValue *member_of(JsonbContainer *object, const char *name, enum jbvT
     return value && value->type == type ? value : NULL;
 }
 
-// An index has no object in PostgreSQL. Its number is that of the view in version 1.4.
+// An index has no object in PostgreSQL. Its number is the hash that version 1.4 computed in SQL.
 static void list_index(ListedIndex index, JsonbValue *name, JsonbValue *parts, JsonbValue *method) {
     if (!name) return;
     namestrcpy(&index.name, pnstrdup(name->val.string.val, name->val.string.len));
@@ -129,7 +129,8 @@ Datum martlet_index_list(PG_FUNCTION_ARGS) {
     return (Datum)0;
 }
 
-// A refresh asks whether a name is free in PostgreSQL.
+// Like to_regclass, but also finds indexes in Martlet. A refresh gets only PostgreSQL's result,
+// because it asks whether a name is free there.
 PG_FUNCTION_INFO_V1(martlet_to_regclass);
 Datum martlet_to_regclass(PG_FUNCTION_ARGS) {
     Datum local = to_regclass(fcinfo);

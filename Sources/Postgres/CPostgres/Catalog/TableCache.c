@@ -13,7 +13,7 @@ typedef struct {
 } Entry;
 
 static HTAB *entries;
-// Grows with each invalidation. One that arrives while a table is read may have outdated it.
+// Counts invalidations. One that arrives while a table is being read may have outdated that table.
 static uint64 invalidations;
 
 // The copies of a table share its texts, and may be in use until the transaction ends.

@@ -1,7 +1,7 @@
 // The rows that an UPDATE, a DELETE or an upsert is about to write.
 //
-// Where no statement can tell, the plan runs ahead of the writes, so that one request locks many
-// rows. The writer still locks each row, and then usually has that lock already.
+// If the statement cannot observe it, the plan runs ahead of the writes, so that one request locks
+// many rows. The writer still locks each row, and then usually has that lock already.
 #include "writes.h"
 
 #include "optimizer/optimizer.h"
@@ -92,8 +92,8 @@ static void read_batch(Candidates *rows) {
     }
 }
 
-// The row at which the locks have stopped takes its own. The next request then asks for fewer, so
-// that many busy rows cost no more than a few requests each.
+// The first row that could not be locked ahead is left to the writer. The next request then asks
+// for fewer rows, so that many busy rows cost no more than a few requests each.
 static void lock_next_rows(Candidates *rows) {
     int count = Min(rows->window, rows->count - rows->next);
     int locked = rows->lock_ahead(rows->writer, count ? rows->batch + rows->next : NULL, count);

@@ -31,14 +31,14 @@ struct Lookahead {
     MemoryContext memory;
     int size, count, next;
     bool has_ended;
-    // Those that have taken the place of their source's function are in a list.
+    // A lookahead that replaces its source's function is in `lookaheads` until `on_end` unlinks it.
     MemoryContextCallback on_end;
     dlist_node link;
 };
 
 static ExecutorStart_hook_type next_executor_start;
 static dlist_head lookaheads = DLIST_STATIC_INIT(lookaheads);
-// Only compared with the executor that has just started.
+// The executor that asked for a lookahead. It is only compared with the one that has just started.
 static const EState *requester;
 
 // The results of the outermost query are computed after all its loops, and may call nextval.
@@ -80,7 +80,7 @@ static void add_to_batch(Lookahead *lookahead, TupleTableSlot *row) {
     MemoryContextSwitchTo(outer);
 }
 
-// The loop sets the parameters again before it uses them.
+// Overwrites the loop's parameters, which is safe because the loop sets them again before each use.
 static void read_for_batch(const Lookahead *lookahead, const Inner *inner) {
     ExprContext *context = inner->scan->ss.ps.ps_ExprContext;
     MemoryContext outer = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
@@ -173,7 +173,7 @@ static void find_scans(PlanState *node, Search search, List **found) {
         return;
     }
     search.is_conditional |= !IsA(node, MemoizeState);
-    // PostgreSQL finds a minimum or maximum with such a plan.
+    // PostgreSQL computes min() and max() with an init plan.
     foreach (cell, node->initPlan)
         find_scans(((SubPlanState *)lfirst(cell))->planstate, search, found);
     if (IsA(node, SubqueryScanState))

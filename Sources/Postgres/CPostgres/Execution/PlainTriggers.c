@@ -36,7 +36,7 @@ static bool may_be_volatile(const char *name) {
     return is_volatile;
 }
 
-// The words of a source in lower case. Another token is its character, or else an empty text.
+// The tokens of a source: each word in lower case, and any other token as its character or as "".
 static List *words_of(const char *source) {
     // Without keywords, the scanner returns every word as a name.
     static const ScanKeywordList no_keywords = {.max_kw_len = 0};

@@ -23,7 +23,7 @@ typedef struct {
     MartletRef scan;
     // The scan that gathers the selections of the coming outer rows, if its number is not 0.
     MartletRef next_leader;
-    // It reads the rows of this scan ahead for its subqueries.
+    // The lookahead that reads the rows of this scan ahead for its subqueries, if any.
     Lookahead *lookahead;
     // The groups that the nodes have aggregated, their memory, and the next one.
     List *groups;
@@ -247,8 +247,8 @@ static TupleTableSlot *next_row(ForeignScanState *node) {
     return state->lookahead ? next_ahead(state->lookahead) : next_match(&node->ss.ps);
 }
 
-// The conditions from the first subquery on have to wait for the lookahead, so PostgreSQL gets all
-// of them back.
+// The conditions from the first subquery on have to wait for the lookahead. So PostgreSQL checks
+// all conditions after it, and the scan itself applies only the earlier ones.
 ExecProcNodeMtd divert_rows(ForeignScanState *node, Lookahead *lookahead) {
     TableScan *state = node->fdw_state;
     List *early = NIL;

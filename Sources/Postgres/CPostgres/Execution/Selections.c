@@ -38,8 +38,8 @@ List *key_tests_of(const ForeignScan *plan) {
     return tests;
 }
 
-// The values of a column that may equal a value of another type. All lower ones are less than it,
-// and all higher ones greater.
+// The range of column values that may equal a given value of another type. Column values below the
+// range are less than the given value, and those above it are greater.
 typedef struct {
     int64 low, high;
 } Span;

@@ -107,7 +107,7 @@ static TupleTableSlot *with_xmax(Writer *writer, TupleTableSlot *slot, bool is_u
             ExecInitExtraTupleSlot(estate, slot->tts_tupleDescriptor, &TTSOpsHeapTuple);
     HeapTuple row = ExecCopySlotHeapTuple(slot);
     MemoryContextSwitchTo(outer);
-    // As in postgres_fdw, all three fields are set, because they overlay the header of a datum.
+    // As in postgres_fdw, xmin, cmin and xmax are all set, because they overlay a datum's header.
     HeapTupleHeaderSetXmin(row->t_data, InvalidTransactionId);
     HeapTupleHeaderSetCmin(row->t_data, FirstCommandId);
     HeapTupleHeaderSetXmax(row->t_data, is_update ? ReadNextTransactionId() : InvalidTransactionId);

@@ -15,7 +15,7 @@ typedef struct {
     Bitmapset *columns;
     // The queries around the current node, the innermost first.
     List *queries;
-    // `expand` puts this text, if any, in the place of the columns, and notes that it has met one.
+    // `expand` replaces the traced columns with `value`, if any, and notes them in `is_found`.
     const char *value;
     bool is_found;
     // The constants and parameters that `expand` has met.
@@ -153,8 +153,9 @@ static bool opens_relation(Node *node, Trace *trace) {
         if (inspects_relation(call->funcid) && IsA(linitial(call->args), RelabelType))
             return opens_relation((Node *)linitial_node(RelabelType, call->args)->arg, trace);
     }
-    // A cast of a name fails. That of a number prints no name, which a later statement would need.
-    // But a program that spells out the name of an index knows it, and wants its row.
+    // For an index in Martlet, a cast of its name to regclass fails, and a cast of its number
+    // prints no name, which a later statement would need. The second cast is accepted if the query
+    // spells out the name of the index, because that program knows the name and wants the row.
     bool is_number = IsA(node, RelabelType) || IsA(node, ArrayCoerceExpr) || IsA(node, FuncExpr);
     bool is_cast = IsA(node, CoerceViaIO) || (is_number && !trace->has_exact_name);
     if (is_cast && (exprType(node) == REGCLASSOID || exprType(node) == REGCLASSARRAYOID) &&
@@ -215,7 +216,7 @@ static Expr *differs(Node *one, Node *other) {
                                 InvalidOid, COERCE_EXPLICIT_CALL);
 }
 
-// Whether the text of an input has the word, also as an element of an array. It is never NULL.
+// Builds a test, never NULL, of whether the text of an input (also an array) contains the word.
 static Expr *mentions(List *inputs, const char *word) {
     Const *pattern = makeConst(TEXTOID, -1, C_COLLATION_OID, -1,
                                CStringGetTextDatum(psprintf("%%%s%%", word)), false, false);
@@ -234,8 +235,9 @@ static Expr *mentions(List *inputs, const char *word) {
     return (Expr *)test;
 }
 
-// A comparison asks for the word if it treats it unlike the usual value and unlike an unknown one.
-// One with the rows of a join cannot be tried in advance, so the inputs of those rows decide.
+// A comparison asks for the word if its result for the word differs from that for the usual value
+// and that for an unknown one. A comparison with the rows of a join cannot be evaluated in advance,
+// so the constants and parameters behind those rows decide.
 static void add_condition(Node *comparison, Trace *trace) {
     Node *asked = with_value(comparison, trace->word, trace);
     if (needs_its_place(asked, NULL) || contain_volatile_functions(asked) ||

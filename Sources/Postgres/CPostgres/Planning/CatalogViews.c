@@ -14,7 +14,7 @@
 
 typedef struct {
     const char *name;
-    // If PostgreSQL's own row has to make way, KEY_schema and KEY_name identify it.
+    // If the view's rows replace PostgreSQL's own, they are matched on KEY_schema and KEY_name.
     const char *key;
     // The column with the schema, if the catalog lists the extension's views.
     const char *schema;
@@ -36,12 +36,12 @@ static const Catalog catalogs[] = {
     {"referential_constraints", "constraint", NULL},
 };
 
-// InvalidOid before the update of the extension.
+// The view of this name in the schema martlet, or InvalidOid before the extension is updated.
 static Oid own_view(const char *name) {
     return get_relname_relid(name, get_namespace_oid("martlet", true));
 }
 
-// A session may also be barred from all views, like that of pg_dump.
+// Besides lacking privileges, a session may be barred from all views, as that of pg_dump is.
 bool may_read_own_view(const char *name) {
     Oid view = own_view(name);
     const char *restricted = GetConfigOption("restrict_nonsystem_relation_kind", true, false);
@@ -97,7 +97,7 @@ static bool calls_to_regclass(Node *node, void *context) {
 
 typedef struct {
     Index entry;
-    // Whether only a condition counts that every row has to meet, and that spells out the names.
+    // If set, a condition counts only if every row has to meet it and it spells out the names.
     bool is_exact;
 } Question;
 
@@ -138,7 +138,8 @@ static bool needs_indexes(Node *statement, Query *query, Index number) {
     return bms_next_member(queried_columns(query, entry), -1) > -FirstLowInvalidHeapAttributeNumber;
 }
 
-// The number of an index does not lead to its schema, so the call gets that column too.
+// Redirects pg_table_is_visible to martlet.is_visible. That function also gets relnamespace,
+// because the schema of an index cannot be found from its number.
 static bool redirect_visibility(Node *node, Index *entry) {
     if (!node) return false;
     if (!IsA(node, FuncExpr) || ((FuncExpr *)node)->funcid != F_PG_TABLE_IS_VISIBLE)
@@ -157,8 +158,9 @@ static bool redirect_visibility(Node *node, Index *entry) {
     return false;
 }
 
-// The new query reads the catalog again, and so checks its privileges. Returns NULL if the role may
-// not run it. OFFSET makes it look up each key, instead of reading the whole view.
+// Builds the union of a catalog and the extension's view, or returns NULL if the role may not run
+// it. The union reads the catalog again, and so checks its privileges. OFFSET makes PostgreSQL look
+// up each key, instead of reading the whole view.
 static Query *union_for(const Catalog *catalog, Oid oid) {
     if (!may_read_own_view(catalog->name)) return NULL;
     StringInfo text = makeStringInfo();
@@ -195,8 +197,8 @@ static Expr *choice(Expr *condition, Expr *chosen, Expr *otherwise) {
     return (Expr *)result;
 }
 
-// Before version 1.4, programs had to look for tables of the type FOREIGN. The plan makes the
-// choice, because it may be used again with other parameters.
+// Reports the table type FOREIGN to a statement that asks for it, as programs had to before version
+// 1.4. The choice is made at run time, because a plan may be reused with other parameters.
 static void choose_table_type(Query *both, AttrNumber column, List *requests) {
     if (requests == NIL) return;
     Query *own = llast_node(RangeTblEntry, both->rtable)->subquery;

@@ -67,7 +67,7 @@ static bool is_time(Encoding encoding) { return encoding == AS_DATE || encoding 
 
 static bool is_float(Encoding encoding) { return encoding == AS_FLOAT32 || encoding == AS_FLOAT64; }
 
-// Its operators compare bytes in every collation.
+// The operator family that compares the column's bytes in every collation, or InvalidOid.
 static Oid bytewise_family(const Column *column) {
     return column->encoding == AS_TEXT     ? TEXT_PATTERN_BTREE_FAM_OID
            : column->encoding == AS_PADDED ? BPCHAR_PATTERN_BTREE_FAM_OID
@@ -274,7 +274,7 @@ static bool has_known_length(const KeyTest *test) {
     return IsA(list, Const) || (IsA(list, ArrayExpr) && !((ArrayExpr *)list)->multidims);
 }
 
-// Returns false if its list would make too many combinations.
+// Adds a test to `access`. Returns false if the test's list would make too many combinations.
 static bool add_match(PlannerInfo *root UNUSED, Access *access, Match *match) {
     if (match->key.is_list) {
         double length = estimate_list_length(root, linitial(match->key.values));

@@ -188,7 +188,8 @@ void send_filters(ForeignScanState *node, MartletRef scan, List *values, bool ne
     }
 }
 
-// Any other expression might fail, although no row would have needed its value.
+// Whether a value is a constant or a parameter of the statement. Evaluating any other expression
+// might fail, although no row would have needed its value.
 static bool is_given(Expr *value) {
     while (IsA(value, RelabelType)) value = ((RelabelType *)value)->arg;
     return IsA(value, Const) || (IsA(value, Param) && ((Param *)value)->paramkind == PARAM_EXTERN);

@@ -139,7 +139,7 @@ static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
     name_row_type(get_tlist_exprs(root->processed_tlist, true), rel, oid);
     estimate_size(root, rel);
     set_baserel_size_estimates(root, rel);
-    // A measurement may also show that the guess is too low.
+    // The paths give bounds for the estimate of the rows: a measurement may lower it or raise it.
     double most = rel->tuples, least = rel->tuples;
     for (int number = 0; number < table->description.path_count; number++) {
         Access *access = choose_access(root, rel, number, rel->baserestrictinfo);

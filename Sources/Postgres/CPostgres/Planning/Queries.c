@@ -31,7 +31,7 @@ static bool refuse_system_columns(Node *node, List *queries) {
     Var *var = (Var *)node;
     if (var->varattno >= 0) return false;
     const Query *query = list_nth(queries, var->varlevelsup);
-    // Writes.c supplies this column, by which applications tell insertions from updates.
+    // Writes.c supplies xmax to an INSERT, because applications tell insertions from updates by it.
     if (var->varattno == MaxTransactionIdAttributeNumber && query->commandType == CMD_INSERT &&
         var->varno == query->resultRelation)
         return false;

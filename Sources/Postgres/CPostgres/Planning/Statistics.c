@@ -125,7 +125,7 @@ static bool serves_page(PlannerInfo *root, RelOptInfo *rel, Access access) {
                list_length(root->query_pathkeys);
 }
 
-// The size is unknown if a value is, such as a parameter of a generic plan.
+// Measures a selection. Its size is unknown if one of its values is, as in a generic plan.
 static MartletMeasure measure(PlannerInfo *root, RelOptInfo *rel, const Access *access, int limit) {
     Table *table = rel->fdw_private;
     ListCell *cell;
@@ -232,8 +232,8 @@ static bool is_worth_measuring(PlannerInfo *root, RelOptInfo *rel, const Access 
     return rel->pages == 0 && (is_join(root) || root->parent_root || has_rival(root, rel, access));
 }
 
-// Without statistics, it counts until the selection is no longer narrow, or has far more entries
-// than a limit needs. With them, it only notices that a selection has become tiny.
+// Without statistics, a measurement counts until the selection is too large to be narrow, or has
+// far more entries than a limit needs. With statistics, it only detects a selection that is tiny.
 static int entries_to_count(PlannerInfo *root, RelOptInfo *rel) {
     double entries = rel->pages > 0 ? 0 : rel->tuples * NARROW_SHARE;
     if (root->limit_tuples > 0) entries = Min(entries, root->limit_tuples / NARROW_SHARE);

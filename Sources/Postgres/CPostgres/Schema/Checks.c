@@ -11,7 +11,7 @@
 #include "utils/json.h"
 #include "utils/syscache.h"
 
-// In the order of their names. It needs no lock on the table.
+// The names of a table's NOT VALID checks, sorted. The caller needs no lock on the table.
 static List *unvalidated_checks(Oid relation) {
     List *names = NIL;
     ScanKeyData key;
@@ -64,7 +64,7 @@ bool is_unvalidated_check(Oid relation, const char *name) {
     return false;
 }
 
-// PostgreSQL compiles the checks of a table unless it finds them here, and passes an empty one.
+// PostgreSQL compiles a table's checks only if `target` has none, and treats a NULL entry as true.
 void skip_unvalidated_checks(ResultRelInfo *target, EState *estate, const char *except) {
     const TupleConstr *constraints = RelationGetDescr(target->ri_RelationDesc)->constr;
     if (!constraints) return;

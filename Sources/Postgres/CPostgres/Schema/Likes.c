@@ -1,5 +1,5 @@
 // CREATE TABLE ... (LIKE source). PostgreSQL refuses the clause for a foreign table, and finds no
-// indexes in one. So the catalog spells out what is missing, and that joins the statement.
+// indexes in one. So catalog queries produce the missing definitions as SQL for the statement.
 #include "references.h"
 
 #include "access/relation.h"
@@ -36,7 +36,7 @@
     "    (SELECT conname FROM pg_constraint WHERE conrelid = $1 AND contype IN ('p', 'u', 'x')) " \
     "ORDER BY indexname"
 
-// Joins the texts of a query into SQL, with a separator and a frame, and returns its statements.
+// Joins the rows of a query with `separator`, inserts them into the format `frame`, and parses it.
 static List *parse_rows(Oid source, const char *query, char separator, const char *frame) {
     int level = fix_syntax();
     const char *rows = query_catalog(
@@ -51,7 +51,7 @@ static List *elements_from(Oid source, const char *query) {
     return castNode(CreateStmt, parsed->stmt)->tableElts;
 }
 
-// Makes the checks that PostgreSQL would make.
+// Locks the source of a LIKE clause, and checks its kind and privileges as PostgreSQL would.
 static Oid open_source(RangeVar *name) {
     Relation relation = relation_openrv(name, AccessShareLock);
     Oid source = RelationGetRelid(relation);

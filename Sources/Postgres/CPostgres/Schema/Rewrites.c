@@ -45,7 +45,7 @@ static bool load_row(TupleTableSlot *slot, DestReceiver *receiver) {
     return true;
 }
 
-// Of the checks that are not valid, it applies only the named one.
+// Of the checks that are NOT VALID, the loader applies only the one named `check`.
 static Loader open_loader(Oid oid, bool replaces_rows, const char *check) {
     Relation relation = table_open(oid, NoLock);
     Loader loader = {*None_Receiver, CreateExecutorState(), makeNode(ResultRelInfo),

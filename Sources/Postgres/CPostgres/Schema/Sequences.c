@@ -299,7 +299,8 @@ bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement) {
     return true;
 }
 
-// Other servers recognize the sequence by its id. The tables that use it follow as an effect.
+// Other servers recognize a renamed sequence by its id. The descriptions of the tables that use it
+// are updated as a side effect.
 bool handle_rename_sequence(const Command *command, RenameStmt *statement) {
     if (statement->subname ||
         !is_martlet_sequence(RangeVarGetRelid(statement->relation, NoLock, true)))

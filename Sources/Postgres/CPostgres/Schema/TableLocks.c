@@ -107,7 +107,7 @@ void handle_lock(const Command *command, const LockStmt *statement) {
 }
 
 bool handle_create_trigger(const Command *command, CreateTrigStmt *statement) {
-    // The state is that of PostgreSQL's own refusal, which gives no advice.
+    // This error has the SQLSTATE of PostgreSQL's own refusal, and adds a hint.
     if (PG_MAJORVERSION_NUM < 17 && TRIGGER_FOR_TRUNCATE(statement->events) &&
         is_martlet_table(RangeVarGetRelid(statement->relation, NoLock, true)))
         ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),

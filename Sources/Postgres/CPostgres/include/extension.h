@@ -158,7 +158,7 @@ void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate);
 // Rewrites.c
 // Checks all rows against the constraints of their table.
 void validate_rows(Oid relation);
-// The same with a check that is not valid yet. Other transactions may write the table meanwhile.
+// Like validate_rows, with the NOT VALID check `name`. Other transactions may write meanwhile.
 void validate_check(Oid relation, const char *name);
 // The commit fails if another transaction changes the result.
 bool has_rows(Oid relation);

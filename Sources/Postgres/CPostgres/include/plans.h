@@ -73,7 +73,7 @@ typedef struct {
 typedef struct {
     ScanKind kind;
     int path;
-    // The first tests each fix one element. The others limit these and the next one.
+    // The first `equal_count` tests each fix one element. The others limit those and the next one.
     List *tests;
     int equal_count;
     // The product of the lengths of the lists, and whether there is any.
@@ -177,12 +177,12 @@ const char *value_for_explain(Node *value);
 // CatalogViews.c
 bool is_incomplete_catalog(const RangeTblEntry *entry);
 bool may_name_catalog(const char *source);
-// Changes the copy in which the calls of functions have been redirected.
+// Completes the catalogs in place, so `statement` must be the copy that Redirects.c has made.
 Node *complete_catalogs(Node *statement);
 bool may_read_own_view(const char *name);
 // Whether the current role may not call a function.
 bool is_forbidden(Oid function, void *context);
-// InvalidOid before version 1.4.
+// The function martlet.to_regclass, or InvalidOid before version 1.4 of the extension.
 Oid own_to_regclass(void);
 
 // CatalogUses.c
@@ -192,7 +192,8 @@ bool is_size_function(Oid function);
 bool opens_relations(Node *statement, const RangeTblEntry *catalog, bool has_exact_name);
 // A constant with the type of a column, which is a name or a text.
 Const *constant_like(const Node *column, const char *text);
-// Conditions without columns. One is true if the statement looks for the word in this column.
+// Returns conditions without columns, of which one is true if the statement looks for `word` in
+// this column of the catalog.
 List *requests_for(const char *word, const char *usual, Node *statement,
                    const RangeTblEntry *catalog, AttrNumber column);
 

@@ -163,8 +163,8 @@ typedef struct {
     uint32_t descending, nulls_first, text;
 } MartletOrder;
 
-// The entries that were counted, and the share of the path in ranges that were too long for that,
-// or 0.
+// The size of a selection: the entries that were counted, and the share of the path that lies in
+// ranges too long to count, or 0.
 typedef struct {
     bool is_known, is_complete;
     double counted, share;

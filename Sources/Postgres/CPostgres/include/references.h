@@ -56,7 +56,7 @@ void change_description(const Table *table, MartletChange change);
 // Actions.c
 // Whether an action leaves the description as it is.
 bool is_local_setting(const AlterTableCmd *action);
-// Returns false if the action has an effect.
+// Warns and returns true if the action sets something that Martlet ignores.
 bool warn_of_ignored_setting(const AlterTableCmd *action);
 // A local table must not become the parent or the child of one in Martlet.
 void refuse_inheritance(AlterTableStmt *statement);

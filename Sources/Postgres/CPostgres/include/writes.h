@@ -12,7 +12,7 @@ typedef struct {
     Table *table;
     MartletRef ref;
     ModifyTableState *node;
-    // What produces the rows of an UPDATE, a DELETE or an upsert, and the last that was locked.
+    // The source of the rows of an UPDATE, DELETE or upsert, and the handle of the last locked row.
     Candidates *candidates;
     int64_t claimed;
     AttrNumber handle_column;
@@ -53,7 +53,7 @@ void begin_upsert(Writer *writer, List *arbiters, bool runs_ahead);
 TupleTableSlot *upsert(Writer *writer, TupleTableSlot *slot);
 
 // Candidates.c
-// Locks the first of the next rows, and returns their number. A call without rows is the last.
+// Locks a prefix of the given rows, and returns its length. The last call has no rows.
 typedef int LockAhead(Writer *writer, TupleTableSlot **slots, int count);
 // Whether no expression of a statement can tell that its plan runs ahead of its writes.
 bool may_run_ahead(PlannerInfo *root);

@@ -31,7 +31,8 @@ struct HeldLocks {
     private(set) var lastNumber = 0
     /// The versions that the locks protect; 0 for a key without a value.
     private(set) var versions: [Key: UInt64] = [:]
-    /// Keys that were asked for again without a result. The cluster may have read a newer version.
+    /// Keys whose lock was requested again without a result. The cluster may have read a newer
+    /// version than the one in `versions`.
     private var unsettled: Set<Key> = []
     private var strengths: [Key: LockStrength] = [:]
     private var log: [(former: Former, number: Int)] = []

@@ -52,7 +52,7 @@ package final class RowLocks {
     /// A lock that was busy a moment ago. A further attempt without a wait would be in vain.
     var busyRow: LockName?
     var strict = StrictLocks()
-    /// The first strict lock begins this record.
+    /// The reads since the first strict lock; nil before that lock.
     var reads: LockedReads?
     /// The first lock after each change of the subtransaction.
     private var savepoints: [(subtransaction: UInt32, mark: Mark)] = []

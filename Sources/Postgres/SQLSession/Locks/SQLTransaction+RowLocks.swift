@@ -39,8 +39,9 @@ extension SQLTransaction {
 
     /// Reads a row that the statement will lock, and locks it with the same request if it is free.
     ///
-    /// History if it waited: (1) A inserts a row; (2) B's `UPDATE` waits for it, although the row
-    /// does not exist for B. So it reads a busy row, and the statement then queues at once.
+    /// History if this read waited for the lock: (1) A inserts a row; (2) B's `UPDATE` waits for
+    /// it, although the row does not exist for B. So a busy row is read without a lock, and the
+    /// statement then queues for the lock at once.
     func latest(_ key: Key, of table: Table, for mode: RowLocks.Mode) throws(SQLError) -> StoredRow?
     {
         guard let locks, locks.remote.isAvailable else {

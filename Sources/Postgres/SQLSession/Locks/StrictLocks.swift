@@ -10,7 +10,7 @@ struct StrictLocks {
     /// Whether the commit has to take the locks again.
     private(set) var areReleased = false
     private var names: Set<LockName> = []
-    /// The open transaction that has to last; nil after a release.
+    /// The generation of the open transaction that holds the locks; nil after a release.
     private var generation: Int?
     /// The subtransaction that has taken the locks again. Its rollback releases them.
     private var regainedIn: UInt32?
@@ -63,8 +63,9 @@ extension RowLocks {
         return true
     }
 
-    /// The holder of a lease may need the locked rows, and no search for deadlocks sees this wait.
-    /// A rollback also succeeds after a loss, so the state is asked for first.
+    /// Releases the locks before a wait for a lease, whose holder may need the locked rows. No
+    /// search for deadlocks sees that wait. A rollback also succeeds if the locks were lost, so the
+    /// cluster is first asked whether the transaction is still open.
     func releaseForLease() {
         if isStrict, !hasLostStrictLocks, remote.isOpen() { strict.noteRelease() }
         remote.rollBack()

@@ -153,8 +153,8 @@ package struct SchemaChange {
         try append(.watch(table.rowPrefix, since: version))
     }
 
-    /// Precedes the validation of a check. Other servers already obey a committed one, so they may
-    /// write the table meanwhile.
+    /// Precedes the validation of a check. Other servers already enforce a committed check, so they
+    /// may write the table meanwhile.
     ///
     /// History: (1) A scans the rows; (2) B drops the check, breaks it, and adds it again; (3) A
     /// finds an equal description, and commits. So A requires the same version.

@@ -116,8 +116,9 @@ package struct TableDescription: Sendable {
 
     /// Whether the keys and members have the names of the table and its columns.
     package var isPlain: Bool { layout.isPlain }
-    /// A reader that knows no layouts refuses the format 2. The next two stand for kinds of
-    /// indexes. One that does not know the format 5 would take every check for valid.
+    /// The oldest format that can express the description; older readers refuse it. Format 2 adds
+    /// layouts, and 3 and 4 add kinds of indexes. Format 5 adds `NOT VALID` checks, which an older
+    /// reader would take for valid.
     private var format: Int64 {
         guard unvalidatedChecks.isEmpty else { return 5 }
         return indexes.map(\.clauses.format).reduce(isPlain ? 1 : 2, max)
