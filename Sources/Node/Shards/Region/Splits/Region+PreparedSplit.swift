@@ -112,8 +112,8 @@ extension Region {
 }
 
 extension Outcome {
-    /// A placeholder outcome for the leader's own order. The leader ignores it, and repeats its
-    /// attempts until the region has split.
+    /// The outcome of the leader's order to itself. The leader ignores it, and repeats its attempts
+    /// until the region has split.
     fileprivate static var ofOwnOrder: Outcome {
         .index(.sections(SectionReport(revision: .zero)))
     }
