@@ -36,7 +36,12 @@ extension StoreChanges {
             Problem(
                 .deadlineExceeded,
                 "Region 1 did not grant an id for the new region in time. Try again.")
-        case .add, .transfer, .yield, .stop:
+        case .yield:
+            Problem(
+                .deadlineExceeded,
+                "This store still leads regions. The other stores may be behind (GET /v1/stores), "
+                    + "or open transactions hold too many locks (martlet txn list). Try again.")
+        case .add, .transfer, .stop:
             Problem(.deadlineExceeded, "The other store did not catch up in time. Try again.")
         }
     }

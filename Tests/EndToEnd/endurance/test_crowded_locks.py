@@ -130,7 +130,7 @@ def test_a_drain_that_locks_postpone_lets_them_end(crowd):
     crowd.cluster.transfer_leader(crowd.cluster.region_of("k", "kv")["region_id"], crowd.leader.id)
     crowd.fill(4, LONG_KEY)
     drain = crowd.leader.send("POST", f"/v1/stores/{crowd.leader.id}/drain")
-    problem(drain, 504, "deadline_exceeded")
+    assert "martlet txn list" in problem(drain, 504, "deadline_exceeded")["detail"]
     for number in range(100):
         ok(crowd.third.send("PUT", f"/v1/kv/b{number}", b"1"))
     crowd.gateway.kill()

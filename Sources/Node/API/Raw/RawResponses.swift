@@ -207,7 +207,7 @@ private struct BatchWriter {
             let problem = Problem(
                 .answerTooLarge,
                 "The response of a batch has at most about \(Limits.batchAnswerBytes) bytes; "
-                    + "send this read in another request.",
+                    + "send this read by itself, as a GET of its key or as a scan.",
                 limit: Limits.batchAnswerBytes, actual: json.bytes.count + outcome.byteCount)
             fail(problem, to: &json)
         default:
