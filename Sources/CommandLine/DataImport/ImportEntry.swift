@@ -1,5 +1,6 @@
 /// An entry of the input of `martlet import`, from JSON or from a table.
 package import Base
+internal import JSONBytes
 package import Terminal
 
 package struct ImportEntry: Hashable, Sendable {
@@ -23,6 +24,17 @@ package struct ImportEntry: Hashable, Sendable {
         self.value = value
         self.expiry = expiry
         self.line = line
+    }
+
+    /// Writes its operation of a batch or a transaction.
+    func writePut(ifAbsent: Bool = false, timeToLive: UInt64? = nil, to json: inout JSONWriter) {
+        json.beginObject()
+        json.member("op", "put")
+        json.twin("key", "key_base64", key, alwaysBase64: true)
+        json.twin("value", "value_base64", value, alwaysBase64: true)
+        if ifAbsent { json.member("if_absent", true) }
+        if let timeToLive { json.member("ttl_seconds", timeToLive) }
+        json.endObject()
     }
 }
 

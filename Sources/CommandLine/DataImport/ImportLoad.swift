@@ -3,6 +3,9 @@
 /// A node takes a time to live, but an export has the time of the expiry. The difference is
 /// computed for each attempt and by the cluster's clock, so that a slow input, a retry or the clock
 /// of this machine does not move the expiry.
+///
+/// A batch is read before it is written, to protect other rows or to report replaced values. While
+/// all keys are new, one transaction does both for a fraction of the work.
 internal import Base
 internal import CommandSupport
 internal import HTTPCore
@@ -24,6 +27,8 @@ struct ImportLoad {
     private var entryBytes = 0
     /// The cluster's clock, once an entry has needed it.
     private var clock: ClusterClock?
+    /// False once the cluster has refused a transaction.
+    private var expectsNewKeys = true
 
     /// A log entry of this size does not delay other writes noticeably. In base64 it stays below
     /// the 1 MiB that nginx accepts by default.
@@ -46,17 +51,46 @@ struct ImportLoad {
     mutating func flush() async throws(CommandFailure) {
         guard !entries.isEmpty else { return }
         let stored = stored
-        try await stored.repeating { () async throws(CommandFailure) in
+        var isTried = false
+        let isInserted = try await stored.repeating { () async throws(CommandFailure) in
+            try await replaced.read([])
+            // After a lost response the keys may be those of this batch, which only a read tells.
+            if !isTried, suitsTransaction {
+                isTried = true
+                expectsNewKeys = try await stored.insert(entries)
+                if expectsNewKeys { return true }
+            }
             // Protected rows replace nothing.
-            try await replaced.read(protected == nil ? entries : [])
+            if protected == nil { try await replaced.read(entries) }
+            return false
         }
-        try await stored.repeating { () async throws(CommandFailure) in try await send() }
-        entries.removeAll(keepingCapacity: true)
+        var sent = entries
+        if !isInserted {
+            sent = try await stored.repeating { () async throws(CommandFailure) in
+                try await send()
+            }
+        }
+        count(sent)
+        entries = []
         entryBytes = 0
     }
 
-    /// Writes each entry that has not expired. A second attempt changes nothing.
-    private mutating func send() async throws(CommandFailure) {
+    /// A token with rates would pay for a refused transaction, and then again for its batch.
+    private var suitsTransaction: Bool {
+        let wouldRead =
+            switch replaced.state {
+            case .empty: protected != nil
+            // The first read provides the version for an undo.
+            case .used: protected != nil || imported > 0
+            case .unasked, .limited, .unreadable: false
+            }
+        return wouldRead && expectsNewKeys && stored.server.space == .versioned
+            && !stored.token.hasRates && entries.allSatisfy { $0.expiry == .never }
+            && Set(entries.lazy.map(\.key)).count == entries.count
+    }
+
+    /// Writes each entry that has not expired, and returns those. A second attempt changes nothing.
+    private mutating func send() async throws(CommandFailure) -> [ImportEntry] {
         if let protected, reserveCheck() { try await protected.check(entries) }
         let hasTime = entries.contains { if case .at = $0.expiry { true } else { false } }
         if hasTime, clock == nil { clock = try await ClusterClock(of: stored) }
@@ -85,6 +119,10 @@ struct ImportLoad {
             // Another import may have written these rows since the first check.
             try await protected?.check(existing)
         }
+        return sent
+    }
+
+    private mutating func count(_ sent: [ImportEntry]) {
         for entry in sent {
             if keys.insert(entry.key) {
                 replaced.noteWritten(entry.key)
@@ -113,13 +151,7 @@ struct ImportLoad {
         for entry in entries {
             let timeToLive = entry.expiry.seconds(from: now)
             guard timeToLive != 0 else { continue }
-            json.beginObject()
-            json.member("op", "put")
-            json.twin("key", "key_base64", entry.key, alwaysBase64: true)
-            json.twin("value", "value_base64", entry.value, alwaysBase64: true)
-            if protected != nil { json.member("if_absent", true) }
-            if let timeToLive { json.member("ttl_seconds", timeToLive) }
-            json.endObject()
+            entry.writePut(ifAbsent: protected != nil, timeToLive: timeToLive, to: &json)
             sent.append(entry)
         }
         json.endArray()

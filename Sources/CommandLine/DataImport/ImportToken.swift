@@ -34,6 +34,13 @@ final class ImportToken {
             .map { $0.bytes("prefix") ?? [] }
     }
 
+    var hasRates: Bool {
+        guard let terms else { return LimitWaits.hasWaited }
+        return ["requests_per_second", "bytes_per_second", "work_per_second"].contains {
+            terms.number($0) != nil
+        }
+    }
+
     /// Counts reads that the import can do without. Returns false if the rates leave no room.
     /// - Parameter bytes: the expected size of the keys and values, which base64 enlarges.
     func reserveReads(_ keys: Int, bytes: Int = 0) -> Bool {

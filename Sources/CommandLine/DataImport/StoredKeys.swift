@@ -1,4 +1,4 @@
-/// The requests with which an import learns what the cluster already stores.
+/// The requests with which an import learns what the cluster already stores, and adds to it.
 ///
 /// Each request waits for the token's limits by itself. History: (1) a step read a batch and then
 /// wrote it, (2) the read used up the rate, so the write was refused, (3) each repetition of the
@@ -134,17 +134,50 @@ struct StoredKeys {
         return results
     }
 
+    /// Writes the entries in one transaction, if none of their keys exists.
+    /// - Returns: false if nothing was written. A batch then tells which entry is refused, and why.
+    func insert(_ entries: [ImportEntry]) async throws(CommandFailure) -> Bool {
+        var json = JSONWriter()
+        json.beginObject()
+        json.name("compare")
+        json.beginArray()
+        for entry in entries {
+            json.beginObject()
+            json.twin("key", "key_base64", entry.key, alwaysBase64: true)
+            json.member("exists", false)
+            json.endObject()
+        }
+        json.endArray()
+        json.name("then")
+        json.beginArray()
+        for entry in entries { entry.writePut(to: &json) }
+        json.endArray()
+        json.endObject()
+        let body = json.bytes
+        do throws(CommandFailure) {
+            return try await post("txn", [], changes: .unnamed) { body }.flag("succeeded") == true
+        } catch  where !error.isWorthRepeating {
+            return false
+        }
+    }
+
     /// Sends a batch, and returns its results.
     /// - Parameter body: is called for each attempt.
     func post(
         _ query: [String] = [], changes: NodeClient.Change, body: () -> Bytes
     ) async throws(CommandFailure) -> [AnswerObject] {
+        try await post("batch", query, changes: changes, body: body).objects("results")
+    }
+
+    private func post(
+        _ route: String, _ query: [String], changes: NodeClient.Change, body: () -> Bytes
+    ) async throws(CommandFailure) -> AnswerObject {
         try await answer(changes: changes) { () async throws(CommandFailure) in
             try await server.exchange(
-                "POST", server.target("batch", query),
+                "POST", server.target(route, query),
                 headers: [ClientHeader("content-type", "application/json")], body: body(),
                 changes: changes)
-        }.objects("results")
+        }
     }
 
     /// Repeats requests that do no harm twice, while the node may accept them in a moment.

@@ -4,7 +4,7 @@ import json
 import re
 
 import pytest
-from harness.proxy import Proxy
+from harness.proxy import Proxy, problem
 
 IMPORT = "martlet kv import --prefix t/"
 PRICES = "symbol,day,price\nA,1,row1\nA,2,row2\nB,1,row3\n"
@@ -148,13 +148,14 @@ def test_numbered_rows_do_not_replace_those_of_another_file(martlet, shell, tmp_
 
 def test_a_numbered_row_that_appears_after_the_check_is_kept(node, shell, tmp_path):
     def write_before_the_second_batch(request):
-        if request.command == "POST" and len(proxy.writes) == 1:
+        if request.path == "/v1/batch" and len(proxy.writes) == 2:
             node.succeed("PUT", "/v1/kv/t/0000000001", b"other")
         return request.command == "POST"
 
     (tmp_path / "f").write_text("name\na\n")
     with Proxy(node) as proxy:
         proxy.is_write = write_before_the_second_batch
+        proxy.steps = [problem(413, "too_large")]
         refusal = shell(f"{IMPORT} f --row-numbers --url {proxy.url}", 65)
         proxy.shutdown()
     assert "row_exists" in refusal.messages

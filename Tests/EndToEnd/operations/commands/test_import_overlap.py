@@ -89,10 +89,10 @@ def test_more_values_than_a_core_can_send_are_counted(cores, start, shell, tmp_p
 
 
 def import_beside(write, node, shell, status):
-    """Imports f.csv without options, and calls `write` between its last check and its batch."""
+    """Imports f.csv without options, and calls `write` between its choice and its first write."""
 
     def is_post(request):
-        if request.command == "POST" and len(proxy.writes) == 1:
+        if request.command == "POST" and not proxy.writes:
             write()
         return request.command == "POST"
 
