@@ -35,6 +35,7 @@ struct CellText {
         let sign = text.prefix(text.first == Self.minus ? 1 : 0)
         let whole = text[sign.endIndex...].prefix { Self.isDigit($0) || $0 == separator }
         let rest = text[whole.endIndex...]
+        guard !whole.isEmpty || rest.first == point else { return nil }
         // 12E3 may be a colour or a hash. Programs write an exponent with a sign or a fraction.
         guard rest.isEmpty || rest.first == point || rest.contains(where: "+-".utf8.contains)
         else { return nil }

@@ -41,7 +41,8 @@ struct ImportChoice {
         options.keyPrefix = prefix
         options.useKey(columns)
         if !columns.isEmpty {
-            var keys = try ImportEntries.trial(of: advice.source, options)
+            var keys = try ImportEntries.trial(
+                of: advice.source, options, until: \.hasUnevenNumbers)
             if keys?.hasUnevenNumbers == true {
                 // With zeros, the number 1 gets the key of the code 0000000001.
                 options.padKeys = RowKeys.digitsDefault

@@ -10,7 +10,10 @@ struct ImportEntries {
     private(set) var input: ImportInput
     private(set) var advice: ImportAdvice
     private let options: ImportOptions
+    /// What each row needs of `options`, whose members are slow to read.
     private let keyPrefix: Bytes
+    private let lacksKeys: Bool
+    private let surveyedLines: Int
     /// One of the three readers exists once the start of the input has been read.
     private var documents: ImportDocuments?
     private var records: ImportRecords?
@@ -51,6 +54,8 @@ struct ImportEntries {
         self.input = input
         self.options = options
         keyPrefix = Bytes((options.keyPrefix ?? "").utf8)
+        lacksKeys = options.lacksKeys
+        surveyedLines = options.types ? .max : Self.sampleLines
         advice = ImportAdvice(source: input.source, options: options)
     }
 
@@ -59,25 +64,32 @@ struct ImportEntries {
         of text: Bytes, from source: ImportInput.Source, _ options: ImportOptions
     ) -> RowKeys? {
         var entries = Self(ImportInput(exhausted: source), options)
-        return entries.uniqueKeys(after: text)
+        return entries.uniqueKeys(after: text) { _ in false }
     }
 
     /// The same for a file of any size.
+    /// - Parameter isEnough: ends the trial early, with the keys up to that row.
     static func trial(
-        of source: ImportInput.Source, _ options: ImportOptions
+        of source: ImportInput.Source, _ options: ImportOptions,
+        until isEnough: (RowKeys) -> Bool = { _ in false }
     ) throws(CommandFailure) -> RowKeys? {
         try source.rewinding { () throws(CommandFailure) in
             var entries = Self(ImportInput(trusting: source), options)
-            return entries.uniqueKeys(after: try entries.input.sample())
+            return entries.uniqueKeys(after: try entries.input.sample(), until: isEnough)
         }
     }
 
-    private mutating func uniqueKeys(after start: Bytes) -> RowKeys? {
+    private mutating func uniqueKeys(after start: Bytes, until isEnough: (RowKeys) -> Bool)
+        -> RowKeys?
+    {
         var seen = SeenKeys()
         do throws(CommandFailure) {
             try chooseReader(start)
+            // Keys do not depend on the types of the columns.
+            survey = nil
             while let entry = try next() {
                 guard seen.insert(entry.key), seen.isExact else { return nil }
+                if let keys, isEnough(keys) { break }
             }
         } catch {
             // If the mistake has another cause than the keys, the next import reports it.
@@ -156,7 +168,7 @@ struct ImportEntries {
         if documents == nil, records == nil, table == nil { try begin() }
         let found = try read()
         // Rows and records without keys have been refused by now, with advice for their columns.
-        guard !options.lacksKeys else { throw unusedOptionsRefusal }
+        guard !lacksKeys else { throw unusedOptionsRefusal }
         guard var entry = found else { return nil }
         if !entry.key.isEmpty { entry.key.insert(contentsOf: keyPrefix, at: 0) }
         guard 1...Limits.keyBytes ~= entry.key.count else {
@@ -179,7 +191,7 @@ struct ImportEntries {
                 throw refused(entry.line, "the file has changed meanwhile", "repeat the command")
             }
             entry.value = object
-        } else if options.types || entry.line <= Self.sampleLines {
+        } else if entry.line <= surveyedLines {
             survey?.add(cells, line: entry.line)
         }
         return entry

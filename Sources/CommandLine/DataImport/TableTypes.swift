@@ -64,10 +64,10 @@ struct TableTypes {
     }
 
     private var columns: [Column]
-    private let options: ImportOptions
+    private let mark: ImportOptions.DecimalMark?
 
     init(of table: CSVReader, options: ImportOptions) throws(CommandFailure) {
-        self.options = options
+        mark = options.decimalMark
         columns = table.members.map { Column(name: Bytes($0.name.utf8), isNamed: $0.isNamed) }
         let names = table.members.map(\.name)
         for name in options.textColumn {
@@ -91,7 +91,6 @@ struct TableTypes {
     }
 
     mutating func add(_ cells: [Bytes], line: Int) {
-        let mark = options.decimalMark
         for index in columns.indices where !columns[index].isKeptAsText {
             columns[index].add(cells[index], line: line, mark: mark)
         }
@@ -99,7 +98,6 @@ struct TableTypes {
 
     /// Returns nil for a row that does not fit the added ones.
     func object(_ cells: [Bytes]) -> Bytes? {
-        let mark = options.decimalMark
         var members: [JSONText.Member] = []
         for (column, cell) in zip(columns, cells) where column.isNamed || !cell.isEmpty {
             let text = CellText(cell)
@@ -134,7 +132,7 @@ struct TableTypes {
         let text = String(decoding: cell, as: UTF8.self)
         let marks = ImportOptions.DecimalMark.allCases.filter { CellText(cell).number($0) != nil }
         let dependsOnMark = text.contains(",") || (text.contains(".") && marks.contains(.comma))
-        if options.decimalMark == nil, dependsOnMark, let mark = marks.first {
+        if mark == nil, dependsOnMark, let mark = marks.first {
             let command = commands.command { $0.decimalMark = mark }
             return (
                 "depends on the decimal mark", command + (marks.count > 1 ? "   # or comma" : "")

@@ -196,8 +196,10 @@ package struct CSVReader {
     /// Files that were joined have several headers, and may have several byte-order marks.
     private func isHeader(_ cells: [Bytes]) -> Bool {
         cells.elementsEqual(header.names) { cell, name in
-            let text = CSVRow.Cell(bytes: cell).trimmed.trimmingPrefix(Self.byteOrderMark)
-            return text.elementsEqual(name.utf8)
+            let text = CSVRow.Cell(bytes: cell).trimmed
+            // `trimmingPrefix` is not specialised, and would take a sixth of an import's time.
+            let skipped = text.starts(with: Self.byteOrderMark) ? Self.byteOrderMark.count : 0
+            return text.dropFirst(skipped).elementsEqual(name.utf8)
         }
     }
 

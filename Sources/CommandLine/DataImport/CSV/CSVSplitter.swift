@@ -140,9 +140,18 @@ struct CSVSplitter {
         case (.start, 0x20): cell.bytes.append(byte)
         default:
             if cell.isQuoted { row.fault = .textAfterQuote }
-            cell.bytes.append(byte)
+            appendPlainText()
             state = .plain
         }
+    }
+
+    /// Adds the last byte and the following ones of its cell at once, so that the cell grows once.
+    private mutating func appendPlainText() {
+        let (start, separator) = (index - 1, separator)
+        let allowed = chunk[index...].prefix(max(0, bytesMax - rowBytes))
+        index = allowed.prefix { $0 != separator && $0 != 0x0A && $0 != 0x0D }.endIndex
+        rowBytes += index - start - 1
+        cell.bytes += chunk[start..<index]
     }
 
     private mutating func finishCell() {
