@@ -42,7 +42,7 @@ PARTS = {
     "backup": ("backup/bench.py", 4),
     "archive": ("backup/bench_archive.py", 12),
     "queries": ("package/bench_queries.py", 5),
-    "sql": ("postgres/bench.py", 8),
+    "sql": ("postgres/bench.py", 10),
     "scaling": ("scaling/bench.py", 3),
 }
 

@@ -19,6 +19,8 @@ from sessions import Session
 
 SCALE = max(1, min(CLIENTS, ROWS // 50_000))
 COPIED = ROWS // 2
+# postgres_fdw works in REPEATABLE READ on its second server, where writers of one row conflict.
+FDW_TRIES = 1000
 
 
 def pgbench(schema, *arguments):
@@ -48,7 +50,8 @@ def load(scale, remote):
 def compare(script, other, name):
     def rate(schema):
         threads = min(CLIENTS, os.cpu_count())
-        report = pgbench(schema, "-n", "-b", script, "-c", CLIENTS, "-j", threads, "-T", SECONDS)
+        load = ("-b", script, "-c", CLIENTS, "-j", threads, "-T", SECONDS)
+        report = pgbench(schema, "-n", *load, "--max-tries", FDW_TRIES if schema == "fdw" else 1)
         assert "number of failed transactions: 0 " in report, report
         return float(re.search(r"tps = ([\d.]+)", report)[1])
 
@@ -104,6 +107,7 @@ def main():
         load(SCALE, remote)
         rows = [compare("select-only", "fdw", "`postgres_fdw`")]
         rows.append(compare("tpcb-like", "local", "local tables"))
+        rows.append(compare("tpcb-like", "fdw", "`postgres_fdw`, which repeats its conflicts"))
     with Session() as sql:
         version = sql.value("SHOW server_version").split()[0]
     caption = f"pgbench has scale {SCALE} and {CLIENTS} clients, on PostgreSQL {version}."
