@@ -189,4 +189,17 @@ struct TableTests {
         #expect(found == ["2 stored", "3 own", "4 own", "8 stored", "9 own"])
         #expect(nodes.requests.last?.target.contains("&at=10&") == true)
     }
+
+    @Test func aCursorAfterTheLastKeyOfARangeEndsItsScan() throws {
+        let row = #"{"key":"\#(Users.key(2))","value":"stored","version":"7"}"#
+        let nodes = ScriptedTransport([.succeeded(#"{"entries":[\#(row)],"next_cursor":"c"}"#)])
+        let transaction = try nodes.begin()
+        let scan = try RowScan(
+            Users.table(), path: 0, in: transaction, view: transaction.view(), before: 0,
+            isReverse: true)
+        scan.select(where: [KeyCondition(0, .above(isInclusive: true), [[.integer(2)]])])
+        #expect(try scan.next()?.key == Users.row(2).key)
+        #expect(try scan.next() == nil)
+        #expect(nodes.requests.count == 1)
+    }
 }
