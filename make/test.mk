@@ -20,7 +20,7 @@ RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
 .PHONY: test test-all ci stress setup-test setup-tools build-tests test-pure test-sweeps \
     test-exchanges test-stalls test-runner $(SERVICE_STAGES) $(TOOL_STAGES) test-page \
     test-javascript test-instructions lint tidy fix openapi test-javascript-long test-many-cores \
-    test-memory-long test-index-uses test-index-uses-long
+    test-memory-long test-index-uses test-indexes-long
 
 test: build-tests ## the pure tests, and about two minutes with real nodes
 ifdef GATE
@@ -36,7 +36,7 @@ ci: ## the gate: the linters, `make test`, and a few further stages
 # Chromium comes later, because it aborts its requests whenever a test adds a network interface.
 test-all: lint build-tests ## all tests of the service, the clients, the page, Spark and SQL
 	@$(RUN_STAGES) test-pure \
-	    '$(TOOL_STAGES) test-index-uses-long $(SERVICE_STAGES) test-runner' \
+	    '$(TOOL_STAGES) test-indexes-long $(SERVICE_STAGES) test-runner' \
 	    'test-page test-javascript test-exchanges' test-many-cores test-stalls \
 	    test-instructions test-sweeps sim-fixed
 
@@ -145,8 +145,8 @@ INDEX_USES := indexes/test_judged_queries.py $(SUITES)/indexes/test_scheduled_jo
 test-index-uses: setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,$(INDEX_USES),not long)
 
-test-index-uses-long: setup-test $(BUILT_PROGRAM) ## 5,000 queries beside SQLite, and 30,000 jobs
-	$(call pytest,.venv,$(INDEX_USES),long)
+test-indexes-long: setup-test $(BUILT_PROGRAM) ## 5,000 queries beside SQLite, queues and cleanups
+	$(call pytest,.venv,indexes,long)
 
 # It runs a Swift test too.
 test-runner: build-tests
